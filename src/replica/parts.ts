@@ -36,7 +36,7 @@ import { Synchrony } from './synchronous/watch.ts'
 import { CoreTimers } from './voting/core-timers.ts'
 import { Driver } from './voting/driver.ts'
 import { InputQueue } from './voting/input-queue.ts'
-import { LostCommitments } from './voting/lost-commitments.ts'
+import { LostCommitments, waitingOf } from './voting/lost-commitments.ts'
 import { Outputs } from './voting/outputs.ts'
 import { PoolCommitments } from './voting/pool-commitments.ts'
 import { SigningBasis } from './voting/signing-basis.ts'
@@ -161,10 +161,7 @@ export function partsOf(
       : new LostCommitments({
           ...{ ...shared, signing, onChange: onStanding },
           fetch: (id, height) => fetcher.want(id, { height, holders: [], isUrgent: true }),
-          isWanted: (height) => {
-            const { self } = core.context.voters
-            return height === core.context.height && self !== undefined && !core.commitments.has(self)
-          },
+          ...waitingOf(core, options.transport),
         })
   const commitments = new PoolCommitments({ ...shared, basis, heights, work, lost })
   const proofs = new VrfProofs(shared)

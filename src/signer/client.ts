@@ -95,8 +95,8 @@ export class SignerClient {
     await this.ask('close-gap', end)
   }
 
-  async strike(height: number): Promise<void> {
-    await this.ask('strike', { height })
+  async strike(signature: Uint8Array): Promise<void> {
+    await this.ask('strike', { signature })
   }
 
   /** Call when a block is final: requests of its height are not asked again. */

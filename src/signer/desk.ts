@@ -72,8 +72,8 @@ export class SignerDesk {
       await this.#closeGap(end)
       return null
     },
-    strike: async ({ height }) => {
-      await this.#options.record.strike(height)
+    strike: async ({ signature }) => {
+      await this.#options.record.strike(signature)
       return null
     },
     vouch: async ({ peer }) => this.#options.vouch(peer),

@@ -58,8 +58,8 @@ export const questions = {
     ({ name, from, held }) =>
       typeof name === 'string' && isCount(from) && (held === undefined || isListOf(held, isPayload)),
   ),
-  /** Nobody has the batches of the pool commitment of this height. */
-  strike: row<{ readonly height: number }, null>(({ height }) => isCount(height)),
+  /** Nobody has the batches of the pool commitment with this signature. */
+  strike: row<{ readonly signature: Uint8Array }, null>(({ signature }) => signature instanceof Uint8Array),
   /** Wants a voucher for the node with this peer id, which lets other validators know it as one of theirs. */
   vouch: row<{ readonly peer: PeerId }, SignedVoucher>(
     ({ peer }) => typeof peer === 'string' && peer.length < 256,

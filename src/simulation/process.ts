@@ -251,9 +251,10 @@ export class SimulatedProcess {
     if (problem !== undefined) return undefined
     const signing = new (machine.heedsItsKey ? Signing : HeedlessSigning)({ record, votingKey, sets, log })
     const strike = signing.strike.bind(signing)
-    signing.strike = async (height) => {
-      await strike(height)
-      this.#options.events.onStruck(height)
+    signing.strike = async (signature) => {
+      const struck = record.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
+      await strike(signature)
+      if (struck !== undefined) this.#options.events.onStruck(struck.subject.height)
     }
     this.#signing = signing
     return signing

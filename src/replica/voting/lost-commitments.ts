@@ -1,18 +1,22 @@
 // An own pool commitment whose batches went with the database is not sent: a leader could not make a block of it (protocol
 // D11). If nobody turns out to have it or its batches, the record forgets it, and this validator signs another one.
-import type { RestoredHeight } from '../../consensus/index.ts'
+import type { CoreState, RestoredHeight } from '../../consensus/index.ts'
+import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { BatchId, Height, PoolCommitment } from '../../types/index.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
-import type { Clock } from '../ports.ts'
+import type { Clock, Transport } from '../ports.ts'
 
 export interface LostCommitmentsOptions {
   readonly batches: Pick<BatchesInHand, 'get'>
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
   /** Asks others for a batch of a height. */
   readonly fetch: (id: BatchId, height: Height) => void
+  readonly head: { readonly state: { readonly height: Height } }
   /** Whether the core works on this height, and lacks this validator's commitment. */
   readonly isWanted: (height: Height) => boolean
-  readonly signing: { strike(height: Height): Promise<void> }
+  /** Whether others with whom this validator makes a quorum are there, to tell what they have. */
+  readonly areOthersThere: () => boolean
+  readonly signing: { strike(signature: Uint8Array): Promise<void> }
   /** Called when the height has to begin again. */
   readonly onChange: () => void
   readonly onFatal: (error: unknown) => void
@@ -22,9 +26,30 @@ export interface LostCommitmentsOptions {
 const quietMs = 60_000
 const lookEveryMs = 500
 
+/** The two conditions of `LostCommitmentsOptions`, as the core and the connections tell them. */
+export function waitingOf(
+  core: CoreState,
+  transport: Pick<Transport, 'peers'>,
+): Pick<LostCommitmentsOptions, 'isWanted' | 'areOthersThere'> {
+  return {
+    isWanted: (height) => {
+      const { self } = core.context.voters
+      const isOpen = height === core.context.height && core.finalization === undefined
+      return isOpen && self !== undefined && !core.commitments.has(self)
+    },
+    areOthersThere: () => {
+      const { self, powers, thresholds } = core.context.voters
+      const connected = transport.peers().map(({ validator }) => validator)
+      // Frames of a validator without a connection may come through others.
+      const there = [self, ...connected, ...core.commitments.keys()].flatMap((each) => each ?? [])
+      return isQuorum(thresholds, powerOf(powers, new Set(there)))
+    },
+  }
+}
+
 export class LostCommitments {
   readonly #options: LostCommitmentsOptions
-  readonly #lost = new Map<Height, { readonly commitment: PoolCommitment; readonly sinceMs: number }>()
+  readonly #lost = new Map<Height, { readonly commitment: PoolCommitment; sinceMs: number }>()
   #isWatching = false
 
   constructor(options: LostCommitmentsOptions) {
@@ -61,18 +86,20 @@ export class LostCommitments {
   }
 
   #watch(): void {
-    const { clock, isWanted, signing, onChange, onFatal } = this.#options
+    const { clock, head, isWanted, areOthersThere, signing, onChange, onFatal } = this.#options
     this.#isWatching = this.#lost.size > 0
-    for (const [height, { commitment, sinceMs }] of this.#lost) {
-      if (!isWanted(height)) {
-        // Another validator had it, or the height is over or to come.
-        if (clock.elapsedMs() - sinceMs > 2 * quietMs) this.#lost.delete(height)
-      } else if (this.#missingOf(commitment).length === 0) {
+    for (const [height, lost] of this.#lost) {
+      const { commitment, sinceMs } = lost
+      if (height <= head.state.height) this.#lost.delete(height)
+      else if (isWanted(height) && this.#missingOf(commitment).length === 0) {
         this.#lost.delete(height)
         onChange()
+      } else if (!isWanted(height) || !areOthersThere()) {
+        // A validator that is away may have the commitment, and a second one would convict this validator.
+        lost.sinceMs = clock.elapsedMs()
       } else if (clock.elapsedMs() - sinceMs > quietMs) {
         this.#lost.delete(height)
-        signing.strike(height).then(onChange, onFatal)
+        signing.strike(commitment.signature).then(onChange, onFatal)
       }
     }
     if (this.#isWatching) clock.schedule(lookEveryMs, () => this.#watch())

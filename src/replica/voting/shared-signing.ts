@@ -42,7 +42,7 @@ export interface SharedSigner {
   >
   tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void
   closeGap(end: GapEnd): Promise<void>
-  strike(height: Height): Promise<void>
+  strike(signature: Uint8Array): Promise<void>
   settle(height: Height): void
 }
 
@@ -67,7 +67,7 @@ export class SharedSigning implements AnySigning {
   /** Hex. */
   readonly #known = new Set<string>()
   readonly #collected = new CollectedSignatures()
-  readonly #struck = new Set<Height>()
+  #entries: readonly SignedPayload[]
   readonly #watch = new OwnKeyWatch({
     validator: () => this.#validator,
     onSigned: (signed) => this.#noticeSigned(signed),
@@ -76,6 +76,7 @@ export class SharedSigning implements AnySigning {
 
   constructor(options: SharedSigningOptions) {
     this.#options = options
+    this.#entries = options.entries
   }
 
   get number(): number {
@@ -120,16 +121,15 @@ export class SharedSigning implements AnySigning {
     return this.#options.signer.closeGap({ name, from, ...held })
   }
 
-  strike(height: Height): Promise<void> {
-    this.#struck.add(height)
-    return this.#options.signer.strike(height)
+  strike(signature: Uint8Array): Promise<void> {
+    this.#entries = this.#entries.filter((each) => Buffer.compare(each.signature, signature) !== 0)
+    return this.#options.signer.strike(signature)
   }
 
   entries(): readonly RecordedSignature[] {
-    return this.#options.entries.flatMap((payload, number) => {
+    return this.#entries.flatMap((payload, number) => {
       const subject = subjectOf(payload)
-      const isStruck = subject?.kind === 'pool-commitment' && this.#struck.has(subject.height)
-      return subject === undefined || isStruck ? [] : [{ number, subject, ...payload }]
+      return subject === undefined ? [] : [{ number, subject, ...payload }]
     })
   }
 

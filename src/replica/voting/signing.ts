@@ -140,9 +140,9 @@ export class Signing {
     this.#earlierTo = this.#record.number
   }
 
-  /** Forgets the pool commitment of a height, so that another one can be signed. */
-  strike(height: Height): Promise<void> {
-    return this.#record.strike(height)
+  /** Forgets the pool commitment with this signature, so that another one can be signed. */
+  strike(signature: Uint8Array): Promise<void> {
+    return this.#record.strike(signature)
   }
 
   /** All signatures of the current heights. */

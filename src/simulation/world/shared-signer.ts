@@ -58,8 +58,8 @@ export class SimulatedSigner {
       closeGap: async (end) => {
         await ask({ ask: 'close-gap', ...end }, client)
       },
-      strike: async (height) => {
-        await ask({ ask: 'strike', height }, client)
+      strike: async (signature) => {
+        await ask({ ask: 'strike', signature }, client)
       },
       settle: () => undefined,
     }

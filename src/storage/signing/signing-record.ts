@@ -195,12 +195,15 @@ export class SigningRecord {
     })
   }
 
-  /** Forgets the pool commitment of a height, because nobody has its batches. Another one can be signed then. */
-  strike(height: Height): Promise<void> {
-    return this.#inTurn(() => {
+  /** Forgets the pool commitment with this signature, because nobody has its batches. Another one can be signed then,
+   *  and stays if a second node of the validator asks for the same. */
+  strike(signature: Uint8Array): Promise<void> {
+    return this.#inTurn(async () => {
+      const { subject } = this.entries().find((each) => Buffer.compare(each.signature, signature) === 0) ?? {}
+      if (subject?.kind !== 'pool-commitment') return
       const state = this.#content.state.clone()
-      state.strike(height)
-      return this.#replace({ ...this.#content, state })
+      state.strike(subject.height)
+      await this.#replace({ ...this.#content, state })
     })
   }
 

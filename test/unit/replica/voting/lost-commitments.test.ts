@@ -5,7 +5,7 @@ import type { Batch, BatchId, PoolCommitment } from '../../../../src/types/index
 
 function aValidator() {
   const [here, told]: [Set<string>, string[]] = [new Set(['a']), []]
-  const at = { nowMs: 0, isWanted: true }
+  const at = { nowMs: 0, isWanted: true, areOthersThere: true, height: 4 }
   let look = () => {}
   const lost = new LostCommitments({
     batches: { get: (id) => (here.has(id) ? ({} as Batch) : undefined) },
@@ -18,7 +18,9 @@ function aValidator() {
     },
     fetch: (id) => told.push(`fetch ${id}`),
     isWanted: () => at.isWanted,
-    signing: { strike: async (height) => void told.push(`strike ${height}`) },
+    areOthersThere: () => at.areOthersThere,
+    head: { state: at },
+    signing: { strike: async (signature) => void told.push(`strike ${signature}`) },
     onChange: () => told.push('begin again'),
     onFatal: (error) => assert.fail(String(error)),
   })
@@ -33,6 +35,7 @@ function aValidator() {
 const commitment = (...ids: string[]) =>
   ({
     height: 5,
+    signature: Uint8Array.of(5),
     entries: ids.map((batchId) => ({ batchId: batchId as BatchId })),
   }) as unknown as PoolCommitment
 
@@ -62,4 +65,26 @@ test('one that nobody has is given up after a minute, and not where somebody has
     await after(61_000)
     assert.deepEqual(told, isWanted ? ['fetch b', 'strike 5', 'begin again'] : ['fetch b'])
   }
+})
+
+test('the minute counts only while the height waits and the others can tell what they have', async () => {
+  for (const condition of ['isWanted', 'areOthersThere'] as const) {
+    const { lost, told, at, after } = aValidator()
+    lost.isLost(commitment('b'))
+    at[condition] = false
+    await after(300_000)
+    at[condition] = true
+    await after(359_000)
+    assert.deepEqual(told, ['fetch b'])
+    await after(361_000)
+    assert.deepEqual(told, ['fetch b', 'strike 5', 'begin again'])
+  }
+})
+
+test('one of a height that is final is forgotten', async () => {
+  const { lost, told, at, after } = aValidator()
+  lost.isLost(commitment('b'))
+  at.height = 5
+  await after(61_000)
+  assert.deepEqual([lost.has(5), told], [false, ['fetch b']])
 })

@@ -187,11 +187,13 @@ describe('SigningRecord: what may be signed', () => {
   it('lets another pool commitment take the place of one whose batches are lost', async () => {
     const file = new MemoryRecordFile()
     const record = await openRecord(file)
-    await record.signAll([aPoolCommitment(4)])
-    await record.strike(4)
+    const [lost] = (await record.signAll([aPoolCommitment(4)])).signatures as [Uint8Array]
+    await record.strike(lost)
     await nowAndAfterRestart(file, record, async (opened) => {
       assert.equal((await signatures(opened, aPoolCommitment(4, 6))).length, 1)
       assert.equal(opened.lacks(aPoolCommitment(4)), false, 'the first one was its own too')
+      await opened.strike(lost)
+      assert.equal(opened.isOpen(aPoolCommitment(4, 7)), false, 'a second node strikes only the first one')
     })
   })
 
