@@ -46,6 +46,8 @@ export interface SigningStatus {
   readonly reason: string
   /** Reason why a node that is no validator could not sign if it became one now. */
   readonly obstacle?: string
+  /** The same as a code. Replies of earlier versions lack it. */
+  readonly obstacleCode?: string
 }
 
 export interface NodeStatus {

@@ -143,6 +143,15 @@ describe('a request', () => {
     assert.match(err, /this is not the newcomer's node, .*; give its address with --node$/)
   })
 
+  test('waits for the word of a newcomer that still asks what its key signed before', async (t) => {
+    const now = node.status()
+    const signing = { ...now.signing, obstacle: 'it asks', obstacleCode: 'awaits-others' }
+    t.mock.method(node, 'status', () => ({ ...now, signing }), { times: 3 })
+    const { code, err } = await run(['validators', 'ready', request, '--home', homes[4] ?? ''])
+    assert.equal(code, 0, err)
+    assert.equal(node.status().signing.obstacle, undefined, 'it has waited')
+  })
+
   test('takes effect with all files of the folder, and cannot be used twice', async () => {
     const word = await run(['validators', 'ready', request, '--home', homes[4] ?? ''])
     assert.equal(word.code, 0, word.err)

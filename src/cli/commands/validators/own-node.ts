@@ -23,12 +23,15 @@ const timeoutMs = 10_000
 const catchUpMs = 30_000
 const pollMs = 200
 
-/** Waits a while for a node that catches up. @throws Failure if it is not ready: it may know an old set only. */
-export async function askOwnNode(address: string): Promise<OwnNode> {
+/** Waits a while for a node that catches up. @throws Failure if it is not ready: it may know an old set only.
+ *  @param options.isForWord also waits while the node asks others what its key signed, as it does after each start. */
+export async function askOwnNode(address: string, { isForWord = false } = {}): Promise<OwnNode> {
   const client = new Client({ nodes: [address], timeoutMs })
   const deadline = performance.now() + catchUpMs
+  const isOnItsWay = ({ reasonCode, signing }: NodeStatus) =>
+    reasonCode === 'catching-up' || (isForWord && signing?.obstacleCode === 'awaits-others')
   let status = await client.status()
-  while (status.reasonCode === 'catching-up' && performance.now() < deadline) {
+  while (isOnItsWay(status) && performance.now() < deadline) {
     await new Promise((resolve) => setTimeout(resolve, pollMs))
     status = await client.status()
   }

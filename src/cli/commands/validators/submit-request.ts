@@ -31,7 +31,7 @@ export async function printReady(
   terminal: Terminal,
 ): Promise<void> {
   const file = readRequest(path)
-  const own = await askNodeWithBlock(node, terminal)
+  const own = await askNodeWithBlock(node, terminal, { isForWord: true })
   demandPossible(path, file, own)
   const { votingSeed } = readVotingKeys(home)
   terminal.print(
@@ -56,7 +56,7 @@ export async function submitRequest({
     const signature = readSignatureFile(readTextFile(source), source)
     return signature === undefined ? [] : [{ source, file: signature }]
   })
-  const own = await askNodeWithBlock(node, terminal)
+  const own = await askNodeWithBlock(node, terminal, { isForWord: home !== undefined })
   demandPossible(path, file, own)
   const word = home === undefined ? undefined : ownWord(file, own, home)
   const all = word === undefined ? found : [...found, { source: home ?? '', file: word }]
@@ -89,8 +89,12 @@ export async function submitRequest({
 }
 
 /** A newcomer's word names a block, so a chain without one gets its first. */
-async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNode> {
-  const own = await askOwnNode(node)
+async function askNodeWithBlock(
+  node: string,
+  terminal: Terminal,
+  use: { readonly isForWord: boolean },
+): Promise<OwnNode> {
+  const own = await askOwnNode(node, use)
   if (own.status.finalHeight > 0) return own
   terminal.note('The chain has no block yet. Sends a message, which brings one.')
   const data = new TextEncoder().encode('the first block')
