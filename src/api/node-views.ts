@@ -26,6 +26,7 @@ export const signingCodes = [
   'awaits-others',
   /** Its record lets it sign from a later height on. */
   'awaits-height',
+  'blocks-missing',
   /** Its signer cannot be reached. */
   'signer-away',
   /** It signs, through a signer that serves another node first. */
@@ -50,6 +51,7 @@ export interface SigningView {
   readonly reason: string
   /** Reason why a node that is no validator could not sign if it became one now. */
   readonly obstacle?: string
+  readonly obstacleCode?: (typeof signingCodes)[number]
 }
 
 export interface PeerView {

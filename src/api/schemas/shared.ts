@@ -233,16 +233,18 @@ const signing = objectOf(
       description:
         'signing; convicted: signs, but leads no more, since the chain holds evidence that its key signed twice; ' +
         'follows: no validator; catching-up; record-missing, record-older: its signing record is gone or an old copy; ' +
-        'used-elsewhere: another process signs with its key; awaits-others, awaits-height: its record was imported or ' +
-        'started over; absent: none of the recent blocks has a signature of it; unknown: there is no block to tell by.',
+        'used-elsewhere: another process signs with its key; awaits-others: it asks what it signed before; ' +
+        'awaits-height: it signs from a later block on; blocks-missing: its database lacks blocks that it signed, and no ' +
+        'other validator has them; absent: none of the recent blocks has a signature of it; unknown: there is no block to tell by.',
     },
     reason: { ...text, description: 'The same in words.' },
     obstacle: {
       ...text,
       description: 'Of a node that is no validator: why it could not sign if it became one.',
     },
+    obstacleCode: { type: 'string', enum: signingCodes, description: 'The same as a code.' },
   },
-  { optional: ['obstacle'], description: 'Whether a validator signs, else why not.' },
+  { optional: ['obstacle', 'obstacleCode'], description: 'Whether a validator signs, else why not.' },
 )
 
 const validator = objectOf({

@@ -2,6 +2,7 @@
 // tells, for others the last blocks.
 import type { SigningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
+import { isQuorum } from '../../quorum/index.ts'
 import type { AnySigning, Replica } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
@@ -12,7 +13,9 @@ import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
 export interface SigningSources {
   readonly replica: Pick<Replica, 'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'witnesses'>
   readonly validator: ValidatorIndex | undefined
-  readonly signing: Pick<AnySigning, 'halted' | 'gap' | 'firstHeight' | 'signerState'> | undefined
+  readonly signing:
+    | Pick<AnySigning, 'halted' | 'gap' | 'firstHeight' | 'signerState' | 'entries' | 'earlier'>
+    | undefined
   /** The reason why a validator has no `signing`. */
   readonly signingProblem: SigningProblem | undefined
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
@@ -46,8 +49,8 @@ export function ownSigning(sources: SigningSources): SigningView {
   if (validator === undefined) {
     const follows = not('follows', 'this node is no validator, it follows the chain')
     const late = signing === undefined ? undefined : obstacleToJoin(replica.head.state.height, signing)
-    const reason = obstacle?.reason ?? late
-    return reason === undefined ? follows : { ...follows, obstacle: reason }
+    if (obstacle !== undefined) return { ...follows, obstacle: obstacle.reason, obstacleCode: obstacle.code }
+    return late === undefined ? follows : { ...follows, obstacle: late, obstacleCode: 'awaits-height' }
   }
   if (obstacle !== undefined || signing === undefined) return obstacle ?? does
   const { fork, away } = replica.synchrony ?? {}
@@ -57,6 +60,12 @@ export function ownSigning(sources: SigningSources): SigningView {
   const behind = blocksBehind(replica)
   if (behind > 0) return not('catching-up', `it is ${behind} blocks behind`)
   const { height } = replica.head.state
+  const signedHeight = finalByRecord(replica, signing, validator)
+  if (signedHeight > replica.bestKnownHeight)
+    return not(
+      'blocks-missing',
+      `it signed up to block ${signedHeight}, and its database ends at block ${height}; start a node that has the chain, or see "No other node has the blocks" in docs/run/backup.md`,
+    )
   if (height + 1 < signing.firstHeight)
     return not(
       'awaits-height',
@@ -66,6 +75,22 @@ export function ownSigning(sources: SigningSources): SigningView {
     return not('away', 'it did not run or reach the others for a while, and asks them first')
   if (replica.head.state.convicted.has(validator)) return leadsNoMore
   return signing.signerState === 'stands-by' ? standsBy : does
+}
+
+/** The highest block that the signing record shows to be final. A validator votes only above a final block, and one that is
+ *  a quorum alone makes a block final by its own vote. */
+function finalByRecord(
+  { sets }: SigningSources['replica'],
+  signing: NonNullable<SigningSources['signing']>,
+  validator: ValidatorIndex,
+): Height {
+  const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
+  const voted = Math.max(0, ...votes.map(({ subject }) => subject.height))
+  // A vote of this run does not count: its block is on its way to the disk.
+  const hasFinalized = signing.earlier(voted).some(({ subject }) => subject.kind === 'finalize')
+  return hasFinalized && isQuorum(sets.newest.thresholds, sets.newest.powers[validator] ?? 0)
+    ? voted
+    : voted - 1
 }
 
 /** Reason why a newcomer would not sign when its turn comes, three heights above its last block at the latest

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Attendance, attendanceBlocksMax } from '../../../../src/node/views/attendance.ts'
 import { ownSigning, type SigningSources, signingOf } from '../../../../src/node/views/signing-view.ts'
+import { thresholdsOf } from '../../../../src/quorum/index.ts'
 import type { Block, Finalization } from '../../../../src/types/index.ts'
 
-const inOrder = { halted: undefined, gap: undefined, firstHeight: 10 }
+const inOrder = { halted: undefined, gap: undefined, firstHeight: 10, entries: () => [], earlier: () => [] }
 
 function sources(
   changes: Partial<SigningSources> & { height?: number; behind?: number; convicted?: number[] } = {},
@@ -178,4 +179,24 @@ test('a validator names those whom it waits for, and the command where only its 
     /three cannot tell what it signed.*resume --now/,
   )
   assert.match(waiting([], true, { ...inOrder, gap }).reason, /no other validator can tell/)
+})
+
+test('a validator says that blocks which it signed are nowhere to be had', () => {
+  const codeOf = (powers: number[], kind: string, height: number, behind = 0) => {
+    const entries = () => [{ subject: { kind, height } }]
+    const given = sources({
+      behind,
+      validator: 0,
+      signing: { ...inOrder, entries, earlier: entries } as never,
+    })
+    Object.assign(given.replica.sets, { newest: { powers, thresholds: thresholdsOf(powers, 'byzantine') } })
+    return ownSigning(given).code
+  }
+  assert.equal(codeOf([1], 'finalize', 9), 'signing')
+  assert.equal(codeOf([1], 'notarize', 10), 'signing')
+  assert.equal(codeOf([1], 'finalize', 10), 'blocks-missing')
+  assert.equal(codeOf([1, 1, 1], 'finalize', 10), 'signing')
+  assert.equal(codeOf([1, 1, 1], 'pool-commitment', 11), 'signing')
+  assert.equal(codeOf([1, 1, 1], 'notarize', 11), 'blocks-missing')
+  assert.equal(codeOf([1, 1, 1], 'notarize', 11, 1), 'signing')
 })
