@@ -1,4 +1,4 @@
-// Reads the text of a body as UTF-8, in whichever encoding the client's program sent it. `codec/text` reads every form of
+// Reads the text of a body as UTF-8, in whichever encoding the client's program sent it. `codec/text-encoding` reads every form of
 // Unicode; older HTTP libraries write Latin-1 and name that charset.
 import { isUtf8 } from 'node:buffer'
 import { encodingOf, toUtf8 } from '../codec/index.ts'

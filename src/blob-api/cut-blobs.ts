@@ -2,7 +2,7 @@
 // When all are final, a last message names their places and carries the rest of the data; its place is the blob's. So what a
 // block shows depends on this block and those before it alone.
 //
-// Whoever sends a last message pays for it with data of its own, in proportion to what readers have to fetch. Without this
+// The sender of a last message pays for it with data of its own, in proportion to what readers have to fetch. Without this
 // rule, and with a limit for all blobs of a block instead, a few small messages of a stranger would hide everybody's blobs.
 import { ByteWriter, decodeAll, messageIdOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
@@ -65,7 +65,7 @@ export interface JoinOptions {
   readonly height: Height
 }
 
-/** The blob of a last message; undefined if it is none. @throws RpcError if this node has let go of a piece. */
+/** The blob of a last message; undefined if it is none. @throws RpcError if this node has pruned a piece. */
 export async function joinBlob(last: Uint8Array, options: JoinOptions): Promise<Uint8Array | undefined> {
   const { ports, namespace, height } = options
   const opened = openLast(last, height)

@@ -26,7 +26,7 @@ export function fromTheFuture(tip: Height, height: Height): RpcError {
   return new RpcError(`given height is from the future: networkHeight: ${tip}, requestedHeight: ${height}`)
 }
 
-/** For blocks that this node has let go. */
+/** For blocks that this node has pruned. */
 export function belowTail(height: Height, tail: Height): RpcError {
   return new RpcError(`requested header (${height}) is below Tail (${tail})`)
 }

@@ -6,7 +6,7 @@ import type { BlobPorts } from './ports.ts'
 
 /** Most bytes of a blob, as of Celestia's. */
 export const maxBlobBytes = 8 * 1024 * 1024
-/** Pieces stand in the block of the message that names them, or in so many before it. A node that let go of older blocks can
+/** Pieces stand in the block of the message that names them, or in so many before it. A node that pruned older blocks can
  *  then read all blobs but those of its first blocks. */
 export const pieceWindowBlocks = 1_024
 /** Most bytes that readers put together for one block and namespace. Later lists count for nothing, because a few small
@@ -42,7 +42,7 @@ export interface ListOptions {
 }
 
 /** Data of the blob whose pieces a message lists; undefined if it lists none, or too much.
- *  @throws RpcError if this node has let go of a piece. */
+ *  @throws RpcError if this node has pruned a piece. */
 export async function joinListed(list: Uint8Array, options: ListOptions): Promise<Uint8Array | undefined> {
   const { ports, namespace, height, budget } = options
   const count = list.length / idBytes

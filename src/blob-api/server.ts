@@ -16,7 +16,7 @@ export interface BlobServerOptions {
   readonly maxBodyBytes: number
   readonly maxConnections: number
   /** Origins of web pages that may call; `*` for all. Others are refused, since a page could otherwise reach a node on
-   *  the machine of whoever opens it. */
+   *  the machine of its reader. */
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
 }

@@ -60,7 +60,7 @@ export class ClientSocket {
       value = parseRequests(bytes.toString())
       request = Array.isArray(value) ? undefined : requestOf(value)
     } catch (error) {
-      // Whoever answers a request that can be read tells what is wrong with it.
+      // The answer to a request that can be read tells what is wrong with it.
       if (value === undefined) return this.#send(errorText(noId, error))
     }
     if (request?.method === 'xrpc.cancel') return this.#running.get(idText(request.params[0]) ?? '')?.abort()

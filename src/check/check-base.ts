@@ -1,7 +1,8 @@
 // Checks a database whose first blocks were pruned, or that began at an era. Copies its verified oldest data into the
 // rebuilt database. The replay starts after that.
+import type { KeptFrom } from '../types/index.ts'
 import { EraJoin, SourceEnded, withDisk } from '../replica/index.ts'
-import { type KeptFrom, keptFrom, lineWindowBlocks } from '../sequencing/index.ts'
+import { keptFrom, lineWindowBlocks } from '../sequencing/index.ts'
 import { ChainReader, type KeyValueStore, readFirstHeight } from '../storage/index.ts'
 import type { Network } from './check-chain.ts'
 

@@ -1,6 +1,6 @@
 // Compares the stored pages of the trie with the trie that `diseq check` computed from the blocks.
 import { sha256 } from '../crypto/native/index.ts'
-import { ChainReader, type KeyValueStore, StorageError } from '../storage/index.ts'
+import { ChainReader, type KeyValueStore, unlessDamaged } from '../storage/index.ts'
 import { auditTrie, decodeCheckpoint, type StoredTrie, TrieError, TriePages } from '../trie/index.ts'
 import type { Genesis } from '../types/index.ts'
 
@@ -28,6 +28,7 @@ export async function checkTrie({
         () => {
           isDamaged = true
           onProblem(`trie page (number ${id}): it is damaged`)
+          return undefined
         },
       ),
     from: () => [],
@@ -60,18 +61,6 @@ function decoded(bytes: Uint8Array, pages: TriePages): ReturnType<typeof decodeC
     return decodeCheckpoint(bytes, pages)
   } catch (error) {
     if (error instanceof TrieError) return undefined
-    throw error
-  }
-}
-
-function unlessDamaged<T>(read: () => T, onDamage = () => {}): T | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof StorageError && error.code === 'corrupted') {
-      onDamage()
-      return undefined
-    }
     throw error
   }
 }

@@ -19,9 +19,10 @@ import {
   checkGenesis,
   defaultPartMessages,
   type HeightFrame,
+  isDamage,
   type KeyValueStore,
-  LevelStore,
   lastStoredHeight,
+  LevelStore,
   readFirstHeight,
   readPieces,
   readSigningNumber,
@@ -240,7 +241,7 @@ function signingNumberOf(stored: KeyValueStore): number | undefined {
   try {
     return readSigningNumber(stored)
   } catch (error) {
-    if (error instanceof StorageError && error.code === 'corrupted') return undefined
+    if (isDamage(error)) return undefined
     throw error
   }
 }

@@ -1,7 +1,7 @@
 // Follows the final blocks of a network. Reads one node's stream of events, and another's if that ends, so that every
 // block is reported once and in order, even if single nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
-import { stepsToAhead } from './ahead.ts'
+import { stepsToAhead } from './newer-node.ts'
 import { ClientError, demandChain, isPruned } from './errors.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
 import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'

@@ -90,6 +90,10 @@ export function frameKindOf(bytes: Uint8Array): Frame['kind'] | undefined {
   return frameKinds.get(bytes[0] ?? 0)
 }
 
+/** Nodes accept frames of this many heights above the final one: the current height, and the next, whose commitments come
+ *  with finalize votes (protocol S3). */
+export const heightsAhead = 2
+
 /** Height of a frame. Batches have none. */
 export function heightOf(frame: Exclude<Frame, { readonly kind: 'batch' }>): Height
 export function heightOf(frame: Frame): Height | undefined

@@ -74,7 +74,7 @@ export type Input =
   | { readonly kind: 'timer'; readonly timer: Timer }
   /** Synchronous model: answers `wake`. */
   | { readonly kind: 'woken' }
-  /** Synchronous model, A1: the node takes itself for away. */
+  /** Synchronous model, A1: the node counts itself as away. */
   | { readonly kind: 'away' }
   /** Synchronous model, A1: the node is back, and has asked others for all that they hold of the height. */
   | { readonly kind: 'back' }

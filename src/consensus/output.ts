@@ -56,7 +56,7 @@ export type Output =
   | { readonly kind: 'evidence'; readonly pair: readonly [Statement, Statement] }
   /** Asks for `woken` at this time of the monotonic clock. Replaces the last request. */
   | { readonly kind: 'wake'; readonly atMs: number }
-  /** A1: the core takes itself for away until it gets `back`. */
+  /** A1: the core counts itself as away until it gets `back`. */
   | { readonly kind: 'away'; readonly reason: 'late-timer' | 'far-behind' }
   /** X1: two blocks of the height are final, which the fault model excludes. */
   | { readonly kind: 'fork'; readonly finalizations: readonly [Finalization, Finalization] }

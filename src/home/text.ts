@@ -1,4 +1,4 @@
-// Reads files and values that people wrote, for commands and homes, with codec/text.ts.
+// Reads files and values that people wrote, for commands and homes, with codec/text-encoding.ts.
 import { existsSync, lstatSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'

@@ -8,6 +8,7 @@ import {
   decodeVoteBody,
   decodingLimits,
   heightOf,
+  heightsAhead,
   type VerifiedFrame,
 } from '../codec/index.ts'
 import type { FrameVerifier } from '../network/index.ts'
@@ -22,9 +23,6 @@ interface SignedDoorOptions {
   /** Takes a valid frame. */
   readonly take: (frame: VerifiedFrame) => void
 }
-
-/** Heights above the final one: the current height, and the next, whose commitments are made ahead. */
-const heightsAhead = 2
 
 export function takeSigned(
   options: SignedDoorOptions,

@@ -10,7 +10,7 @@ import type { Line } from './line.ts'
  *  @param time now. If the clock was set back after a listed batch came in, the commitment's time is that of the batch,
  *  because no entry may be later than the commitment.
  *  @param entriesMax K.
- *  @param takerOf whoever took the batch's messages. All takers have equal shares of the places that the line leaves. */
+ *  @param takerOf the node that took the batch's messages. All takers have equal shares of the places that the line leaves. */
 export function selectEntries({
   held,
   line,

@@ -1,16 +1,8 @@
 // The blocks and ids that a node of a chain with eras needs (protocol E6, E7).
-import type { Height } from '../types/index.ts'
+import type { Height, KeptFrom } from '../types/index.ts'
 import { absenceWindowBlocks } from './absence.ts'
 import { type EraPlan, eraStart, previousEraStart } from './eras.ts'
 import { lineWindowBlocks } from './line.ts'
-
-/** The oldest things that a node keeps. */
-export interface KeptFrom {
-  /** First whole block. */
-  readonly whole: Height
-  /** First block of which it knows the ids, at most `whole`. */
-  readonly ids: Height
-}
 
 /** Blocks of an era after which nodes prune the one before the last. Nodes that join the last one have so much time. */
 const pruningDelayBlocks = 4_096

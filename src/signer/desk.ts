@@ -1,4 +1,4 @@
-// Answers the nodes of one validator. The signing record decides what is signed (protocol D3), whoever asks: it sees all
+// Answers the nodes of one validator. The signing record decides what is signed (protocol D3), for any node: it sees all
 // requests in one order, so two nodes together are as safe as one. A node that asks for something else than what is
 // signed gets the earlier signature with the refusal. So it can send it if the node that asked first is gone.
 import {

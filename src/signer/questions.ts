@@ -8,7 +8,7 @@ export type SignerAnswer =
   | { readonly signature: Uint8Array }
   | {
       readonly refused: RefusalCode | 'record-older'
-      /** The earlier signature that forbids it. It belongs to this validator, so whoever gets it may send it. */
+      /** The earlier signature that forbids it. It belongs to this validator, so any of its nodes may send it. */
       readonly signed?: SignedPayload
     }
 

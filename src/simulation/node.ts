@@ -1,6 +1,6 @@
 // A simulated node: the machine with disk, record and clock, and the process that runs on it. It starts, crashes
 // anywhere, and starts again from the data on its disk.
-import { heightOf, type RequestName, type VerifiedFrame } from '../codec/index.ts'
+import { heightOf, heightsAhead, type RequestName, type VerifiedFrame } from '../codec/index.ts'
 import { signingInput } from '../crypto/native/index.ts'
 import { type EarlyFrame, EarlyFrames } from '../network/frames/early-frames.ts'
 import { answeringWith } from '../network/requests/asking.ts'
@@ -42,9 +42,6 @@ interface NodeOptions {
 
 /** Rules that the releases of a run know, but for late upgrades. */
 export const newestProtocol = 2
-
-/** Heights above the final one whose frames gossip accepts, as in network/frames/admission.ts. */
-const heightsAhead = 2
 
 export class SimulatedNode implements Machine {
   readonly number: number

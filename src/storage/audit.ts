@@ -2,9 +2,9 @@
 // blocks has to be equal in both. All other data is only in the first, and is checked by its checksum, its key and its
 // signatures. Every key is examined, and unknown kinds are reported.
 import { decodeEvidence, type FrameContext } from '../codec/index.ts'
-import type { Batch, Evidence, Height, MessageId } from '../types/index.ts'
+import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/index.ts'
 import { checked } from './checked-store.ts'
-import { StorageError } from './errors.ts'
+import { isDamage, unlessDamaged } from './errors.ts'
 import { type HeightFrame, openFrame, placeOf } from './frames.ts'
 import { describeKey, kindOf } from './key-names.ts'
 import type { KeyValueEntry, KeyValueStore } from './key-value.ts'
@@ -20,9 +20,8 @@ import {
 } from './keys.ts'
 import { decodeVersion } from './migrations/migrate.ts'
 import { peersInDatabase } from './peers.ts'
-import type { KeptFrom } from './pruning.ts'
 import { decodeNumber, decodePoolBatch, messagePlaceBytes } from './records.ts'
-import { readRefusal, readRefusalOrder } from './refusals.ts'
+import { readRefusal, readRefusalOrder } from './refused-messages.ts'
 import { checksumFault, unseal } from './sealed.ts'
 import { readStoredBatch } from './stored-block.ts'
 
@@ -117,6 +116,7 @@ class Audit {
     const { key } = entry
     const whole = unlessDamaged(
       () => entry.stored && checked(this.#options.stored).valueOf(key, entry.stored),
+      asDamaged,
     )
     const stored = whole === 'damaged' ? entry.stored : whole
     const rebuilt = entry.rebuilt && checked(this.#options.rebuilt).valueOf(key, entry.rebuilt)
@@ -196,7 +196,7 @@ class Audit {
     try {
       return this.#faultOfValue(kind, key, sealed)
     } catch (error) {
-      if (isCorruption(error)) return error.message
+      if (isDamage(error)) return error.message
       throw error
     }
   }
@@ -237,7 +237,7 @@ class Audit {
     const id = Buffer.from(key.subarray(1)).toString('hex') as MessageId
     const refusal = readRefusal(stored, id)
     if (refusal === undefined) return 'missing'
-    const listed = unlessDamaged(() => readRefusalOrder(stored, refusal.number))
+    const listed = unlessDamaged(() => readRefusalOrder(stored, refusal.number), asDamaged)
     return listed === id || listed === 'damaged' ? undefined : 'missing from the order of refusals'
   }
 
@@ -247,7 +247,7 @@ class Audit {
     if (this.#lastRefusal !== undefined && number !== this.#lastRefusal + 1)
       return `follows number ${this.#lastRefusal}: what was between is missing`
     const id = readRefusalOrder(stored, number)
-    const refusal = id === undefined ? undefined : unlessDamaged(() => readRefusal(stored, id))
+    const refusal = id === undefined ? undefined : unlessDamaged(() => readRefusal(stored, id), asDamaged)
     if (refusal === 'damaged') return undefined
     // The number is higher if the message was refused again later.
     return refusal !== undefined && refusal.number >= number ? undefined : 'its refusal is missing'
@@ -296,18 +296,7 @@ function faultOfKey(key: Uint8Array, due: Uint8Array): string | undefined {
 }
 
 /** A damaged value is reported under its own key, and not again under the entries that refer to it. */
-function unlessDamaged<T>(read: () => T): T | 'damaged' {
-  try {
-    return read()
-  } catch (error) {
-    if (isCorruption(error)) return 'damaged'
-    throw error
-  }
-}
-
-function isCorruption(error: unknown): error is StorageError {
-  return error instanceof StorageError && error.code === 'corrupted'
-}
+const asDamaged = () => 'damaged' as const
 
 function describeChange(stored: Uint8Array, rebuilt: Uint8Array): string {
   if (stored.length !== rebuilt.length)

@@ -36,7 +36,7 @@ import {
   type SequencedBlock,
 } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
-import { corrupted, StorageError } from './errors.ts'
+import { corrupted, isDamage } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
   allOf,
@@ -128,7 +128,7 @@ export class ChainReader {
         return await read()
       } catch (error) {
         failure = error
-        const isDamaged = error instanceof StorageError && error.code === 'corrupted'
+        const isDamaged = isDamage(error)
         if (!isDamaged || height < this.firstHeight) throw error
       }
     }
@@ -146,7 +146,7 @@ export class ChainReader {
     return Promise.resolve(false)
   }
 
-  /** The same; undefined for a block that this node has let go, perhaps meanwhile. */
+  /** The same; undefined for a block that this node has pruned, perhaps meanwhile. */
   async #kept<T>(height: Height, read: () => Promise<T | undefined>): Promise<T | undefined> {
     if (height < this.firstHeight) return undefined
     try {

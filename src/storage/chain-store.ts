@@ -11,6 +11,7 @@ import type {
   Evidence,
   Genesis,
   Height,
+  KeptFrom,
   MessageId,
   TimeMs,
   ValidatorIndex,
@@ -19,7 +20,7 @@ import type {
 import { encodeStoredBatch, putBlock, putConvictions, type SequencedBlock } from './block-records.ts'
 import { ChainReader } from './chain-reader.ts'
 import { checked, heightOfBlockKey } from './checked-store.ts'
-import { corrupted, StorageError } from './errors.ts'
+import { corrupted, isDamage, type StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { begin, checkGenesis, readFormat } from './format.ts'
 import { FrameIndex, type HeightFrame, openFrame, putFrame } from './frames.ts'
@@ -30,7 +31,7 @@ import { MessageIndex } from './message-index.ts'
 import { migrations as knownMigrations } from './migrations/index.ts'
 import { type Migration, migrate } from './migrations/migrate.ts'
 import type { PageRange } from './pages/page-log.ts'
-import { deleteOlder, type KeptFrom, operationsToBegin } from './pruning.ts'
+import { deleteOlder, operationsToBegin } from './pruning.ts'
 import {
   decodeNumber,
   decodePoolBatch,
@@ -43,7 +44,7 @@ import {
   type SkippedMessage,
   type Tip,
 } from './records.ts'
-import { defaultRefusalsMax, RefusalLog } from './refusals.ts'
+import { defaultRefusalsMax, RefusalLog } from './refused-messages.ts'
 import { putSealed, unseal } from './sealed.ts'
 import { putSet } from './set-records.ts'
 
@@ -255,7 +256,7 @@ export class ChainStore extends ChainReader {
       const final = bytes && decodeFinalBlock(bytes, this.context)
       return final?.ok === true && (await this.restoreBlock(final.value))
     } catch (error) {
-      if (error instanceof StorageError && error.code === 'corrupted') return false
+      if (isDamage(error)) return false
       throw error
     }
   }
@@ -275,7 +276,7 @@ export class ChainStore extends ChainReader {
     }).catch(() => undefined)
   }
 
-  /** Lets go of everything older, write by write, so that the caller can pause in between. Blocks below `kept.whole` are
+  /** Prunes everything older, write by write, so that the caller can pause in between. Blocks below `kept.whole` are
    *  gone for readers at once. After a crash the same call goes on. */
   async *prune(kept: KeptFrom): AsyncGenerator<void, void> {
     if (kept.whole > this.firstHeight) {

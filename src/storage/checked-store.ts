@@ -171,7 +171,7 @@ export class CheckedStore implements KeyValueStore {
   }
 }
 
-/** The number of the format, twice: releases of before know the first alone, which has no checksum. */
+/** The number of the format, twice: earlier releases know the first alone, which has no checksum. */
 export function putFormat(version: number): WriteOperation[] {
   const value = encodeVersion(version)
   return [{ type: 'put', key: metaKeys.format, value }, putSealed(metaKeys.formatAgain, value)]

@@ -49,3 +49,18 @@ export function likelyCause(error: unknown): string {
 export function corrupted(what: string, reason: string): StorageError {
   return new StorageError('corrupted', `the database holds a damaged ${what}: ${reason}`)
 }
+
+/** Whether a read failed because the stored data is not what was written. */
+export function isDamage(error: unknown): error is StorageError {
+  return error instanceof StorageError && error.code === 'corrupted'
+}
+
+/** Returns what `read` does, or what `otherwise` does if it meets damage. Other errors pass. */
+export function unlessDamaged<T, Other = undefined>(read: () => T, otherwise?: () => Other): T | Other {
+  try {
+    return read()
+  } catch (error) {
+    if (isDamage(error)) return otherwise?.() as Other
+    throw error
+  }
+}

@@ -14,7 +14,7 @@ export {
 } from './chain-store.ts'
 export { carryToJoined } from './joined-store.ts'
 export { EraBase, type ProvenSet, skippedOf } from './era-base.ts'
-export { corrupted, type StorageCode, StorageError } from './errors.ts'
+export { corrupted, isDamage, type StorageCode, StorageError, unlessDamaged } from './errors.ts'
 export { type Fork, ForkFile } from './fork-file.ts'
 export { checkFormat, checkGenesis } from './format.ts'
 export type { HeightFrame } from './frames.ts'

@@ -84,7 +84,7 @@ export class OldDatabase extends ChainReader {
   /** A block as it was stored; undefined if a part of it is missing or does not decode, or if it is of another height.
    *  Indexes into the chain may be damaged, so they are not asked: the caller verifies the block. */
   async blockAt(height: Height): Promise<FinalBlock | undefined> {
-    const bytes = await unlessDamaged(() => this.readFinalBytes(height))
+    const bytes = await unlessUnreadable(() => this.readFinalBytes(height))
     const decoded = bytes && decodeFinalBlock(bytes, this.context)
     return decoded?.ok === true && decoded.value.block.header.height === height ? decoded.value : undefined
   }
@@ -98,7 +98,7 @@ export class OldDatabase extends ChainReader {
   /** Copies what no peer can send: waiting messages and evidence. Damaged entries are left out.
    *  @returns the number of copied batches. */
   async carryOver(into: ChainStore): Promise<number> {
-    const evidence = await unlessDamaged(async () => (await EvidenceLog.open(this.store)).load())
+    const evidence = await unlessUnreadable(async () => (await EvidenceLog.open(this.store)).load())
     await into.saveStep({ evidence: (evidence ?? []) satisfies readonly Evidence[] })
     let count = 0
     let batches: PoolBatch[] = []
@@ -107,9 +107,9 @@ export class OldDatabase extends ChainReader {
       count += batches.length
       batches = []
     }
-    await unlessDamaged(async () => {
+    await unlessUnreadable(async () => {
       for await (const [key, value] of this.store.iterate(allOf('poolBatch'))) {
-        const pooled = await unlessDamaged(async () => {
+        const pooled = await unlessUnreadable(async () => {
           const { receivedAt, pinned, batch } = decodePoolBatch(unseal('pool batch', key, value))
           return { batch: this.openBatch(batch), receivedAt, pinned }
         })
@@ -142,7 +142,7 @@ function isDamage(error: unknown): boolean {
   return code === 'corrupted' || code === 'LEVEL_CORRUPTION'
 }
 
-async function unlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> {
+async function unlessUnreadable<T>(read: () => Promise<T>): Promise<T | undefined> {
   try {
     return await read()
   } catch (error) {

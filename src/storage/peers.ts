@@ -3,7 +3,7 @@
 // node.
 import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
-import { corrupted, StorageError } from './errors.ts'
+import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { metaKeys } from './keys.ts'
 import { unseal } from './sealed.ts'
@@ -61,8 +61,10 @@ export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
 
 /** The list, wherever it is. A damaged one is none, since the bootstrap addresses are there too. */
 export async function findPeers(store: KeyValueStore, file: PeerFile): Promise<KnownPeer[]> {
-  const inFile = await unlessDamaged(() => file.load())
-  return inFile ?? (await unlessDamaged(() => peersInDatabase(store))) ?? []
+  const inFile = await file
+    .load()
+    .catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
+  return inFile ?? unlessDamaged(() => peersInDatabase(store)) ?? []
 }
 
 /** Brings the list out of the database into its file, once.
@@ -100,13 +102,4 @@ function isKnownPeer(value: unknown): value is KnownPeer {
     Array.isArray(addresses) &&
     addresses.every((address) => typeof address === 'string')
   )
-}
-
-async function unlessDamaged<T>(read: () => T | Promise<T>): Promise<T | undefined> {
-  try {
-    return await read()
-  } catch (error) {
-    if (error instanceof StorageError && error.code === 'corrupted') return undefined
-    throw error
-  }
 }

@@ -2,7 +2,7 @@
 // from `whole` on, and ids of blocks from `ids` on. The first write moves the chain's start, so after a crash the next run
 // can delete the remains.
 import { sha256Hex } from '../crypto/native/index.ts'
-import type { BatchId, BlockId, Height } from '../types/index.ts'
+import type { BatchId, BlockId, Height, KeptFrom } from '../types/index.ts'
 import { batchCountOf, openStoredBatch, readBlockIds } from './block-records.ts'
 import { checked } from './checked-store.ts'
 import { corrupted } from './errors.ts'
@@ -20,14 +20,6 @@ import {
 import type { MessageIndex } from './message-index.ts'
 import { decodeBatchPlace, decodeNumber, encodeNumber } from './records.ts'
 import { putLinkProof, readLinkProof } from './set-records.ts'
-
-/** The oldest things that a node keeps. */
-export interface KeptFrom {
-  /** First whole block. */
-  readonly whole: Height
-  /** First block of which the ids are known, at most `whole`. */
-  readonly ids: Height
-}
 
 /** Operations of one write, after which others get their turn. */
 const operationsMax = 2_000

@@ -51,3 +51,11 @@ export interface BlockContent {
   readonly batches: readonly Batch[]
   readonly messages: readonly SequencedMessage[]
 }
+
+/** The oldest things that a node keeps. */
+export interface KeptFrom {
+  /** First whole block. */
+  readonly whole: Height
+  /** First block of which the ids are known, at most `whole`. */
+  readonly ids: Height
+}

@@ -53,7 +53,7 @@ export const setBugs: readonly (PlantedBug & { readonly changes: readonly Change
         from: 'if (number !== set.number + 1)',
         to: 'if (number > set.number + 1)',
       },
-      { file: 'replica/blocks/refusals.ts', from: 'head.value.number > number', to: 'number >= 0' },
+      { file: 'replica/blocks/useless-messages.ts', from: 'head.value.number > number', to: 'number >= 0' },
     ],
   },
   {

@@ -49,7 +49,7 @@ test('a comment that begins with What, Of, Who or Where is found', () => {
 /** Words that a reader has to think about. Say who acts, or use the plain verb: prune, start over. */
 const unclear = /\b(whoever|anew|lets? go|letting go|all the same|of before|takes itself for)\b/i
 /** Comments that still have one of them. It may only fall. */
-const unclearMax = 32
+const unclearMax = 3
 
 test('comments use plain words', () => {
   const found = folders.flatMap(sourceFiles).flatMap((path) =>

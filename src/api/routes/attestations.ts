@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify'
 import { bytesToHex } from '../../codec/index.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { demandKept } from '../kept.ts'
+import { demandKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import {

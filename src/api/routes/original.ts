@@ -4,7 +4,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { ApiContext } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
-import { demandKept } from '../kept.ts'
+import { demandKept } from './pruned.ts'
 import { debugMessage, jsonBlock, jsonMessage, jsonStateRoot } from '../original-text.ts'
 import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'

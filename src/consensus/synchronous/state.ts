@@ -45,7 +45,7 @@ export interface Synchrony {
   cameMs: number
   /** When the current view was entered. */
   enteredMs: number
-  /** A1: no notarize, finalize or proposal is signed before. Infinite while the validator takes itself for away. */
+  /** A1: no notarize, finalize or proposal is signed before. Infinite while the validator counts itself as away. */
   presentFromMs: number
   /** σ: when the validator first held the last finalization, its own commitment, and commitments of power > f. */
   collectedMs?: number

@@ -32,7 +32,7 @@ export function beginTimes({ heardOf, synchrony }: TimedCore): void {
   if (synchrony.begunMs.length > heightsBehind + 1) synchrony.begunMs.shift()
 }
 
-/** A1: the validator takes itself for away. */
+/** A1: the validator counts itself as away. */
 export function goAway(synchrony: Synchrony): void {
   synchrony.presentFromMs = Number.POSITIVE_INFINITY
 }
@@ -94,7 +94,7 @@ export function rollCallMs({ collectedMs, presentFromMs, deltaMs }: Synchrony): 
     : Math.max(collectedMs + 2 * deltaMs, presentFromMs)
 }
 
-/** P1s, P2s: when a leader that lacks something proposes all the same. */
+/** P1s, P2s: when a leader that lacks something proposes without it. */
 export function proposalMs(
   { enteredMs, collectedMs, presentFromMs, deltaMs }: Synchrony,
   view: View,

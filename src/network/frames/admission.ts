@@ -7,6 +7,7 @@ import {
   type Frame,
   frameKindOf,
   heightOf,
+  heightsAhead,
   maxGossipFrameBytes,
   messageCountOf,
   protocolNumber,
@@ -41,9 +42,6 @@ export interface AdmissionOptions {
   readonly now: () => number
 }
 
-/** Frames are accepted for this many heights above the final one: the current height, and the next, whose commitments
- *  come with finalize votes (protocol §3.1). */
-export const heightsAhead = 2
 /** Most frames remembered as valid, at 100 bytes each. A second copy then costs only a hash. */
 const seenFrames = 20_000
 /** A node far behind gets all live traffic. It need not be told more often than this. */

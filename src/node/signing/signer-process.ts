@@ -65,7 +65,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
   const votingKey = publicKeyOf(votingSeed)
   const vrf = createVrfProver(vrfSeed)
   const validator = genesis.validators.find((each) => each.votingKey === votingKey)
-  // Whoever joined later is not in genesis, but has signed.
+  // A validator that joined later is not in genesis, but has signed.
   if (validator === undefined ? !existsSync(paths.signingRecord) : validator.vrfKey !== vrf.publicKey) {
     const reason = `${paths.keys}: these are no validator's keys of "${genesis.chainId}"`
     throw new HomeError('wrong-keys', `${reason}; who joins signs with the keys of its node's home at first`)

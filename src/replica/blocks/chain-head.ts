@@ -22,7 +22,7 @@ import type {
 import type { Sets } from '../sets.ts'
 import { BatchesInHand } from './batches-in-hand.ts'
 import type { Executed } from './execution.ts'
-import { refusedWith } from './refusals.ts'
+import { refusedWith } from './useless-messages.ts'
 import { demandTrusted } from './trusted-block.ts'
 
 /** A final block and its effects, for everything that follows the chain. */

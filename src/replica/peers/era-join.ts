@@ -221,7 +221,7 @@ export class EraJoin {
   }
 
   /** The sets up to the second height after a block, and everybody convicted up to it. The set of the next height lists
-   *  those of before the block. */
+   *  those from before the block. */
   #setsAfter(final: FinalBlock, ids: HeaderWithIds['messageIds']) {
     const { height } = final.block.header
     const skipped = skippedOf(final, { sequence: ids, isDue: this.#isDueAt(height) })

@@ -12,7 +12,7 @@ export interface EraSourceOptions {
   readonly transport: Pick<Transport, 'peers' | 'reportPeer'>
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
-  /** Rounds after which nobody seems to have it. The chain has gone on meanwhile, and the caller begins anew. */
+  /** Rounds after which nobody seems to have it. The chain has gone on meanwhile, and the caller starts over. */
   readonly roundsMax?: number
 }
 

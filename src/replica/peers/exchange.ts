@@ -114,7 +114,7 @@ export class Exchange {
     await Promise.all(asked)
   }
 
-  /** Call with every status of a peer, whoever asked for it. */
+  /** Call with every status of a peer, also one that the peer told by itself. */
   takeStatus(peer: PeerId, status: PeerStatus): void {
     const { core, heights, sync, links, awaited, onStatus } = this.#options
     heights.note(peer, status)
@@ -138,7 +138,7 @@ export class Exchange {
     this.#readSignedBlock(blockId)
   }
 
-  /** The core lets go of a block some views after its own, and a notarization can still appear later. Then perhaps no
+  /** The core forgets a block some views after its own, and a notarization can still appear later. Then perhaps no
    *  honest validator has the block but on disk, and every leader has to repeat it. */
   #readSignedBlock(blockId: BlockId): void {
     const { core, inputs, signedBlocks, onFatal } = this.#options

@@ -2,14 +2,11 @@
 // batch-fetcher.ts fetches. A liar can sign endless lists of batches that do not exist. So only the heights that gossip
 // accepts count, and only the first list of each validator and height, and invented batches never crowd out those of
 // honest lists.
+import { heightsAhead } from '../../codec/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Height, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
 import type { BatchFetcher } from './batch-fetcher.ts'
-
-/** Heights above the final one that may have commitments: the current height, and the next, for which they are made
- *  ahead. */
-const heightsAhead = 2
 
 export interface MissingBatchesOptions {
   readonly store: Pick<ChainStore, 'batchHeights'>

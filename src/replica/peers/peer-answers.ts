@@ -112,7 +112,7 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
       }
     },
 
-    /** Final blocks as they are stored; none that this node has let go. */
+    /** Final blocks as they are stored; none that this node has pruned. */
     async *blocks({ from, count }: BlocksRequest): AsyncGenerator<Uint8Array, void> {
       for (let height = from; height < from + count; height++) {
         if (height < store.firstHeight) mark('a pruned block was asked for')

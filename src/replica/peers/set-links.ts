@@ -56,7 +56,7 @@ export class SetLinks {
     if (sets.newerRules !== undefined) return
     this.#isAsking = true
     this.#askedMs = nowMs
-    // Builds of before do not know the question.
+    // Earlier releases do not know the question.
     askPeer(this.#options, { peer, what: 'links to validator sets' }, () => this.#ask(peer))
       .catch(onFatal)
       .finally(() => {

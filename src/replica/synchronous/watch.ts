@@ -1,4 +1,4 @@
-// Parts that only the synchronous model has: a validator that takes itself for away (protocol A1), and forks (X1, X2).
+// Parts that only the synchronous model has: a validator that counts itself as away (protocol A1), and forks (X1, X2).
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Fork } from '../../storage/index.ts'

@@ -8,7 +8,7 @@ import {
   type StoredPage,
   type TriePageSource,
 } from '../../trie/ports.ts'
-import { corrupted, StorageError } from '../errors.ts'
+import { corrupted, type StorageError, unlessDamaged } from '../errors.ts'
 
 /** Bytes read at a time when going through the log, and for a single page, which is shorter. */
 const chunkBytes = 256 * 1024
@@ -63,6 +63,7 @@ function firstPageIn(chunk: Buffer, id: number): Uint8Array {
 function pagesIn(chunk: Buffer, id: number): StoredPage[] {
   const pages: StoredPage[] = []
   for (let at = 0; at < chunk.length; ) {
+    // The reader meets a damaged page again at its turn, and reports it then.
     const bytes = at === 0 ? pageIn(chunk, 0, id) : unlessDamaged(() => pageIn(chunk, at, id + at))
     if (bytes === undefined) break
     pages.push({ id: id + at, bytes })
@@ -86,16 +87,6 @@ function pageIn(chunk: Buffer, at: number, id: number): Uint8Array | undefined {
   const page = new Uint8Array(chunk.buffer, chunk.byteOffset + start, end - start)
   if (chunk.readUInt32BE(end) === checksumOf(page, id)) return page
   throw corrupted(`trie page ${id}`, 'its checksum is wrong')
-}
-
-/** The reader meets the damaged page again at its turn, and reports it then. */
-function unlessDamaged<T>(read: () => T): T | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof StorageError && error.code === 'corrupted') return undefined
-    throw error
-  }
 }
 
 export function setChecksums({ firstId, bytes }: PagePiece): void {

@@ -20,7 +20,7 @@ const firstKept = 9
 const heightMax = 16
 const heights = Array.from({ length: heightMax - firstKept + 1 }, (_, at) => firstKept + at)
 
-/** A chain with eras whose first blocks were let go, and everything else that a node may have. */
+/** A chain with eras whose first blocks were pruned, and everything else that a node may have. */
 async function everyKind(disk: MemoryStore): Promise<ChainBuilder> {
   const chain = await ChainBuilder.create({ store: disk, partMessages })
   await chain.addBlock({ messages: [chain.evidenceMessage(3)] })

@@ -1,6 +1,6 @@
 // Refusals for blocks that a node has pruned (`history: eras`): 410, with the first height that it has.
-import { ApiError } from './errors.ts'
-import type { ChainPort } from './ports.ts'
+import { ApiError } from '../errors.ts'
+import type { ChainPort } from '../ports.ts'
 
 /** @throws ApiError `pruned` if this node had the block of a height and has it no more. */
 export function demandKept(ports: Pick<ChainPort, 'firstHeight'>, height: number): void {
