@@ -1,5 +1,5 @@
 // A reporter for node:test. It shows failures in full, and a count of what has run instead of each passed test. It
-// writes counts, the reasons of skipped tests and the seconds of each file as JSON to the file named by
+// writes counts, failures, the reasons of skipped tests and the seconds of each file as JSON to the file named by
 // TEST_SUMMARY_FILE. TEST_SUITE is its name, TEST_FILES the number of its files.
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
@@ -7,7 +7,7 @@ import { inspect } from 'node:util'
 import { Progress } from './progress.mjs'
 
 export default async function* report(events) {
-  const summary = { passed: 0, failed: 0, skipped: [], seconds: {} }
+  const summary = { passed: 0, failed: 0, failures: [], skipped: [], seconds: {} }
   const progress = new Progress()
   const { TEST_SUITE: suite, TEST_FILES: filesCount } = process.env
   let filesDone = 0
@@ -32,6 +32,7 @@ export default async function* report(events) {
       summary.passed += 1
     } else {
       summary.failed += 1
+      summary.failures.push(titleOf(data))
       progress.clear()
       yield describeFailure(data)
     }
@@ -48,8 +49,11 @@ function isContainer({ name, file, details, nesting }) {
   return nesting === 0 && details.error === undefined && file?.endsWith(name) === true
 }
 
-function describeFailure({ name, file, line, details }) {
-  const place = file === undefined ? '' : ` (${relative(process.cwd(), file)}:${line})`
-  const error = details.error?.cause ?? details.error
-  return `\nFAILED ${name}${place}\n${inspect(error, { colors: process.stdout.isTTY })}\n\n`
+function titleOf({ name, file, line }) {
+  return file === undefined ? name : `${name} (${relative(process.cwd(), file)}:${line})`
+}
+
+function describeFailure(data) {
+  const error = data.details.error?.cause ?? data.details.error
+  return `\nFAILED ${titleOf(data)}\n${inspect(error, { colors: process.stdout.isTTY })}\n\n`
 }

@@ -83,7 +83,7 @@ async function runSuite({ name, folder, concurrency, timeoutMs }, total) {
   const { code } = await run(args, { env: { ...env, NODE_COMPILE_CACHE: compiled } })
   const summary = existsSync(summaryPath)
     ? JSON.parse(readFileSync(summaryPath, 'utf8'))
-    : { passed: 0, failed: 1, skipped: [], seconds: {} }
+    : { passed: 0, failed: 1, failures: [], skipped: [], seconds: {} }
   rmSync(scratch, { recursive: true })
   if (code !== 0 && summary.failed === 0) summary.failed = 1
 
@@ -95,6 +95,8 @@ async function runSuite({ name, folder, concurrency, timeoutMs }, total) {
   const slowest = Object.entries(summary.seconds).sort((a, b) => b[1] - a[1])
   const shown = slowest.slice(0, slowestShown).map(([file, seconds]) => `${file} ${Math.round(seconds)} s`)
   console.log(`  slowest: ${shown.join(', ')}`)
+  // Their errors may be many screens further up.
+  for (const title of summary.failures) console.log(`  failed: ${title}`)
   return summary.failed === 0
 }
 
