@@ -102,8 +102,8 @@
 # socket on this machine, or its address elsewhere. off: the keys of this home. (DISEQ_SIGNER)
 #signer: off
 
-# Whether this validator signs for contracts on Ethereum that blocks are final, when somebody asks
-# (docs/ethereum.md). It needs the keys of this home, not a signer. (DISEQ_ATTEST)
+# Whether this validator signs for contracts on Ethereum: final blocks when somebody asks, and each change of
+# the validators (docs/ethereum.md). (DISEQ_ATTEST)
 #attest: off
 
 # --- Use of the machine ---

@@ -1,39 +1,55 @@
-// Makes the contract that knows what is final in a local EVM, and asks it about a message. docs/ethereum.md has the commands
-// that write both files.
+// Runs what `diseq attest` printed in a new local EVM: one transaction for each line of the files, in their order. A call goes
+// to the contract that has its function. docs/ethereum.md has the commands that write the files.
 //
 // npx node examples/contract.mjs contract.txt call.txt
 import { readFileSync } from 'node:fs'
 import { createVM } from '@ethereumjs/vm'
 import { keccak_256 } from '@noble/hashes/sha3.js'
 
-const [creation, call] = process.argv
-  .slice(2)
-  .map((file) => Buffer.from(readFileSync(file, 'utf8').trim().slice(2), 'hex'))
-if (call === undefined) throw new Error('the files of the contract and of the call are needed')
+const lines = process.argv.slice(2).flatMap((file) => readFileSync(file, 'utf8').match(/0x\w+/g) ?? [])
+if (lines.length === 0) throw new Error('the files of the contract and of the calls are needed')
 
+const contracts = ['DiseqLightClient', 'OrderedInbox'].map((name) =>
+  JSON.parse(readFileSync(new URL(`../contracts/${name}.json`, import.meta.url), 'utf8')),
+)
+const addresses = new Map()
 const { evm } = await createVM()
-const gasLimit = 10_000_000n
-const { createdAddress: to, execResult: made } = await evm.runCall({ data: creation, gasLimit })
-if (made.exceptionError !== undefined) throw new Error(`no contract: ${errorOf(made.returnValue)}`)
 
-const { execResult } = await evm.runCall({ to, data: call, gasLimit })
-const answer = Buffer.from(execResult.returnValue)
-if (execResult.exceptionError !== undefined) console.log(`refused: ${errorOf(answer)}`)
-else {
-  // The ABI's form of id, height, index, namespace and data: 32 bytes each. The last two say where their bytes stand.
-  const fields = answer.subarray(32)
-  const numberAt = (at) => Number(fields.readBigUInt64BE(at + 24))
-  const textAt = (at) => fields.toString('utf8', at + 32, at + 32 + numberAt(at))
-  console.log(`final: block ${numberAt(32)}, place ${numberAt(64)}, "${textAt(numberAt(128))}"`)
+// In the ABI's form each value has 32 bytes. For bytes of any length these say where length and content stand.
+const numberAt = (bytes, at) => Number(bytes.readBigUInt64BE(at + 24))
+const textAt = (bytes, at) => bytes.toString('utf8', at + 32, at + 32 + numberAt(bytes, at))
+const sentences = {
+  finalMessage: ({ answer }) => {
+    const fields = answer.subarray(32)
+    return `final: block ${numberAt(fields, 32)}, place ${numberAt(fields, 64)}, "${textAt(fields, numberAt(fields, 128))}"`
+  },
+  record: () => 'recorded',
+  changeAttesters: ({ event }) => `believes the list of height ${numberAt(event, 0)}`,
+  accept: ({ event }) => `accepted: blocks ${numberAt(event, 0)} to ${numberAt(event, 32)}, messages: ${numberAt(event, 64)}`,
 }
 
-/** Name of a contract's error. */
-function errorOf(bytes) {
-  const { abi } = JSON.parse(readFileSync(new URL('../contracts/DiseqLightClient.json', import.meta.url), 'utf8'))
-  const isThis = ({ type, name, inputs }) =>
-    type === 'error' &&
-    Buffer.from(keccak_256(Buffer.from(`${name}(${inputs.map((input) => input.type).join(',')})`)))
-      .subarray(0, 4)
-      .equals(Buffer.from(bytes).subarray(0, 4))
-  return abi.find(isThis)?.name ?? 'for no reason that the contract names'
+for (const line of lines) console.log(await run(line))
+
+async function run(line) {
+  const data = Buffer.from(line.slice(2), 'hex')
+  const made = contracts.find(({ bytecode }) => line.startsWith(bytecode))
+  const called = itemOf('function', data)
+  const to = addresses.get(called?.contractName)
+  if (made === undefined && to === undefined) throw new Error('a call needs the file of its contract before it')
+  const { createdAddress, execResult } = await evm.runCall({ to, data, gasLimit: 10_000_000n })
+  const answer = Buffer.from(execResult.returnValue)
+  if (execResult.exceptionError !== undefined)
+    return `refused: ${itemOf('error', answer)?.name ?? 'for no reason that the contract names'}`
+  if (made === undefined) return sentences[called.name]({ answer, event: Buffer.from(execResult.logs?.[0]?.[2] ?? []) })
+  addresses.set(made.contractName, createdAddress)
+  return `${made.contractName} is at ${createdAddress}`
+}
+
+/** The function or error that the first four bytes name. */
+function itemOf(type, bytes) {
+  const selectorOf = ({ name, inputs }) =>
+    keccak_256(Buffer.from(`${name}(${inputs.map((input) => input.type).join(',')})`)).subarray(0, 4)
+  return contracts
+    .flatMap(({ contractName, abi }) => abi.map((item) => ({ ...item, contractName })))
+    .find((item) => item.type === type && bytes.subarray(0, 4).equals(selectorOf(item)))
 }

@@ -49,6 +49,7 @@ const statusOfCode = {
   'rate-limited': 429,
   internal: 500,
   busy: 503,
+  'no-validator': 503,
   'not-ready': 503,
   'pool-full': 503,
 } as const

@@ -1,7 +1,13 @@
 // Functions that the HTTP API needs from the node: read-only views, and submission of messages and of validators'
 // statements. The node implements them, and tests have a fake one. Receivers must not change any value, and no function
 // may throw because of a client's input: it returns a reason.
-import type { Attestation } from '../codec/index.ts'
+import type {
+  Attestation,
+  CardsAndLists,
+  NamespaceBlocks,
+  NamespaceRange,
+  SignedList,
+} from '../codec/index.ts'
 import type {
   BatchId,
   Block,
@@ -302,19 +308,33 @@ export interface ProofPort {
   receipt(ids: readonly MessageId[]): string
 }
 
-/** Validators' signatures of a block for contracts on Ethereum. */
-export interface AttestationsView {
-  readonly id: BlockId
-  readonly header: Uint8Array
+/** Validators' signatures of a statement for contracts on Ethereum. */
+export interface Attested {
   /** Power that a contract demands. */
   readonly threshold: number
   /** As they came, ascending by validator. */
   readonly attestations: readonly (Attestation & { readonly power: number })[]
+  /** Validators with power that answered without a signature, and those that did not answer. */
+  readonly declined: readonly number[]
+  readonly silent: readonly number[]
 }
 
+export interface AttestationsView extends Attested {
+  readonly id: BlockId
+  readonly header: Uint8Array
+}
+
+/** Undefined: there is no such final block. `busy`: too much is asked at once. */
+export type NotAttested = 'busy' | 'no-validator' | undefined
+
+/** Each of these asks the validators. */
 export interface AttestationPort {
-  /** Asks the validators. Undefined: there is no such final block. `busy`: too many blocks are asked about at once. */
-  attestations(height: Height): Promise<AttestationsView | 'busy' | undefined>
+  attestations(height: Height): Promise<AttestationsView | NotAttested>
+  /** The range may end before `to`. */
+  rangeAttestations(
+    blocks: NamespaceBlocks,
+  ): Promise<(Attested & { readonly range: NamespaceRange }) | NotAttested>
+  attesters(): Promise<(CardsAndLists & { readonly newest: SignedList | undefined }) | 'no-validator'>
 }
 
 export interface ApiPorts

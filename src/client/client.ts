@@ -1,12 +1,12 @@
 // A typed client of a node's /v1 API, for Node and browsers. It needs only fetch.
 import type { MessageId } from '../types/index.ts'
+import type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
 import { demandDuration } from './durations.ts'
 import { ClientError } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
 import { headersPath, limitText, namespacePaths, type Paths, setsPath } from './paths.ts'
 import {
-  type AttestationsReply,
   type BlockJson,
   type BlockReply,
   blockFromJson,
@@ -132,6 +132,23 @@ export class Client {
       isElsewhereAsked: true,
     })
     return reply.status === 404 ? undefined : bodyOf<AttestationsReply>(reply, 'attestations')
+  }
+
+  /** Signatures of validators for contracts on Ethereum over all messages of a namespace in the blocks from `from` on. The
+   *  range may end before `to`. Undefined if block `from` is not final. */
+  async rangeAttestations(
+    namespace: string,
+    { from, to }: { readonly from: number; readonly to?: number | undefined },
+  ): Promise<RangeAttestationsReply | undefined> {
+    const end = to === undefined ? '' : `&to=${to}`
+    const path = `/v1/attestations?namespace=${encodeURIComponent(namespace)}&from=${from}${end}`
+    const reply = await requestJson(this.#http, { path, isElsewhereAsked: true })
+    return reply.status === 404 ? undefined : bodyOf<RangeAttestationsReply>(reply, 'attestations')
+  }
+
+  /** Signed lists above the height `after`, by which contracts on Ethereum follow the validators. */
+  attesters({ after = 0 }: { readonly after?: number } = {}): Promise<AttestersReply> {
+    return this.#get(`/v1/attesters?after=${after}`, 'changes')
   }
 
   /** Proof of all changes of the validators in blocks above `after`, as the node sent it; undefined if there are none. A

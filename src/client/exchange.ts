@@ -100,9 +100,10 @@ export function errorOfReply({
       { node, status },
     )
   }
-  if (status === 503 || status === 429)
-    return new ClientError('busy', `${node} is busy: ${sentence}`, { node, status })
   const { type } = (body ?? {}) as { type?: unknown }
+  // A node without validators is not worth a wait while another one can be asked.
+  if ((status === 503 && type !== `${problemPrefix}no-validator`) || status === 429)
+    return new ClientError('busy', `${node} is busy: ${sentence}`, { node, status })
   const code = type === `${problemPrefix}other-chain` ? 'other-chain' : status >= 500 ? 'failed' : 'refused'
   return new ClientError(code, `${node} answered: ${sentence}`, { node, status })
 }

@@ -1,4 +1,5 @@
 // Everything that applications import to talk to a node.
+export type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
 export { fromBase64, toBase64 } from './base64.ts'
 export {
   Client,
@@ -10,7 +11,6 @@ export {
 export { ClientError, type ClientErrorCode, isPruned } from './errors.ts'
 export { type ProvenGroup, verifyGroup } from './group.ts'
 export type {
-  AttestationsReply,
   BlockHeader,
   BlockMessage,
   BlockReply,

@@ -155,27 +155,6 @@ export interface ValidatorReply {
   readonly signing?: SigningStatus
 }
 
-/** Signatures of validators that a block is final, for contracts on Ethereum. */
-export interface AttestationsReply {
-  readonly height: number
-  readonly id: BlockId
-  /** Base64 of its encoding. */
-  readonly header: string
-  /** Power that a contract demands. */
-  readonly threshold: number
-  /** Ascending by validator. The node does not check them. */
-  readonly attestations: readonly {
-    readonly validator: number
-    /** All bytes are in hex, without `0x`. */
-    readonly address: string
-    readonly power: number
-    /** The voting key's signature of the address. */
-    readonly card: string
-    /** The address's signature of the block. */
-    readonly signature: string
-  }[]
-}
-
 export interface BlockMessage {
   /** Place in the block. */
   readonly index: number

@@ -1,29 +1,29 @@
-// Bytes by which contracts on Ethereum know what is final (docs/ethereum.md): the list of those whose signatures count, and
-// a validator's word on a block.
-import type { Height, ValidatorIndex } from '../types/index.ts'
+// Bytes that contracts on Ethereum read (docs/ethereum.md): the list of those whose signatures count, and a namespace's
+// range. attest-requests.ts has the questions by which nodes collect signatures of them.
+import type { Hash, Height, ValidatorIndex } from '../types/index.ts'
 import { bytesToHex } from './hex.ts'
-import { maxValidators, signatureBytes } from './limits.ts'
-import { type Decoded, DecodeError, decodeAll } from './reader.ts'
+import { hashBytes, maxNamespaceBytes, maxValidators } from './limits.ts'
+import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
+import type { NetworkRules } from './rules.ts'
 import { ByteWriter } from './writer.ts'
 
-const addressBytes = 20
+export const ethereumAddressBytes = 20
+const entryBytes = ethereumAddressBytes + 8
+/** Most blocks of a range that nodes sign. */
+export const maxRangeBlocks = 1_000
 
-/** A validator's word, for contracts, that a block is final. */
-export interface Attestation {
+/** A validator's word that an address on Ethereum speaks for it. */
+export interface Card {
   readonly validator: ValidatorIndex
-  /** Its Ethereum address. */
   readonly address: Uint8Array
-  /** Its card: the voting key's signature of the address (kind `ethereum-address`). */
+  /** The voting key's signature of the address (kind `ethereum-address`). */
   readonly card: Uint8Array
-  /** The address's signature of the block, in the form that contracts take. */
-  readonly signature: Uint8Array
 }
 
-/** Asks who attests a final block. */
-export interface AttestRequest {
-  readonly height: Height
-  /** Whether the asked node asks all validators. Otherwise it answers for itself alone, so no question goes round. */
-  readonly isForAll: boolean
+/** A validator's signature of a statement. */
+export interface Attestation extends Card {
+  /** By the address, in the form that contracts take. */
+  readonly signature: Uint8Array
 }
 
 export interface Attester {
@@ -31,14 +31,56 @@ export interface Attester {
   readonly power: number
 }
 
-/** Size of `encodeAttestations` for one validator, and for all of the largest set. */
-const attestationBytes = 2 + addressBytes + 2 * signatureBytes
-export const attestRequestBytes = 9
-export const maxAttestationsBytes = 2 + maxValidators * attestationBytes
+/** The validators of the second height after `height` that have a card. */
+export interface AttesterList<Entry = Card & Attester> {
+  readonly height: Height
+  readonly threshold: number
+  readonly attesters: readonly Entry[]
+}
+
+export interface SignedList extends AttesterList {
+  /** Ascending by validator. */
+  readonly attestations: readonly Attestation[]
+}
+
+export interface NamespaceBlocks {
+  readonly namespace: string
+  readonly from: Height
+  readonly to: Height
+}
+
+/** All messages of a namespace in some blocks: their number, and the root over their ids in order. */
+export interface NamespaceRange extends NamespaceBlocks {
+  readonly count: number
+  readonly root: Hash
+}
+
+/** Power that a contract demands. In the synchronous model two quorums need not share an honest validator. */
+export function attestingThreshold({ thresholds }: Pick<NetworkRules, 'thresholds'>): number {
+  return thresholds.strong ?? thresholds.quorum
+}
+
+/** The list of a set, ascending by validator. A validator counts once, with the first of its cards. */
+export function attesterListOf(
+  height: Height,
+  rules: Pick<NetworkRules, 'powers' | 'thresholds'>,
+  cards: readonly Card[],
+): AttesterList {
+  const firsts = new Map([...cards].reverse().map((card) => [card.validator, card]))
+  const attesters = rules.powers.flatMap((power, validator) => {
+    const card = firsts.get(validator)
+    return power > 0 && card !== undefined ? [{ ...card, power }] : []
+  })
+  return { height, threshold: attestingThreshold(rules), attesters }
+}
+
+export function powerOfAttesters(attesters: readonly Pick<Attester, 'power'>[]): number {
+  return attesters.reduce((sum, { power }) => sum + power, 0)
+}
 
 /** The list that a contract believes, strictly ascending by address. Validators that name one address share an entry. */
 export function encodeAttesters(
-  { height, threshold }: { readonly height: Height; readonly threshold: number },
+  { height, threshold }: Pick<AttesterList, 'height' | 'threshold'>,
   attesters: readonly Attester[],
 ): Uint8Array {
   const powers = new Map<string, number>()
@@ -46,47 +88,48 @@ export function encodeAttesters(
     const name = bytesToHex(address)
     powers.set(name, (powers.get(name) ?? 0) + power)
   }
-  const writer = new ByteWriter(16 + 28 * powers.size).u64(height).u64(threshold)
+  const writer = new ByteWriter(16 + entryBytes * powers.size).u64(height).u64(threshold)
   for (const [address, power] of [...powers].sort(([a], [b]) => (a < b ? -1 : 1)))
-    writer.hex(address, addressBytes).u64(power)
+    writer.hex(address, ethereumAddressBytes).u64(power)
   return writer.finish()
 }
 
-/** Attestations ascending by validator, one of each. */
-export function encodeAttestations(attestations: readonly Attestation[]): Uint8Array {
-  const writer = new ByteWriter(2 + attestations.length * attestationBytes).u16(attestations.length)
-  for (const { validator, address, card, signature } of attestations)
-    writer.u16(validator).raw(address).raw(card).raw(signature)
-  return writer.finish()
-}
-
-export function decodeAttestations(bytes: Uint8Array): Decoded<Attestation[]> {
+export function decodeAttesters(bytes: Uint8Array): Decoded<AttesterList<Attester>> {
   return decodeAll(bytes, (reader) => {
-    let previous = -1
-    const size = { count: reader.u16(), maxCount: maxValidators, itemBytes: attestationBytes }
-    return reader.list(size, () => {
-      const validator = reader.u16()
-      if (validator <= previous) throw new DecodeError('validators are not strictly ascending')
-      previous = validator
-      const address = reader.raw(addressBytes)
-      return { validator, address, card: reader.raw(signatureBytes), signature: reader.raw(signatureBytes) }
+    const [height, threshold] = [reader.u64(), reader.u64()]
+    const count = Math.floor((bytes.length - reader.offset) / entryBytes)
+    let previous = '00'.repeat(ethereumAddressBytes)
+    const attesters = reader.list({ count, maxCount: maxValidators, itemBytes: entryBytes }, () => {
+      const address = reader.raw(ethereumAddressBytes)
+      if (bytesToHex(address) <= previous) throw new DecodeError('addresses are not strictly ascending')
+      previous = bytesToHex(address)
+      return { address, power: reader.u64() }
     })
+    return { height, threshold, attesters }
   })
 }
 
-export function encodeAttestRequest({ height, isForAll }: AttestRequest): Uint8Array {
-  return new ByteWriter(attestRequestBytes)
-    .u64(height)
-    .u8(isForAll ? 1 : 0)
-    .finish()
+/** A text that is equal for lists that differ only in their heights. */
+export function contentOfList({ threshold, attesters }: AttesterList<Attester>): string {
+  return bytesToHex(encodeAttesters({ height: 0, threshold }, attesters))
 }
 
-export function decodeAttestRequest(bytes: Uint8Array): Decoded<AttestRequest> {
-  return decodeAll(bytes, (reader) => {
-    const height = reader.u64()
-    const flag = reader.u8()
-    if (height === 0) throw new DecodeError('genesis needs no attestation')
-    if (flag > 1) throw new DecodeError('neither yes nor no')
-    return { height, isForAll: flag === 1 }
-  })
+export function encodeRange({ namespace, from, to, count, root }: NamespaceRange): Uint8Array {
+  return new ByteWriter().text(namespace).u64(from).u64(to).u32(count).hex(root, hashBytes).finish()
+}
+
+export function decodeRange(bytes: Uint8Array): Decoded<NamespaceRange> {
+  return decodeAll(bytes, (reader) => ({
+    ...readNamespaceBlocks(reader),
+    count: reader.u32(),
+    root: reader.hex<Hash>(hashBytes),
+  }))
+}
+
+export function readNamespaceBlocks(reader: ByteReader): NamespaceBlocks {
+  const namespace = reader.text(1, maxNamespaceBytes)
+  const [from, to] = [reader.u64(), reader.u64()]
+  if (from === 0 || to < from || to - from >= maxRangeBlocks)
+    throw new DecodeError(`not 1 to ${maxRangeBlocks} blocks above genesis`)
+  return { namespace, from, to }
 }

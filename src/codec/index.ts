@@ -1,4 +1,5 @@
 // Value <-> bytes in one canonical form, with a limit on every field.
+export * from './attest-requests.ts'
 export * from './attestation.ts'
 export * from './block-ids.ts'
 export { demandBytes, isBytes } from './bytes.ts'

@@ -2,14 +2,20 @@
 // and network/requests/asking.ts sends and answers requests by them. `Answers` names the one method that a row needs.
 import type { Genesis, PeerId } from '../types/index.ts'
 import {
-  type Attestation,
-  attestRequestBytes,
-  decodeAttestations,
+  type AttestReply,
+  type CardsAndLists,
+  decodeAttestReply,
   decodeAttestRequest,
-  encodeAttestations,
+  decodeCardsAndLists,
+  decodeKeptListsRequest,
+  encodeAttestReply,
   encodeAttestRequest,
-  maxAttestationsBytes,
-} from './attestation.ts'
+  encodeCardsAndLists,
+  encodeKeptListsRequest,
+  maxAttestReplyBytes,
+  maxAttestRequestBytes,
+  maxKeptListsBytes,
+} from './attest-requests.ts'
 import {
   decodeHeaderWithIds,
   decodeIdsRequest,
@@ -141,18 +147,31 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       records: (reply: SetsReply) => [encodeSetsReply(reply)],
       read: decodeSetsReply,
     },
-    /** Signatures for contracts on Ethereum that a block is final: the asked node's own, or those of all validators. */
+    /** Signatures for contracts on Ethereum: the asked node's own, or those of all validators. */
     attest: {
-      requestMaxBytes: attestRequestBytes,
-      recordMaxBytes: maxAttestationsBytes,
+      requestMaxBytes: maxAttestRequestBytes,
+      recordMaxBytes: maxAttestReplyBytes,
       // Time for a block that the peer does not have yet, and to ask all others.
       timeoutMs: 8_000,
-      inboundPerPeer: 2,
-      inboundMax: 32,
+      // A node asks four questions for its users and one about a list at once, and the next while these still close.
+      inboundPerPeer: 10,
+      inboundMax: 64,
       encode: encodeAttestRequest,
       decode: decodeAttestRequest,
-      records: (attestations: readonly Attestation[]) => [encodeAttestations(attestations)],
-      read: decodeAttestations,
+      records: (reply: AttestReply) => [encodeAttestReply(reply)],
+      read: decodeAttestReply,
+    },
+    /** Cards of validators, and the signed lists of attesters that a node keeps. The asker verifies them. */
+    attesters: {
+      requestMaxBytes: maxAttestRequestBytes,
+      recordMaxBytes: maxKeptListsBytes,
+      timeoutMs: 5_000,
+      inboundPerPeer: 2,
+      inboundMax: 32,
+      encode: encodeKeptListsRequest,
+      decode: decodeKeptListsRequest,
+      records: (kept: CardsAndLists) => [encodeCardsAndLists(kept)],
+      read: (record: Uint8Array) => decodeCardsAndLists(record),
     },
     /** Headers and ids of consecutive blocks from a height down; fewer if the peer has no more. The asker verifies
      *  them. */

@@ -1,3 +1,14 @@
 // Calls of the contracts in contracts/, for programs that talk to Ethereum (`diseq/ethereum`).
-export { type AttestedMessage, attestedMessage } from './attested-message.ts'
-export { type FirstAttesters, firstAttesters } from './first-attesters.ts'
+export { decodeAttesters, maxNamespaceBytes, maxRangeBlocks } from '../codec/index.ts'
+export {
+  type AttestedBatch,
+  type AttestedBlock,
+  type AttestedCall,
+  type AttestedMessage,
+  attestedBatch,
+  attestedBlock,
+  attestedMessage,
+} from './attested.ts'
+export { type AttesterChanges, attesterChanges } from './attester-changes.ts'
+export { attesterList, type CheckedList } from './attester-list.ts'
+export { inboxConstructorData } from './inbox.ts'

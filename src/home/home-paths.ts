@@ -27,6 +27,8 @@ export interface HomePaths {
   readonly signerSocket: string
   /** Two final blocks of one height, if the node met them, and the one that its operator chose. */
   readonly forks: string
+  /** Cards and signed lists of the validators that sign for contracts on Ethereum. */
+  readonly attesters: string
   /** Addresses at which peers were last reached. */
   readonly peers: string
   /** Says where the home went, in its old place. */
@@ -60,6 +62,7 @@ export function homePaths(home: string): HomePaths {
     signingRecord: behindLinks(join(home, 'signing-record')),
     signerSocket: join(home, 'signer.sock'),
     forks: join(home, 'forks.json'),
+    attesters: join(home, 'attesters.json'),
     peers: join(home, 'peers.json'),
     movedTo: join(home, 'MOVED'),
     log: join(home, 'node.log'),

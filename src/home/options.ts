@@ -133,7 +133,7 @@ const options = {
   }),
   attest: option(oneOf(['off', 'on']), 'off', signing, {
     description:
-      'Whether this validator signs for contracts on Ethereum that blocks are final, when somebody asks (docs/ethereum.md). It needs the keys of this home, not a signer.',
+      'Whether this validator signs for contracts on Ethereum: final blocks when somebody asks, and each change of the validators (docs/ethereum.md).',
   }),
   history: option(oneOf(['all', 'eras']), 'all', machine, {
     description:

@@ -12,6 +12,7 @@ import {
   VerifyingThread,
   wantsTrieThread,
 } from '../threads/index.ts'
+import { openAttesterFile } from './attester-file.ts'
 import { systemClock, wakelessClock } from './clock.ts'
 import { ClockWatch } from './clock-watch.ts'
 import { networkHandlerOf, transportOf } from './network-ports.ts'
@@ -49,7 +50,8 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
   replica = await Replica.open({
     ...{ genesis, sets, checkpoint, store, keys, signing, log },
     settings: config,
-    attestingKey: home.attestingKey,
+    attestingKey: config.attest === 'on' ? await role.attestingKey() : undefined,
+    attesterStore: await openAttesterFile(home.paths.attesters, genesis.hash, log),
     transport: transportOf(network),
     verifier: network.verifier,
     ...threadsOf(home, network),

@@ -5,7 +5,7 @@ import { readNodeSeed } from '../home/keys.ts'
 import type { NodeConfig } from '../home/options.ts'
 import { readSentFile } from '../home/sent-json.ts'
 import { Sets } from '../replica/index.ts'
-import type { AttestingKey, Log } from '../replica/ports.ts'
+import type { Log } from '../replica/ports.ts'
 import { type ChainStore, NodeRecordFile, type OldDatabase, type PeerFile } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import { checkpointOf } from './history/checkpoint.ts'
@@ -14,7 +14,6 @@ import type { NodeMetrics } from './metrics/node-metrics.ts'
 import { timedFile } from './metrics/timed-storage.ts'
 import { openFileLimit, sharesOf } from './open-files.ts'
 import type { Parts } from './parts.ts'
-import { attestingKeyOf } from './signing/attesting-key.ts'
 import { type NodeBasis, openSigning, type Role } from './signing/own-keys.ts'
 import { reachSigner } from './signing/remote-signer.ts'
 
@@ -47,8 +46,6 @@ export interface OpenHome extends NodeContext {
   readonly checkpoint: Checkpoint | undefined
   readonly sets: Sets
   readonly role: Role
-  /** Undefined if the node does not sign for contracts on Ethereum. */
-  readonly attestingKey: AttestingKey | undefined
   /** Most files that the process may have open. */
   readonly fileLimit: number
 }
@@ -56,7 +53,6 @@ export interface OpenHome extends NodeContext {
 /** @throws HomeError or StorageError. */
 export async function openHome(node: NodeContext): Promise<OpenHome> {
   const { home, log, metrics, parts, fail } = node
-  const attestingKey = attestingKeyOf(home, node.config)
   const fileLimit = openFileLimit()
   const paths = homePaths(home)
   const genesis = readGenesisFile(paths.genesis)
@@ -76,7 +72,6 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     checkpoint,
     sets,
     role,
-    attestingKey,
     fileLimit,
   }
 }

@@ -4,7 +4,7 @@ import type { SyncPorts } from '../sync/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import type { openStateTrie, TrieSettings } from './blocks/open-trie.ts'
 import type { OldBlocks } from './peers/old-blocks.ts'
-import type { AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
+import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
 import type { Sets } from './sets.ts'
 import type { Schemes } from './signature-schemes.ts'
 import type { ForkStore } from './synchronous/forks.ts'
@@ -39,6 +39,8 @@ export interface ReplicaOptions {
   readonly signing: AnySigning | undefined
   /** Undefined if the node does not sign for contracts on Ethereum. */
   readonly attestingKey?: AttestingKey | undefined
+  /** By default the lists of attesters are forgotten with the process. */
+  readonly attesterStore?: AttesterStore
   readonly transport: Transport
   readonly verifier: Verifier
   /** By default the native schemes. */

@@ -5,13 +5,13 @@ import { createState } from '../consensus/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { StateTrie } from '../trie/index.ts'
 import type { Batch, BlockId, Height } from '../types/index.ts'
+import { Attesting } from './attesting/attesting.ts'
 import { BatchesInHand } from './blocks/batches-in-hand.ts'
 import { BlockPace } from './blocks/block-pace.ts'
 import { BlockWork } from './blocks/block-work.ts'
 import { ChainHead, type FinalEvent } from './blocks/chain-head.ts'
 import { BlockExecution } from './blocks/execution.ts'
 import type { ReplicaOptions } from './options.ts'
-import { Attesting } from './peers/attesting.ts'
 import { AwaitedBlocks } from './peers/awaited-blocks.ts'
 import { BatchFetcher } from './peers/batch-fetcher.ts'
 import { menderOf } from './peers/block-mender.ts'
@@ -70,12 +70,13 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   const mempool = openPool({ sets, settings, nextHeight: state.height + 1 })
   const batches = new BatchesInHand(mempool)
   const head = new ChainHead({ ...options, mempool, batches, selfAt, state, trie })
+  const verifySigned = verifySignedOf(genesis, schemes)
   return {
-    attesting: new Attesting({ ...options, head }),
+    attesting: new Attesting({ ...options, head, verifySigned }),
     ...{ ...options, standing, selfAt, inputs, timers, mempool, batches, head },
     blockPace: new BlockPace(),
     core: createState(head.context().voters, deltaMs),
-    verifySigned: verifySignedOf(genesis, schemes),
+    verifySigned,
   }
 }
 

@@ -1,11 +1,11 @@
 // Functions that a replica needs from outside: time, other nodes, keys. A node implements them in node/clock.ts,
 // node/network-ports.ts, node/signing/own-keys.ts and network/frames/verify.ts; the simulator has its own. Storage comes as a
 // ChainStore and a SigningRecord, which have small ports of their own.
-import type { Ask, FinalBlock, Frame, RequestName, SetRules } from '../codec/index.ts'
+import type { Ask, CardsAndLists, FinalBlock, Frame, RequestName, SetRules } from '../codec/index.ts'
 import type { Input } from '../consensus/index.ts'
+import type { StatementKind } from '../crypto/domain.ts'
 import type {
   Batch,
-  BlockId,
   Certificate,
   PeerId,
   PublicKey,
@@ -74,8 +74,15 @@ export interface AttestingKey {
   readonly address: Uint8Array
   /** The voting key's signature of the address (kind `ethereum-address`). */
   readonly card: Uint8Array
-  /** Signs that a block is final. */
-  readonly sign: (blockId: BlockId) => Uint8Array
+  /** Signs a statement about this chain. Rejects if a signer apart cannot be reached. */
+  readonly sign: (kind: StatementKind, bytes: Uint8Array) => Promise<Uint8Array>
+}
+
+/** Cards and signed lists of attesters on disk. */
+export interface AttesterStore {
+  /** Content at the start. */
+  readonly known: CardsAndLists
+  save(kept: CardsAndLists): Promise<void>
 }
 
 export interface Keys {

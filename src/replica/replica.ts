@@ -8,6 +8,7 @@ import type { HeightWindow } from '../network/ports.ts'
 import type { Thresholds } from '../quorum/index.ts'
 import type { StateTrie } from '../trie/index.ts'
 import type { Batch, BatchId, Evidence, Height, Message, PeerId, ValidatorIndex } from '../types/index.ts'
+import type { Attesting } from './attesting/attesting.ts'
 import type { ChainHead, FinalEvent } from './blocks/chain-head.ts'
 import { openStateTrie } from './blocks/open-trie.ts'
 import type { ReplicaOptions } from './options.ts'
@@ -15,7 +16,6 @@ import { type Parts, partsOf } from './parts.ts'
 import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
 import { oldBlocksSource } from './peers/old-blocks.ts'
-import type { Attesting } from './peers/attesting.ts'
 import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
@@ -165,6 +165,7 @@ export class Replica {
     witnesses?.start()
     if (oldBlocks !== undefined) sync.onPeerHeight(oldBlocksSource, oldBlocks.tipHeight)
     synchrony?.start()
+    this.attesting.lists.start()
   }
 
   /** Resolves when running writes are done. Nothing new begins afterwards. */
@@ -176,6 +177,7 @@ export class Replica {
     for (const part of [exchange, sync, fetcher, submissions, admission]) part.stop()
     await driver.stop()
     await work.stop()
+    await this.attesting.lists.stop()
     await this.trie.close()
   }
 
@@ -302,6 +304,7 @@ export class Replica {
     else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
     awaited.look()
     links.onHeight()
+    this.attesting.lists.onFinal()
     submissions.onFinal(batchIds.length)
     evidence.offer()
     poolWork.tell()

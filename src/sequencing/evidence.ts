@@ -36,7 +36,7 @@ type EvidenceFault = 'unknown-validator' | 'not-canonical' | 'no-conflict' | 'ba
 
 /** Whether `signature` was made with `key` over `bytes`, in the signing domain of `kind` and of the chain's genesis. */
 export type VerifySigned = (signed: {
-  readonly kind: SignedKind | SetSignatureKind
+  readonly kind: SignedKind | SetSignatureKind | 'ethereum-address'
   readonly bytes: Uint8Array
   readonly signature: Uint8Array
   readonly key: PublicKey

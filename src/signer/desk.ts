@@ -25,6 +25,10 @@ export interface SignerDeskOptions extends Omit<Introduction, 'entries'> {
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
   readonly vouch: (peer: PeerId) => SignedVoucher
+  /** The validator's key for contracts on Ethereum. Without it questions about that are refused. */
+  readonly attestingKey?: Answer<'card'> & {
+    readonly sign: (kind: Asked<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>
+  }
   /** Whether the validator's voting key made this signature. */
   readonly isOwn: (signed: SignedPayload) => boolean
   readonly log: SignerLog
@@ -77,7 +81,15 @@ export class SignerDesk {
       return null
     },
     vouch: async ({ peer }) => this.#options.vouch(peer),
+    card: async () => ({ address: this.#attestingKey.address, card: this.#attestingKey.card }),
+    attest: async ({ kind, bytes }) => this.#attestingKey.sign(kind, bytes),
     state: async () => null,
+  }
+
+  get #attestingKey(): NonNullable<SignerDeskOptions['attestingKey']> {
+    const { attestingKey } = this.#options
+    if (attestingKey === undefined) throw new Error('the signer has no key for contracts on Ethereum')
+    return attestingKey
   }
 
   async #greet(hello: Asked<'hello'>, client: Client): Promise<Introduction> {

@@ -64,6 +64,12 @@ export const questions = {
   vouch: row<{ readonly peer: PeerId }, SignedVoucher>(
     ({ peer }) => typeof peer === 'string' && peer.length < 256,
   ),
+  /** The validator's address on Ethereum, and the voting key's signature of it. */
+  card: row<object, { readonly address: Uint8Array; readonly card: Uint8Array }>(() => true),
+  /** A statement for contracts on Ethereum. The signer has no blocks, so it takes the node's word for it. */
+  attest: row<{ readonly kind: (typeof statementKinds)[number]; readonly bytes: Uint8Array }, Uint8Array>(
+    ({ kind, bytes }) => statementKinds.some((each) => each === kind) && bytes instanceof Uint8Array,
+  ),
   /** The state comes with every answer. */
   state: row<object, null>(() => true),
 } as const
@@ -74,6 +80,7 @@ export type Asked<Q extends Ask> = Types<Q>['asked']
 export type Answer<Q extends Ask> = Types<Q>['answer']
 export type Question<Q extends Ask = Ask> = { [Each in Q]: { readonly ask: Each } & Asked<Each> }[Q]
 
+const statementKinds = ['block', 'batch', 'attesters'] as const
 const signedKinds: readonly SignedKind[] = ['pool-commitment', 'proposal', 'notarize', 'nullify', 'finalize']
 
 function isCount(field: unknown): boolean {

@@ -140,6 +140,9 @@ export class FakeNode implements ApiPorts {
     return this.attestationsOf.get(height)
   }
 
+  rangeAttestations: ApiPorts['rangeAttestations'] = async () => undefined
+  attesters: ApiPorts['attesters'] = async () => ({ cards: [], lists: [], newest: undefined })
+
   receipt(ids: readonly MessageId[]): string {
     const signature = bytesToHex(signatureOf('receipt'))
     const body = { type: 'diseq/1/receipt', node: hashOf('node'), time: genesisTime, finalHeight: 0, ids }

@@ -91,6 +91,22 @@ export class Contract {
     this.gas = gas
   }
 
+  /** Its address as an argument. */
+  get word(): AbiValue {
+    return { word: Buffer.concat([Buffer.alloc(12), this.address.bytes]) }
+  }
+
+  /** The result of a function without arguments that returns a number. */
+  async number(name: string): Promise<number> {
+    return Number(Buffer.from((await this.call(name)).returned).readBigUInt64BE(24))
+  }
+
+  /** The same for one that returns bytes. */
+  async bytes(name: string): Promise<Buffer> {
+    const returned = Buffer.from((await this.call(name)).returned)
+    return returned.subarray(64, 64 + returned.readUInt32BE(60))
+  }
+
   /** Sends a transaction to a function, also to one that only reads: its gas is what another contract would pay. */
   call(name: string, ...values: readonly AbiValue[]): Promise<Outcome> {
     const found = this.#artifact.abi.find((item) => item.type === 'function' && item.name === name)
@@ -110,7 +126,8 @@ export function creationOf({ bytecode }: Artifact, ...values: readonly AbiValue[
 function errorOf({ abi }: Artifact, returned: Uint8Array): string | undefined {
   const selector = Buffer.from(returned.subarray(0, 4))
   if (selector.toString('hex') === '4e487b71') return 'Panic'
-  const errors = abi.filter(({ type }) => type === 'error')
+  // An inbox passes on the errors of the contract that it believes.
+  const errors = [...abi, ...artifactOf('DiseqLightClient').abi].filter(({ type }) => type === 'error')
   return errors.find((item) => selector.equals(selectorOf(item)))?.name
 }
 

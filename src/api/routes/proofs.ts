@@ -16,7 +16,7 @@ const tags = ['proofs']
 const maxHeaders = 1_000
 const maxNamespaceBlocks = 1_000
 
-const namespaceParam = {
+export const namespaceParam = {
   type: 'string',
   minLength: 1,
   maxLength: maxNamespaceBytes,
@@ -235,7 +235,7 @@ function sendProof(reply: FastifyReply, text: string | undefined, absent: string
   return sendJson(reply, text)
 }
 
-function demandNamespace(namespace: string): void {
+export function demandNamespace(namespace: string): void {
   if (namespace.isWellFormed() && Buffer.byteLength(namespace) <= maxNamespaceBytes) return
   throw new ApiError('invalid-parameter', `A namespace has 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
 }

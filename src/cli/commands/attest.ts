@@ -1,28 +1,14 @@
-// `diseq attest`: prints the data of calls for the contract on Ethereum that knows what is final (docs/ethereum.md).
-import { readFileSync } from 'node:fs'
-import type { Command } from 'commander'
-import { Client } from '../../client/index.ts'
-import { attestedMessage, firstAttesters } from '../../ethereum/index.ts'
-import {
-  type CommonOptions,
-  type Context,
-  hashOf,
-  newCommand,
-  nodeOption,
-  noteIdleOptions,
-} from '../command.ts'
-import { Failure, UsageError } from '../errors.ts'
-import { readTrust } from '../genesis-trust.ts'
-import type { Terminal } from '../terminal.ts'
-import { whyNotFinal } from './proof.ts'
+// `diseq attest`: prints the data of transactions for the contracts on Ethereum that know what is final (docs/ethereum.md).
+import { type Command, InvalidArgumentError } from 'commander'
+import { decodeAttesters, maxNamespaceBytes, maxRangeBlocks } from '../../ethereum/index.ts'
+import { plainHex } from '../../home/text.ts'
+import { type Context, hashOf, integerOption, newCommand, nodeOption, noteIdleOptions } from '../command.ts'
+import { UsageError } from '../errors.ts'
+import { printInbox, printMessage, printRange, printRecord } from './attest/calls.ts'
+import { printChanges, printCheck, printList } from './attest/lists.ts'
+import type { AttestOptions } from './attest/output.ts'
 
-interface Options extends CommonOptions {
-  readonly node: string
-  readonly contract?: true
-  readonly genesis?: string
-}
-
-const artifact = new URL('../../../contracts/DiseqLightClient.json', import.meta.url)
+const height = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addAttestCommand(program: Command, context: Context): void {
   const command = newCommand(
@@ -30,77 +16,87 @@ export function addAttestCommand(program: Command, context: Context): void {
     'attest',
     'print what tells a contract on Ethereum that a message is final',
   )
-  noteIdleOptions(command, context, { genesis: ['contract'] })
+  noteIdleOptions(command, context, {
+    genesis: ['contract', 'attesters', 'check'],
+    height: ['namespace'],
+    blocks: ['namespace'],
+  })
   command
     .argument('[id]', "id of a final message: prints the data of a call of the contract's finalMessage")
     .addOption(nodeOption())
+    .option('--record <height>', 'print the call that makes the contract remember a block', height)
+    .option('--recorded', 'with an id: the call without signatures, for a block that the contract remembers')
     .option('--contract', 'print the data of the transaction that makes the contract, with its first list')
-    .option('--genesis <file>', "with --contract: the network's genesis file, from a source that you trust")
-    .action((id: string | undefined, options: Options) => {
-      if ((id === undefined) !== (options.contract === true))
-        throw new UsageError('the id of a message or --contract is needed, and not both')
-      return id === undefined
-        ? printContract(options, context)
-        : printMessage(hashOf(id, 'id'), options, context)
-    })
-}
-
-async function printMessage(id: string, { node, json }: Options, { terminal }: Context): Promise<void> {
-  const found = await attestedMessage({ nodes: [node], id })
-  if (found === undefined)
-    throw new Failure(`message ${id}: ${await whyNotFinal(new Client({ nodes: [node] }), id, node)}`)
-  const { data, height, validators, power, threshold } = found
-  if (power < threshold) {
-    const have =
-      validators.length === 0 ? 'no validator attests' : `only ${await namesOf(node, validators)} attest`
-    throw new Failure(
-      `message ${id}: ${have} block ${height}, with power ${power} of the ${threshold} needed${remedy}`,
+    .option('--attesters', 'print the list of the newest validators that attest')
+    .option(
+      '--after <list>',
+      "print the calls that bring a contract up to date, one a line; takes its attesters(), or that list's height",
+      (text) => (/^\s*\d{1,16}\s*$/.test(text) ? height(text) : listOf(text)),
     )
-  }
-  print(terminal, { data, json, facts: { height, validators, power, threshold } })
-}
-
-const remedy = '; the others have to run with "attest: on"'
-
-async function printContract({ node, json, genesis }: Options, { terminal }: Context): Promise<void> {
-  if (genesis === undefined) throw new UsageError('--contract: --genesis is needed with it')
-  const found = await firstAttesters({ nodes: [node], trust: readTrust(genesis) })
-  if (found === undefined)
-    throw new Failure(`--contract: ${node} has no final block yet; send a message first`)
-  const { constructorData, height, threshold, power, attesters, missing } = found
-  if (power < threshold) {
-    const who = await namesOf(node, missing)
-    throw new Failure(
-      `--contract: power ${threshold} has to attest, and ${power} does; missing: ${who}${remedy}`,
+    .option(
+      '--check <list>',
+      "say whether a contract's list is a true one of the chain, and who is missing",
+      listOf,
     )
-  }
-  if (missing.length > 0)
-    terminal.note(
-      `Not in the list, because they do not attest or did not answer: ${await namesOf(node, missing)}. ` +
-        `The contract stops to learn of blocks if more than power ${power - threshold} of the others is away.`,
+    .option(
+      '--genesis <file>',
+      "with --contract, --attesters or --check: the network's genesis file, from a source that you trust",
     )
-  const { bytecode } = JSON.parse(readFileSync(artifact, 'utf8')) as { bytecode: string }
-  const data = Buffer.concat([Buffer.from(bytecode.slice(2), 'hex'), constructorData])
-  const list = hexOf(found.list)
-  print(terminal, { data, json, facts: { list, height, threshold, power, attesters, missing } })
+    .option(
+      '--namespace <name>',
+      "print the call of an inbox's accept, for all messages of a namespace",
+      namespaceOf,
+    )
+    .option('--height <height>', 'with --namespace: the first block (default: 1)', height)
+    .option(
+      '--blocks <count>',
+      `with --namespace: the most blocks (default: ${maxRangeBlocks})`,
+      integerOption({ min: 1, max: maxRangeBlocks }),
+    )
+    .option(
+      '--inbox <address>',
+      'with --namespace: print the transaction that makes an inbox, which believes the contract at this address',
+      addressOf,
+    )
+    .action((id: string | undefined, options: Omit<AttestOptions, 'terminal'>) =>
+      attest(id, { ...options, terminal: context.terminal }),
+    )
 }
 
-function print(
-  terminal: Terminal,
-  {
-    data,
-    json,
-    facts,
-  }: { readonly data: Uint8Array; readonly json: true | undefined; readonly facts: object },
-): void {
-  terminal.print(json === true ? JSON.stringify({ data: hexOf(data), ...facts }) : hexOf(data))
+async function attest(id: string | undefined, options: AttestOptions): Promise<void> {
+  const { record, recorded, contract, attesters, after, check, namespace, inbox } = options
+  if (inbox !== undefined && namespace === undefined)
+    throw new UsageError('--inbox: --namespace is needed with it')
+  if (recorded && id === undefined) throw new UsageError('--recorded: the id of a message is needed with it')
+  if (
+    [id, record, contract, after ?? attesters, check, namespace].filter((each) => each !== undefined)
+      .length !== 1
+  )
+    throw new UsageError(
+      'exactly one of these is needed: the id of a message, --record, --contract, --attesters, --after, --check, --namespace',
+    )
+  if (id !== undefined) return printMessage(hashOf(id, 'id'), options)
+  if (record !== undefined) return printRecord(record, options)
+  if (after !== undefined) return printChanges(after, options)
+  if (check !== undefined) return printCheck(check, options)
+  if (namespace === undefined) return printList(options)
+  return inbox === undefined ? printRange(namespace, options) : printInbox(inbox, namespace, options)
 }
 
-function hexOf(bytes: Uint8Array): string {
-  return `0x${Buffer.from(bytes).toString('hex')}`
+function listOf(text: string): Uint8Array {
+  const hex = plainHex(text)
+  const bytes = /^([0-9a-f]{2})+$/.test(hex) ? Buffer.from(hex, 'hex') : undefined
+  if (bytes !== undefined && decodeAttesters(bytes).ok) return bytes
+  throw new InvalidArgumentError("A list in hex is needed, as the contract's attesters() returns it.")
 }
 
-async function namesOf(node: string, validators: readonly number[]): Promise<string> {
-  const known = (await new Client({ nodes: [node] }).validators())?.validators ?? []
-  return validators.map((at) => known[at]?.name || `validator ${at}`).join(', ')
+function addressOf(text: string): string {
+  const hex = plainHex(text)
+  if (/^[0-9a-f]{40}$/.test(hex)) return `0x${hex}`
+  throw new InvalidArgumentError('An address of 40 hex digits is needed.')
+}
+
+function namespaceOf(text: string): string {
+  if (text !== '' && Buffer.byteLength(text) <= maxNamespaceBytes) return text
+  throw new InvalidArgumentError(`1 to ${maxNamespaceBytes} bytes of UTF-8 are needed.`)
 }

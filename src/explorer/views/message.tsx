@@ -11,6 +11,7 @@ import { client } from '../node/api.ts'
 import { loadOrder } from '../node/blocks.ts'
 import { check } from '../node/checks.ts'
 import { live } from '../node/feed.ts'
+import { Attesters } from '../parts/attesters.tsx'
 import {
   Download,
   Facts,
@@ -113,6 +114,7 @@ function FinalMessage({ id, height, index }: { id: string; height: number; index
       <li class={loaded.value?.verdict.ok === false ? 'bad' : 'done'}>
         {loaded.value === undefined ? <Waiting loaded={loaded} /> : <Proof id={id} {...loaded.value} />}
       </li>
+      <Attesters id={id} height={height} />
     </>
   )
 }

@@ -1,27 +1,31 @@
-// The key by which a validator signs for contracts on Ethereum (docs/ethereum.md). It follows from the voting seed.
-import { hexToBytes } from '../../codec/index.ts'
+// The key by which a validator signs for contracts on Ethereum (docs/ethereum.md). It follows from the voting seed, and stays
+// in the process that has that seed.
 import { createSigner, signingInput } from '../../crypto/native/index.ts'
 import { createEthereumSigner, statementHash } from '../../crypto/portable/ethereum.ts'
-import { HomeError, readIdentity } from '../../home/home.ts'
-import type { NodeConfig } from '../../home/options.ts'
 import type { AttestingKey } from '../../replica/ports.ts'
+import type { SignerClient } from '../../signer/index.ts'
+import type { Hash } from '../../types/index.ts'
 
-/** Undefined unless the operator has turned it on. @throws HomeError 'wrong-config' where a signer holds the keys. */
-export function attestingKeyOf(
-  home: string,
-  { attest, signer }: Pick<NodeConfig, 'attest' | 'signer'>,
-): AttestingKey | undefined {
-  if (attest === 'off') return undefined
-  if (signer !== undefined) {
-    const why = 'its key for Ethereum follows from the voting key, which a signer does not give away'
-    throw new HomeError('wrong-config', `attest: on needs the keys of this home, not a signer: ${why}`)
-  }
-  const { genesis, keys } = readIdentity(home)
-  const { address, sign } = createEthereumSigner(keys.votingSeed)
-  const input = signingInput({ kind: 'ethereum-address', genesisHash: genesis.hash, bytes: address })
+export function attestingKeyOf(votingSeed: Uint8Array, genesisHash: Hash): AttestingKey {
+  const { address, sign } = createEthereumSigner(votingSeed)
+  const input = signingInput({ kind: 'ethereum-address', genesisHash, bytes: address })
   return {
     address,
-    card: createSigner(keys.votingSeed).sign(input),
-    sign: (blockId) => sign(statementHash('block', genesis.hash, hexToBytes(blockId))),
+    card: createSigner(votingSeed).sign(input),
+    sign: async (kind, bytes) => sign(statementHash(kind, genesisHash, bytes)),
+  }
+}
+
+/** The key of a signer apart. */
+export async function attestingKeyAt(
+  signer: Pick<SignerClient, 'ask' | 'awayReason'>,
+): Promise<AttestingKey> {
+  return {
+    ...(await signer.ask('card', {})),
+    sign: async (kind, bytes) => {
+      // Strangers cause these questions, and must not fill the line in which votes wait for the signer.
+      if (signer.awayReason !== undefined) throw new Error(signer.awayReason)
+      return signer.ask('attest', { kind, bytes })
+    },
   }
 }

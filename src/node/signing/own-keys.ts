@@ -5,7 +5,7 @@ import { HomeError, type NodeIdentity, readIdentity } from '../../home/home.ts'
 import type { NodeKeys } from '../../home/keys.ts'
 import type { Network } from '../../network/index.ts'
 import { type AnySigning, type Sets, Signing, usedElsewhere } from '../../replica/index.ts'
-import type { Keys, Log } from '../../replica/ports.ts'
+import type { AttestingKey, Keys, Log } from '../../replica/ports.ts'
 import {
   type ChainStore,
   checkAgainstDatabase,
@@ -16,6 +16,7 @@ import {
 } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
 import type { ReceiptSigner } from '../views/proof-maker.ts'
+import { attestingKeyOf } from './attesting-key.ts'
 
 /** The part of an identity that every node has in its own process. */
 export interface NodeBasis {
@@ -26,6 +27,8 @@ export interface NodeBasis {
 /** A node's right to sign, and its keys as functions for a replica. */
 export interface Role {
   readonly keys: Keys
+  /** Gets the key for contracts on Ethereum. */
+  readonly attestingKey: () => Promise<AttestingKey>
   readonly signing?: AnySigning
   readonly problem?: SigningProblem
   /** Shows other nodes that this one works for a validator whose node key is another. Returns the end of that. */
@@ -77,6 +80,7 @@ export async function openSigning(options: {
   const identity = readIdentity(home)
   const { genesis, keys } = identity
   const own = keysOf(identity)
+  const attestingKey = async () => attestingKeyOf(keys.votingSeed, genesis.hash)
   const signer = createSigner(keys.votingSeed)
   const sign = (kind: SignedKind, bytes: Uint8Array) =>
     signer.sign(signingInput({ kind, genesisHash: genesis.hash, bytes }))
@@ -98,7 +102,7 @@ export async function openSigning(options: {
   })
   if (problem !== undefined) {
     log.error({ code: problem.code, path }, problem.reason)
-    return { keys: own, problem }
+    return { keys: own, attestingKey, problem }
   }
   if (record.halted !== undefined) log.error({ path }, usedElsewhere)
   else if (record.gap !== undefined) {
@@ -107,7 +111,7 @@ export async function openSigning(options: {
       'the signing record was imported or started over: nothing is signed until others with a quorum’s power report their heights',
     )
   }
-  return { keys: own, signing: new Signing({ record, votingKey, sets, log }) }
+  return { keys: own, attestingKey, signing: new Signing({ record, votingKey, sets, log }) }
 }
 
 /** The error of a home that was exported. */

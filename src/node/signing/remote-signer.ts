@@ -7,6 +7,7 @@ import { type Sets, SharedSigning } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import { connectTls, SignerClient, tlsIdentityOf } from '../../signer/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
+import { attestingKeyAt } from './attesting-key.ts'
 import { type NodeBasis, nodeKeysOf, type Role } from './own-keys.ts'
 
 /** Much less than the life of a voucher, so that a signer may be away for hours. */
@@ -50,6 +51,7 @@ export async function reachSigner(options: {
   const { entriesMax } = decodingLimits(genesis)
   return {
     keys: { ...nodeKeysOf(basis), votingKey, proveVrf: (alpha) => signer.ask('prove', { alpha }) },
+    attestingKey: () => attestingKeyAt(signer),
     signing: new SharedSigning({ signer, votingKey, sets, entriesMax, entries, log }),
     present: (network) => {
       const present = async () => {

@@ -28,6 +28,7 @@ import {
   signatureCount,
 } from '../../storage/index.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
+import { attestingKeyOf } from './attesting-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
 
 /** Nodes ask for another one in time (remote-signer.ts). */
@@ -106,6 +107,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       genesisHash,
       votingKey,
       vrfKey: vrf.publicKey,
+      attestingKey: attestingKeyOf(votingSeed, genesisHash),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
         const until = Date.now() + voucherMs

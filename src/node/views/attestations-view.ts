@@ -1,6 +1,6 @@
 // Implements the API's port for signatures that contracts on Ethereum take.
 import type { ApiPorts } from '../../api/index.ts'
-import { encodeHeader } from '../../codec/index.ts'
+import { type AttestSubject, attestingThreshold, encodeHeader } from '../../codec/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 
@@ -10,20 +10,42 @@ export function attestationPorts({
 }: {
   readonly replica: Replica
   readonly store: ChainStore
-}): Pick<ApiPorts, 'attestations'> {
+}): Pick<ApiPorts, 'attestations' | 'rangeAttestations' | 'attesters'> {
+  const attested = async <Facts>(subject: AttestSubject, facts: Facts) => {
+    if (!replica.attesting.reachesValidator) return 'no-validator' as const
+    const reply = await replica.attesting.all(subject)
+    if (reply === undefined) return 'busy' as const
+    const rules = replica.sets.newest
+    const attestations = reply.attestations.map((each) => ({
+      ...each,
+      power: rules.powers[each.validator] ?? 0,
+    }))
+    const signed = new Set(attestations.map(({ validator }) => validator))
+    const missing = rules.powers.flatMap((power, at) => (power > 0 && !signed.has(at) ? [at] : []))
+    return {
+      ...facts,
+      threshold: attestingThreshold(rules),
+      attestations,
+      declined: missing.filter((at) => reply.declined.includes(at)),
+      silent: missing.filter((at) => !reply.declined.includes(at)),
+    }
+  }
   return {
     attestations: async (height) => {
       const block = height > replica.head.state.height ? undefined : await store.readHeader(height)
-      if (block === undefined) return undefined
-      const all = await replica.attesting.all(height)
-      if (all === undefined) return 'busy'
-      const { thresholds, powers } = replica.sets.newest
-      return {
-        id: block.id,
-        header: encodeHeader(block.header),
-        threshold: thresholds.strong ?? thresholds.quorum,
-        attestations: all.map((each) => ({ ...each, power: powers[each.validator] ?? 0 })),
-      }
+      return (
+        block && attested({ kind: 'block', height }, { id: block.id, header: encodeHeader(block.header) })
+      )
+    },
+    rangeAttestations: async (blocks) => {
+      const range = await replica.attesting.ranges.of(blocks)
+      return range === undefined || range === 'busy'
+        ? range
+        : attested({ kind: 'batch', ...range }, { range })
+    },
+    attesters: async () => {
+      const kept = await replica.attesting.lists.current()
+      return kept.lists.length > 0 || replica.attesting.reachesValidator ? kept : 'no-validator'
     },
   }
 }

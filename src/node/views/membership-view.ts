@@ -11,11 +11,13 @@ export interface MembershipSources {
   readonly isValidator: boolean
   readonly finalHeight: Height
   readonly leaving: Replica['leaving']
+  /** Defined while contracts on Ethereum need this node's signature. */
+  readonly handover?: Replica['attesting']['lists']['handover']
 }
 
 /** Undefined for a node that is a validator and stays one, and for one that never was. */
 export function membershipOf(sources: MembershipSources): MembershipView | undefined {
-  const { sets, votingKey, isValidator, finalHeight, leaving } = sources
+  const { sets, votingKey, isValidator, finalHeight, leaving, handover } = sources
   const place = sets.placeOf(votingKey)
   if (place === undefined) return undefined
   const { powers } = sets.newest
@@ -28,6 +30,12 @@ export function membershipOf(sources: MembershipSources): MembershipView | undef
   if (leaving === undefined) {
     const reason = `is a validator until height ${from - 1}; keep it running`
     return { state: 'leaves', from, mayStop: false, reason }
+  }
+  if (leaving.mayStop && handover !== undefined) {
+    const names = handover.notAttesting.map((at) => sets.newest.set.validators[at]?.name || `validator ${at}`)
+    const who = names.length === 0 ? '' : ` (not attesting: ${names.join(', ')})`
+    const reason = `is no validator any more; keep it running until the new validators keep the list by which contracts on Ethereum follow them${who}`
+    return { state: 'left', from, mayStop: false, reason }
   }
   return { state: 'left', from, mayStop: leaving.mayStop, reason: reasonOf(leaving) }
 }

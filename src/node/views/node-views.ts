@@ -72,6 +72,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
         isValidator: replica.validator !== undefined,
         finalHeight: replica.head.state.height,
         leaving: replica.leaving,
+        handover: replica.attesting.lists.handover,
       }),
     version: softwareVersion(),
     startedAt: Date.now(),

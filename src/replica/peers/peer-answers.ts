@@ -3,12 +3,12 @@
 // node's own requests. The network and the simulator's wire call it with decoded requests.
 import {
   type Answers,
-  type Attestation,
   type AttestRequest,
   type BatchesRequest,
   type BlocksRequest,
   encodeFrame,
   type IdsRequest,
+  type KeptListsRequest,
   maxIdsReplyBytes,
   type PeerStatus,
   type SetsReply,
@@ -18,11 +18,11 @@ import type { CoreState } from '../../consensus/index.ts'
 import { mark } from '../../quorum/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'
+import type { Attesting } from '../attesting/attesting.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import type { Sets } from '../sets.ts'
-import type { Attesting } from './attesting.ts'
 import { framesLacking, framesOfLater, framesSignedBy, holdingOf } from './height-view.ts'
 import type { Standing } from './standing.ts'
 
@@ -42,7 +42,7 @@ export interface PeerAnswersOptions {
   readonly batches: Pick<BatchesInHand, 'get'>
   readonly sets: Pick<Sets, 'members'>
   readonly standing: Pick<Standing, 'toldHeight'>
-  readonly attesting: Pick<Attesting, 'answer'>
+  readonly attesting: Pick<Attesting, 'answer' | 'lists'>
 }
 
 /** Most bytes of one reply with batches. The rest can be requested again. */
@@ -98,8 +98,10 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
       links: await store.readSetLinks(after),
     }),
 
-    /** Words that a block is final, for contracts on Ethereum. */
-    attest: (request: AttestRequest): Promise<readonly Attestation[]> => attesting.answer(request),
+    /** Signatures for contracts on Ethereum. */
+    attest: (request: AttestRequest, from: PeerId) => attesting.answer(request, from),
+
+    attesters: (request: KeptListsRequest, from: PeerId) => attesting.lists.answer(request, from),
 
     /** Headers and ids of blocks from a height down, as they are stored and as many as one reply has. */
     *ids({ from, count }: IdsRequest): Generator<Uint8Array, void> {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { encodeAttesters, encodeHeader, hexToBytes } from '../../../src/codec/index.ts'
+import { encodeAttesters, encodeHeader, encodeRange, hexToBytes } from '../../../src/codec/index.ts'
 import { keccak256 } from '../../../src/crypto/portable/ethereum.ts'
 import { inOrder, TestAttesters, wordOf } from '../../support/attesters.ts'
 import { aMessage } from '../../support/chain-builder.ts'
@@ -39,7 +39,15 @@ test('the page has the gas of every call', async () => {
     const message = Buffer.from(proof.message, 'base64')
     const ask = (bytes: Uint8Array) =>
       contract.call('finalMessage', header, message, proof.index, path, bytes)
+    const inbox = await evm.deploy('OrderedInbox', contract.word, Buffer.from('rollup'), 1)
+    const accept = (from: number) => {
+      const root = block.header.sequenceRoot
+      const range = encodeRange({ namespace: 'rollup', from, to: from + 99, count: 2_100, root })
+      return inbox.call('accept', range, inOrder(attesters.sign('batch', range, { by })))
+    }
+    await accept(1)
     const outcomes = {
+      "an inbox's accept, from the second on": await accept(101),
       finalMessage: await ask(signatures),
       record: await contract.call('record', header, signatures),
       'finalMessage, recorded': await ask(new Uint8Array(0)),

@@ -10,7 +10,7 @@ function membership(
   { power = 1, leftAt }: { power?: number; leftAt?: number } = {},
 ) {
   const sets = {
-    newest: { powers: [1, power] },
+    newest: { powers: [1, power], set: { validators: [{ name: 'anna' }] } },
     newestFrom: 9,
     placeOf: (key: string) => (key === votingKey ? 1 : undefined),
     leftAt: () => leftAt,
@@ -53,4 +53,11 @@ test('a leaver runs on until others have what it knows, and its messages are fin
     mayStop: true,
     reason: 'is no validator any more, and may be switched off',
   })
+})
+
+test('a leaver that attests runs on until the new validators keep their list', () => {
+  const handover = { notAttesting: [0] }
+  const view = membership({ isValidator: false, leaving, handover }, { power: 0, leftAt: 9 })
+  assert.equal(view?.mayStop, false)
+  assert.match(view?.reason ?? '', /keep it running until .* Ethereum .*not attesting: anna/)
 })

@@ -1,0 +1,46 @@
+// The forms of `diseq attest` about messages, blocks and namespaces.
+import { Client } from '../../../client/index.ts'
+import {
+  attestedBatch,
+  attestedBlock,
+  attestedMessage,
+  inboxConstructorData,
+} from '../../../ethereum/index.ts'
+import { Failure } from '../../errors.ts'
+import { whyNotFinal } from '../proof.ts'
+import { type AttestOptions, creationOf, demandThreshold, print } from './output.ts'
+
+export async function printMessage(id: string, options: AttestOptions): Promise<void> {
+  const { node, recorded } = options
+  const found = await attestedMessage({ nodes: [node], id, isRecorded: recorded === true })
+  if (found === undefined)
+    throw new Failure(`message ${id}: ${await whyNotFinal(new Client({ nodes: [node] }), id, node)}`)
+  await demandThreshold(`message ${id}`, found, node)
+  print(found, options)
+}
+
+export async function printRecord(height: number, options: AttestOptions): Promise<void> {
+  const { node } = options
+  const found = await attestedBlock({ nodes: [node], height })
+  if (found === undefined) throw new Failure(`block ${height}: it is not final at ${node}`)
+  await demandThreshold(`block ${height}`, found, node)
+  print(found, options)
+}
+
+export async function printRange(namespace: string, options: AttestOptions): Promise<void> {
+  const { node, height: from = 1, blocks, terminal, json } = options
+  const to = blocks === undefined ? undefined : from + blocks - 1
+  const found = await attestedBatch({ nodes: [node], namespace, from, to })
+  if (found === undefined) throw new Failure(`block ${from}: it is not final at ${node}`)
+  await demandThreshold(`blocks ${from} to ${found.to}`, found, node)
+  print(found, options)
+  if (json !== true)
+    terminal.note(
+      `Messages in blocks ${from} to ${found.to}: ${found.count}. Go on with --height ${found.to + 1}.`,
+    )
+}
+
+export function printInbox(lightClient: string, namespace: string, options: AttestOptions): void {
+  const values = inboxConstructorData({ lightClient, namespace, from: options.height ?? 1 })
+  print({ data: creationOf('OrderedInbox', values) }, options)
+}

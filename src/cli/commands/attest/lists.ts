@@ -1,0 +1,69 @@
+// The forms of `diseq attest` about lists of attesters.
+import { Client } from '../../../client/index.ts'
+import { attestedBlock, attesterChanges, attesterList, type CheckedList } from '../../../ethereum/index.ts'
+import { Failure, UsageError } from '../../errors.ts'
+import { readTrust } from '../../genesis-trust.ts'
+import { type AttestOptions, creationOf, demandThreshold, jsonOf, namesOf, print } from './output.ts'
+
+/** Prints the newest list, alone or in the creation of a contract. */
+export async function printList(options: AttestOptions): Promise<void> {
+  const { contract, node, terminal } = options
+  const flag = contract ? '--contract' : '--attesters'
+  const { constructorData, ...found } = await checked(flag, options)
+  if (!found.isNewest) throw await noList(flag, node)
+  print({ data: contract ? creationOf('DiseqLightClient', constructorData) : found.list, ...found }, options)
+  terminal.note(await reserveOf(found, node))
+}
+
+export async function printCheck(list: Uint8Array, options: AttestOptions): Promise<void> {
+  const { node, terminal, json } = options
+  const { constructorData: _, ...found } = await checked('--check', options, list)
+  if (json === true) return terminal.print(jsonOf(found))
+  const age = found.isNewest ? 'It has the newest validators.' : 'The validators have changed since.'
+  terminal.print(`A true list of this chain, of height ${found.height}. ${age}`)
+  terminal.print(await reserveOf(found, node))
+}
+
+export async function printChanges(after: Uint8Array | number, options: AttestOptions): Promise<void> {
+  const { node, terminal } = options
+  const { calls, isComplete } = await attesterChanges({ nodes: [node], after })
+  for (const call of calls) print(call, options)
+  if (!isComplete) {
+    const last = calls.at(-1)
+    const list = last === undefined ? 'this list' : `the list of height ${last.height}`
+    throw new Failure(
+      `--after: ${node} knows no way from ${list} to the newest one yet; a quorum of the old and of the new validators has to run with "attest: on", and a block has to follow that list`,
+    )
+  }
+  if (calls.length === 0) terminal.note('The contract is up to date.')
+}
+
+async function checked(
+  flag: string,
+  { node, genesis }: AttestOptions,
+  list?: Uint8Array,
+): Promise<CheckedList> {
+  if (genesis === undefined) throw new UsageError(`${flag}: --genesis is needed with it`)
+  const found = await attesterList({ nodes: [node], trust: readTrust(genesis), list })
+  if (found === undefined) throw await noList(flag, node)
+  return found
+}
+
+/** Finds out why a node has no list of the newest validators. */
+async function noList(flag: string, node: string): Promise<Failure> {
+  const { finalHeight: height } = await new Client({ nodes: [node] }).status()
+  const last = height === 0 ? undefined : await attestedBlock({ nodes: [node], height })
+  if (last === undefined) return new Failure(`${flag}: ${node} has no final block yet; send a message first`)
+  await demandThreshold(flag, last, node)
+  return new Failure(
+    `${flag}: the newest validators have not signed their list yet; try again in some seconds`,
+  )
+}
+
+async function reserveOf(
+  { power, threshold, missing }: Pick<CheckedList, 'power' | 'threshold' | 'missing'>,
+  node: string,
+): Promise<string> {
+  const reserve = `Power ${power} is listed and ${threshold} has to sign, so ${power - threshold} may be away.`
+  return missing.length === 0 ? reserve : `${reserve} Not listed: ${await namesOf(node, missing)}.`
+}

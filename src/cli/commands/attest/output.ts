@@ -1,0 +1,68 @@
+// The options of `diseq attest`, and the output that all its forms share.
+import { readFileSync } from 'node:fs'
+import { Client } from '../../../client/index.ts'
+import type { AttestedCall } from '../../../ethereum/index.ts'
+import type { CommonOptions } from '../../command.ts'
+import { Failure } from '../../errors.ts'
+import type { Terminal } from '../../terminal.ts'
+
+export interface AttestOptions extends CommonOptions {
+  readonly terminal: Terminal
+  readonly node: string
+  readonly record?: number
+  readonly recorded?: true
+  readonly contract?: true
+  readonly attesters?: true
+  readonly after?: Uint8Array | number
+  readonly check?: Uint8Array
+  readonly genesis?: string
+  readonly namespace?: string
+  readonly height?: number
+  readonly blocks?: number
+  readonly inbox?: string
+}
+
+/** Prints the data in hex, or with `--json` all its parts too. */
+export function print(result: { readonly data: Uint8Array }, { terminal, json }: AttestOptions): void {
+  terminal.print(json === true ? jsonOf(result) : hexOf(result.data))
+}
+
+export function jsonOf(value: object): string {
+  return JSON.stringify(value, function (this: Record<string, unknown>, key, field: unknown) {
+    // A Buffer has turned itself into an object by now.
+    const original = this[key]
+    return original instanceof Uint8Array ? hexOf(original) : field
+  })
+}
+
+function hexOf(bytes: Uint8Array): string {
+  return `0x${Buffer.from(bytes).toString('hex')}`
+}
+
+/** Data of the transaction that makes a contract. */
+export function creationOf(
+  name: 'DiseqLightClient' | 'OrderedInbox',
+  constructorData: Uint8Array,
+): Uint8Array {
+  const artifact = new URL(`../../../../contracts/${name}.json`, import.meta.url)
+  const { bytecode } = JSON.parse(readFileSync(artifact, 'utf8')) as { bytecode: string }
+  return Buffer.concat([Buffer.from(bytecode.slice(2), 'hex'), constructorData])
+}
+
+/** @throws Failure that names the missing validators. */
+export async function demandThreshold(subject: string, call: AttestedCall, node: string): Promise<void> {
+  const { power, threshold, declined, silent } = call
+  if (power >= threshold) return
+  const parts = [`${subject}: validators with power ${power} of the ${threshold} needed have signed`]
+  if (silent.length > 0) parts.push(`${await namesOf(node, silent)} did not answer`)
+  if (declined.length > 0)
+    parts.push(
+      `${await namesOf(node, declined)} did not attest, which takes "attest: on", the blocks and the key`,
+    )
+  throw new Failure(parts.join('; '))
+}
+
+export async function namesOf(node: string, validators: readonly number[]): Promise<string> {
+  const known = (await new Client({ nodes: [node] }).validators())?.validators ?? []
+  return validators.map((at) => known[at]?.name || `validator ${at}`).join(', ')
+}

@@ -1,0 +1,198 @@
+// Bytes of the requests `attest` and `attesters` (docs/attesting.md), by which nodes collect signatures for contracts on
+// Ethereum and pass on the lists that they keep.
+import type { Height, ValidatorIndex } from '../types/index.ts'
+import {
+  type Attestation,
+  type Card,
+  ethereumAddressBytes,
+  type NamespaceBlocks,
+  readNamespaceBlocks,
+  type SignedList,
+} from './attestation.ts'
+import { bytesToHex } from './hex.ts'
+import { maxRoll, maxValidators, signatureBytes } from './limits.ts'
+import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
+import { ByteWriter } from './writer.ts'
+
+/** A final block, or a namespace in final blocks. */
+export type AttestSubject =
+  | { readonly kind: 'block'; readonly height: Height }
+  | ({ readonly kind: 'batch' } & NamespaceBlocks)
+
+export type AttestRequest =
+  /** `isForAll`: the asked node asks all validators. Otherwise it answers for itself alone, so no question goes round. */
+  | (AttestSubject & { readonly isForAll: boolean })
+  /** The asked node takes over the cards, and then signs its own list. */
+  | { readonly kind: 'attesters'; readonly height: Height; readonly cards: readonly Card[] }
+
+/** Both ascend by validator. */
+export interface AttestReply {
+  readonly attestations: readonly Attestation[]
+  /** Validators that answered without a signature. */
+  readonly declined: readonly ValidatorIndex[]
+}
+
+/** Asks for the kept lists from a height on, without the first `skip` of them. */
+export interface KeptListsRequest {
+  readonly from: Height
+  readonly skip: number
+  readonly cards: readonly Card[]
+}
+
+export interface CardsAndLists {
+  /** Ascending by validator and address, at most two of a validator. */
+  readonly cards: readonly Card[]
+  /** Oldest first. */
+  readonly lists: readonly SignedList[]
+}
+
+const cardBytes = 2 + ethereumAddressBytes + signatureBytes
+/** A reply with so many lists may be followed by more. */
+export const listsPerReply = 8
+export const maxAttestRequestBytes = 16 + 2 * maxRoll * cardBytes
+export const maxAttestReplyBytes = 4 + maxRoll * (cardBytes + signatureBytes + 2)
+export const maxKeptListsBytes =
+  maxAttestRequestBytes + listsPerReply * (18 + maxValidators * (cardBytes + 8) + maxAttestReplyBytes)
+
+const tags = { block: 1, batch: 2, attesters: 3 } as const
+
+export function encodeAttestRequest(request: AttestRequest): Uint8Array {
+  const writer = new ByteWriter().u8(tags[request.kind])
+  if (request.kind === 'attesters') return writeCards(writer.u64(request.height), request.cards).finish()
+  if (request.kind === 'block') writer.u64(request.height)
+  else writer.text(request.namespace).u64(request.from).u64(request.to)
+  return writer.u8(request.isForAll ? 1 : 0).finish()
+}
+
+export function decodeAttestRequest(bytes: Uint8Array): Decoded<AttestRequest> {
+  return decodeAll(bytes, (reader): AttestRequest => {
+    switch (reader.u8()) {
+      case tags.block:
+        return { kind: 'block', height: readHeight(reader), isForAll: readFlag(reader) }
+      case tags.batch:
+        return { kind: 'batch', ...readNamespaceBlocks(reader), isForAll: readFlag(reader) }
+      case tags.attesters:
+        return { kind: 'attesters', height: readHeight(reader), cards: readCards(reader) }
+      default:
+        throw new DecodeError('unknown kind of statement')
+    }
+  })
+}
+
+export function encodeAttestReply({ attestations, declined }: AttestReply): Uint8Array {
+  const writer = writeAttestations(new ByteWriter(), attestations).u16(declined.length)
+  for (const validator of declined) writer.u16(validator)
+  return writer.finish()
+}
+
+export function decodeAttestReply(bytes: Uint8Array): Decoded<AttestReply> {
+  return decodeAll(bytes, (reader) => ({
+    attestations: readAttestations(reader),
+    declined: readByValidator(reader, maxRoll, (validator) => validator),
+  }))
+}
+
+export function encodeKeptListsRequest({ from, skip, cards }: KeptListsRequest): Uint8Array {
+  return writeCards(new ByteWriter().u64(from).u32(skip), cards).finish()
+}
+
+export function decodeKeptListsRequest(bytes: Uint8Array): Decoded<KeptListsRequest> {
+  return decodeAll(bytes, (reader) => ({ from: reader.u64(), skip: reader.u32(), cards: readCards(reader) }))
+}
+
+export function encodeCardsAndLists({ cards, lists }: CardsAndLists): Uint8Array {
+  const writer = writeCards(new ByteWriter(), cards).u32(lists.length)
+  for (const { height, threshold, attesters, attestations } of lists) {
+    writer.u64(height).u64(threshold).u16(attesters.length)
+    for (const each of attesters) writeCard(writer, each).u64(each.power)
+    writeAttestations(writer, attestations)
+  }
+  return writer.finish()
+}
+
+export function decodeCardsAndLists(bytes: Uint8Array, maxCount = listsPerReply): Decoded<CardsAndLists> {
+  return decodeAll(bytes, (reader) => ({
+    cards: readCards(reader),
+    lists: reader.list({ count: reader.u32(), maxCount, itemBytes: 20 }, () => ({
+      height: readHeight(reader),
+      threshold: reader.u64(),
+      attesters: readByValidator(reader, maxValidators, (validator) => ({
+        ...readCard(reader, validator),
+        power: reader.u64(),
+      })),
+      attestations: readAttestations(reader),
+    })),
+  }))
+}
+
+function writeCard(writer: ByteWriter, { validator, address, card }: Card): ByteWriter {
+  return writer.u16(validator).raw(address).raw(card)
+}
+
+function writeCards(writer: ByteWriter, cards: readonly Card[]): ByteWriter {
+  return cards.reduce(writeCard, writer.u16(cards.length))
+}
+
+function writeAttestations(writer: ByteWriter, attestations: readonly Attestation[]): ByteWriter {
+  writer.u16(attestations.length)
+  for (const each of attestations) writeCard(writer, each).raw(each.signature)
+  return writer
+}
+
+/** Cards and signatures are kept for ever, so they must not hold on to the reply around them. */
+function readCopy(reader: ByteReader, sizeBytes: number): Uint8Array {
+  return new Uint8Array(reader.raw(sizeBytes))
+}
+
+function readCard(reader: ByteReader, validator: ValidatorIndex): Card {
+  const address = readCopy(reader, ethereumAddressBytes)
+  // Contracts refuse a list that has it, so one such card would stop all changes.
+  if (address.every((byte) => byte === 0)) throw new DecodeError('the address 0 speaks for nobody')
+  return { validator, address, card: readCopy(reader, signatureBytes) }
+}
+
+function readCards(reader: ByteReader): Card[] {
+  const size = { count: reader.u16(), maxCount: 2 * maxRoll, itemBytes: cardBytes }
+  const cards = reader.list(size, () => readCard(reader, reader.u16()))
+  for (const [at, { validator, address }] of cards.entries()) {
+    const before = cards[at - 1]
+    if (before === undefined || before.validator < validator) continue
+    if (before.validator > validator || bytesToHex(before.address) >= bytesToHex(address))
+      throw new DecodeError('cards are not strictly ascending')
+    if (cards[at - 2]?.validator === validator) throw new DecodeError('three cards of a validator')
+  }
+  return cards
+}
+
+function readAttestations(reader: ByteReader): Attestation[] {
+  return readByValidator(reader, maxRoll, (validator) => ({
+    ...readCard(reader, validator),
+    signature: readCopy(reader, signatureBytes),
+  }))
+}
+
+function readByValidator<T>(
+  reader: ByteReader,
+  maxCount: number,
+  read: (validator: ValidatorIndex) => T,
+): T[] {
+  let previous = -1
+  return reader.list({ count: reader.u16(), maxCount, itemBytes: 2 }, () => {
+    const validator = reader.u16()
+    if (validator <= previous) throw new DecodeError('validators are not strictly ascending')
+    previous = validator
+    return read(validator)
+  })
+}
+
+function readHeight(reader: ByteReader): Height {
+  const height = reader.u64()
+  if (height === 0) throw new DecodeError('genesis needs no attestation')
+  return height
+}
+
+function readFlag(reader: ByteReader): boolean {
+  const flag = reader.u8()
+  if (flag > 1) throw new DecodeError('neither yes nor no')
+  return flag === 1
+}

@@ -1,0 +1,141 @@
+// Makes the calls by which contracts on Ethereum learn of final messages, blocks and ranges. The contract checks everything, so
+// neither this code nor the nodes have to be trusted.
+import {
+  type AttestationsReply,
+  Client,
+  type ClientOptions,
+  fromBase64,
+  type RangeAttestationsReply,
+} from '../client/index.ts'
+import {
+  bytesToHex,
+  decodeHeader,
+  decodeRange,
+  hexToBytes,
+  type NamespaceRange,
+  powerOfAttesters,
+} from '../codec/index.ts'
+import { statementHash } from '../crypto/portable/ethereum.ts'
+import { sha256 } from '../crypto/portable/index.ts'
+import type { FinalityProofJson } from '../proofs/index.ts'
+import { encodeCall } from './calldata.ts'
+import { badReply, joinSignatures, sentValue, validOf } from './replies.ts'
+
+/** With less power than the threshold, a contract that has the newest list refuses the call. */
+export interface AttestedCall {
+  /** Data of the call. */
+  readonly data: Uint8Array
+  readonly signatures: Uint8Array
+  /** Indexes of the validators that have signed, and their power by the newest set. */
+  readonly validators: readonly number[]
+  readonly power: number
+  readonly threshold: number
+  /** Validators that answered without a signature that holds. */
+  readonly declined: readonly number[]
+  /** Validators that did not answer. */
+  readonly silent: readonly number[]
+}
+
+/** A call of `record`. */
+export interface AttestedBlock extends AttestedCall {
+  readonly height: number
+  readonly header: Uint8Array
+}
+
+/** A call of `finalMessage`. */
+export interface AttestedMessage extends AttestedBlock {
+  readonly message: Uint8Array
+  readonly index: number
+  readonly path: readonly Uint8Array[]
+}
+
+/** A call of the inbox's `accept`. `finalBatch` takes the same `range` and `signatures`. */
+export interface AttestedBatch extends AttestedCall, NamespaceRange {
+  readonly range: Uint8Array
+}
+
+/** Undefined if the block is not final. */
+export async function attestedBlock({
+  height,
+  ...options
+}: ClientOptions & { readonly height: number }): Promise<AttestedBlock | undefined> {
+  const client = new Client(options)
+  const reply = await client.attestations(height)
+  if (reply === undefined) return undefined
+  const header = fromBase64(reply.header)
+  if (sentValue(options, 'header', decodeHeader(header)).height !== height)
+    throw badReply(options, 'another block')
+  const { genesisHash } = await client.status()
+  const signed = counted(reply, statementHash('block', genesisHash, sha256(header)))
+  return { data: encodeCall('record(bytes,bytes)', header, signed.signatures), height, header, ...signed }
+}
+
+/** Undefined if the message is not final.
+ *  @param isRecorded the contract has recorded its block: nobody is asked to sign, and the threshold is 0. */
+export async function attestedMessage({
+  id,
+  isRecorded = false,
+  ...options
+}: ClientOptions & { readonly id: string; readonly isRecorded?: boolean }): Promise<
+  AttestedMessage | undefined
+> {
+  const proof = (await new Client(options).proof(id)) as FinalityProofJson | undefined
+  if (proof === undefined) return undefined
+  const [header, message] = [fromBase64(proof.header), fromBase64(proof.message)]
+  if (bytesToHex(sha256(message)) !== id) throw badReply(options, 'another message')
+  const { height } = sentValue(options, 'header', decodeHeader(header))
+  const signed = isRecorded ? unsigned : await attestedBlock({ ...options, height })
+  if (signed === undefined) return undefined
+  const { index } = proof
+  const path = proof.path.map(hexToBytes)
+  const name = 'finalMessage(bytes,bytes,uint32,bytes32[],bytes)'
+  const data = encodeCall(name, header, message, index, { words: path }, signed.signatures)
+  return { ...signed, data, height, header, message, index, path }
+}
+
+/** The range may end before `to`: go on after the `to` of the result. Undefined if block `from` is not final. */
+export async function attestedBatch({
+  namespace,
+  from,
+  to,
+  ...options
+}: ClientOptions & {
+  readonly namespace: string
+  readonly from: number
+  readonly to?: number | undefined
+}): Promise<AttestedBatch | undefined> {
+  const client = new Client(options)
+  const reply = await client.rangeAttestations(namespace, { from, to })
+  if (reply === undefined) return undefined
+  const range = fromBase64(reply.range)
+  const facts = sentValue(options, 'range', decodeRange(range))
+  if (facts.namespace !== namespace || facts.from !== from || facts.to > (to ?? facts.to))
+    throw badReply(options, 'another range')
+  const { genesisHash } = await client.status()
+  const signed = counted(reply, statementHash('batch', genesisHash, range))
+  return { data: encodeCall('accept(bytes,bytes)', range, signed.signatures), ...facts, range, ...signed }
+}
+
+type Counted = Omit<AttestedCall, 'data'>
+
+const unsigned: Counted = {
+  signatures: new Uint8Array(0),
+  validators: [],
+  power: 0,
+  threshold: 0,
+  declined: [],
+  silent: [],
+}
+
+function counted(reply: AttestationsReply | RangeAttestationsReply, statement: Uint8Array): Counted {
+  const valid = validOf(reply.attestations, statement)
+  const wrong = reply.attestations.filter((each) => !valid.includes(each))
+  return {
+    signatures: joinSignatures(valid),
+    validators: valid.map(({ validator }) => validator),
+    power: powerOfAttesters(valid),
+    threshold: reply.threshold,
+    declined: [...reply.declined, ...wrong.map(({ validator }) => validator)].sort((a, b) => a - b),
+    silent: reply.silent,
+  }
+}

@@ -1,0 +1,78 @@
+// Finds the fewest calls that bring a contract from the list that it believes to that of the newest validators. The contract
+// checks each of them.
+import { Client, type ClientOptions, fromBase64 } from '../client/index.ts'
+import {
+  type Attester,
+  type AttesterList,
+  bytesToHex,
+  contentOfList,
+  decodeAttesters,
+  powerOfAttesters,
+} from '../codec/index.ts'
+import { encodeCall } from './calldata.ts'
+import { joinSignatures, keptLists, sentValue } from './replies.ts'
+
+export interface AttesterChanges {
+  /** Calls of `changeAttesters`, to be sent in this order. */
+  readonly calls: readonly {
+    readonly data: Uint8Array
+    readonly height: number
+    readonly list: Uint8Array
+    readonly signatures: Uint8Array
+  }[]
+  /** Whether the contract has the newest validators after them. Otherwise they bring it as far as the nodes can. */
+  readonly isComplete: boolean
+}
+
+type List = AttesterList<Attester>
+
+/** @param after the contract's `attesters()`; or only the height of that list, which then is taken for the last kept one up to
+ *  there. @throws RangeError if it is no list. */
+export async function attesterChanges({
+  after,
+  ...options
+}: ClientOptions & { readonly after: Uint8Array | number }): Promise<AttesterChanges> {
+  const read = (list: string) => sentValue(options, 'list', decodeAttesters(fromBase64(list)))
+  const { newest, changes } = await keptLists(new Client(options))
+  const kept = changes.map((each) => ({ ...each, ...read(each.list) }))
+  const start = believedOf(after, kept)
+  if (start === undefined) return { calls: [], isComplete: false }
+  const aim = newest && read(newest.list)
+  // Entries that are added in the loop get their turn too, so shorter ways come first.
+  const ways = new Map<List, AttesterChanges['calls']>([[start, []]])
+  let furthest = start
+  for (const [believed, calls] of ways) {
+    if (aim !== undefined && isThere(believed, aim, kept)) return { calls, isComplete: true }
+    if (believed.height > furthest.height) furthest = believed
+    for (const next of [...kept].reverse()) {
+      if (next.height <= believed.height || ways.has(next)) continue
+      const signers = new Map(next.attestations.map((each) => [each.address, each]))
+      const signed = believed.attesters.flatMap(({ address, power }) => {
+        const signer = signers.get(bytesToHex(address))
+        return signer === undefined ? [] : [{ ...signer, power }]
+      })
+      if (powerOfAttesters(signed) < believed.threshold) continue
+      const [list, signatures] = [fromBase64(next.list), joinSignatures(signed)]
+      const data = encodeCall('changeAttesters(bytes,bytes)', list, signatures)
+      ways.set(next, [...calls, { data, height: next.height, list, signatures }])
+    }
+  }
+  return { calls: ways.get(furthest) ?? [], isComplete: false }
+}
+
+/** Validators may change and then change back. A contract has to pass the lists between, or anybody could still bring it one. */
+function isThere(believed: List, aim: List, kept: readonly List[]): boolean {
+  const content = contentOfList(aim)
+  const later = kept.filter(({ height }) => height > believed.height)
+  return [believed, ...later].every((list) => contentOfList(list) === content)
+}
+
+function believedOf(after: Uint8Array | number, kept: readonly List[]): List | undefined {
+  if (typeof after === 'number') {
+    const last = kept.findLast(({ height }) => height <= after) ?? kept[0]
+    return last && { ...last, height: after }
+  }
+  const decoded = decodeAttesters(after)
+  if (!decoded.ok) throw new RangeError(`no list of attesters: ${decoded.reason}`)
+  return decoded.value
+}

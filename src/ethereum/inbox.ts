@@ -1,0 +1,22 @@
+// Arguments for the creation of `OrderedInbox`.
+import { hexToBytes, maxNamespaceBytes } from '../codec/index.ts'
+import { encodeValues } from './calldata.ts'
+
+/** These bytes follow the contract's code in the transaction that makes it.
+ *  @param lightClient address of a `DiseqLightClient`. @param from the rollup's first block.
+ *  @throws RangeError for an address or namespace that is none. */
+export function inboxConstructorData({
+  lightClient,
+  namespace,
+  from,
+}: {
+  readonly lightClient: string
+  readonly namespace: string
+  readonly from: number
+}): Uint8Array {
+  const name = new TextEncoder().encode(namespace)
+  if (!/^0x[0-9a-f]{40}$/i.test(lightClient)) throw new RangeError('an address is 0x and 40 hex digits')
+  if (name.length === 0 || name.length > maxNamespaceBytes)
+    throw new RangeError(`a namespace has 1 to ${maxNamespaceBytes} bytes of UTF-8`)
+  return encodeValues({ word: hexToBytes(lightClient.slice(2).toLowerCase().padStart(64, '0')) }, name, from)
+}

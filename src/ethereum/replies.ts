@@ -1,0 +1,49 @@
+// Reads the replies of nodes, of which calls are made.
+import { type AttestersReply, type Client, ClientError, type ClientOptions } from '../client/index.ts'
+import { bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
+import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'
+import { joinBytes } from './calldata.ts'
+
+interface Signed {
+  readonly address: string
+  readonly signature: string
+}
+
+/** A node that lies could send lists without end. */
+const pagesMax = 256
+
+/** Leaves out signatures that are not of their address: one of them would make a contract refuse all. */
+export function validOf<T extends Signed>(attestations: readonly T[], statement: Uint8Array): T[] {
+  return attestations.filter(({ address, signature }) => {
+    const signer = ethereumSignerOf(statement, hexToBytes(signature))
+    return signer !== undefined && bytesToHex(signer) === address
+  })
+}
+
+/** Signatures as contracts take them. Several validators may name one address, and it stands once. */
+export function joinSignatures(signed: readonly Signed[]): Uint8Array {
+  const byAddress = [...new Map(signed.map(({ address, signature }) => [address, signature]))]
+  return joinBytes(
+    byAddress.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, signature]) => hexToBytes(signature)),
+  )
+}
+
+/** All lists that a node keeps. */
+export async function keptLists(client: Client): Promise<AttestersReply> {
+  let all = await client.attesters()
+  for (let page = 1; all.hasMore && page < pagesMax; page += 1) {
+    const next = await client.attesters({ after: all.changes.at(-1)?.height ?? 0 })
+    all = { ...next, changes: [...all.changes, ...next.changes] }
+  }
+  return all
+}
+
+export function badReply({ nodes }: ClientOptions, what: string): ClientError {
+  return new ClientError('bad-reply', `${nodes.join(' or ')} sent ${what}`, { node: nodes[0] ?? '' })
+}
+
+/** @throws ClientError `bad-reply` */
+export function sentValue<T>(options: ClientOptions, name: string, decoded: Decoded<T>): T {
+  if (decoded.ok) return decoded.value
+  throw badReply(options, `a ${name} that is none: ${decoded.reason}`)
+}

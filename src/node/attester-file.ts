@@ -1,0 +1,37 @@
+// The file with the cards and signed lists of attesters that a node keeps (docs/attesting.md). It is apart from the database,
+// which a repair or a new era replaces. Other nodes have the same, so a lost or damaged file stops nothing.
+import { readFile } from 'node:fs/promises'
+import { type CardsAndLists, decodeCardsAndLists, encodeCardsAndLists } from '../codec/index.ts'
+import { sha256Hex } from '../crypto/native/index.ts'
+import type { AttesterStore, Log } from '../replica/ports.ts'
+import { replaceFile } from '../storage/whole-file.ts'
+import type { Hash } from '../types/index.ts'
+
+export async function openAttesterFile(
+  path: string,
+  genesisHash: Hash,
+  log: Pick<Log, 'warn'>,
+): Promise<AttesterStore> {
+  let known: CardsAndLists = { cards: [], lists: [] }
+  try {
+    const stored = JSON.parse(await readFile(path, 'utf8')) as Record<string, unknown>
+    const bytes = Buffer.from(String(stored.content), 'base64')
+    if (stored.genesisHash !== genesisHash) throw new Error('it is of another chain')
+    if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is damaged')
+    const decoded = decodeCardsAndLists(bytes, Number.POSITIVE_INFINITY)
+    if (!decoded.ok) throw new Error(decoded.reason)
+    known = decoded.value
+  } catch (error) {
+    const { code, message: reason } = error as NodeJS.ErrnoException
+    if (code !== 'ENOENT')
+      log.warn({ path, reason }, 'the lists of attesters cannot be read: asks other nodes for them')
+  }
+  return {
+    known,
+    save: (kept) => {
+      const bytes = encodeCardsAndLists(kept)
+      const stored = { genesisHash, sha256: sha256Hex(bytes), content: Buffer.from(bytes).toString('base64') }
+      return replaceFile(path, Buffer.from(`${JSON.stringify(stored)}\n`))
+    },
+  }
+}

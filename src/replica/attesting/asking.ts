@@ -1,0 +1,40 @@
+// Asks single peers for signatures.
+import type { AttestReply, AttestRequest } from '../../codec/index.ts'
+import type { PeerId, ValidatorIndex } from '../../types/index.ts'
+import type { AttestingOptions } from './options.ts'
+import { within } from './waiting.ts'
+
+export interface RollPeer {
+  readonly peerId: PeerId
+  readonly validator: ValidatorIndex
+}
+
+/** Less than the time of the request, so that one frozen validator does not cost a peer the answers of all others. */
+const ownAnswerMs = 5_000
+
+export const noAnswer: AttestReply = { attestations: [], declined: [] }
+
+/** Connected validators, and those that left: a contract may still believe them. */
+export function rollPeers({ sets, transport }: AttestingOptions): RollPeer[] {
+  const places = new Map(sets.newest.set.validators.map(({ peerId }, place) => [peerId, place]))
+  return transport.peers().flatMap((peer) => {
+    const validator = peer.validator ?? places.get(peer.peerId)
+    return validator === undefined ? [] : [{ peerId: peer.peerId, validator }]
+  })
+}
+
+export async function askToAttest(
+  { transport, clock, log }: AttestingOptions,
+  peer: PeerId,
+  request: AttestRequest,
+): Promise<AttestReply> {
+  try {
+    const reply = transport.ask(peer, 'attest', request)
+    const isForAll = request.kind !== 'attesters' && request.isForAll
+    return (await (isForAll ? reply : within(clock, ownAnswerMs, reply))) ?? noAnswer
+  } catch (error) {
+    // Earlier releases do not know the question.
+    log.debug({ peer, error }, 'a peer did not say whether it attests')
+    return noAnswer
+  }
+}

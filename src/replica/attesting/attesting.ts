@@ -1,0 +1,159 @@
+// Signatures for contracts on Ethereum (docs/attesting.md). A node signs only what it has found out itself, and asks the
+// validators for its users and peers.
+import {
+  type Attestation,
+  type AttestReply,
+  type AttestRequest,
+  type AttestSubject,
+  bytesToHex,
+  encodeAttestRequest,
+  encodeRange,
+  hexToBytes,
+} from '../../codec/index.ts'
+import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import { askToAttest, noAnswer, rollPeers } from './asking.ts'
+import { ListKeeper } from './list-keeper.ts'
+import type { AttestingOptions } from './options.ts'
+import { Ranges } from './ranges.ts'
+import { Signatures, type Statement } from './signatures.ts'
+import { pause, spaced, Turns } from './waiting.ts'
+
+/** A block that others have already is here within moments. */
+const awaitedMs = 2_000
+const awaitedBlocksMax = 8
+const lookEveryMs = 50
+/** Time between two questions to all validators. Faster users would make this node look like a flood to its peers. */
+const questionEveryMs = 50
+/** An answer is shared for so long after it came. Validators remember their signatures for much longer. */
+const sharedMs = 1_000
+/** Validators that a node without a vote asks. Each asks all others. */
+const forwardersMax = 3
+
+export class Attesting {
+  readonly lists: ListKeeper
+  readonly ranges: Ranges
+  readonly #options: AttestingOptions
+  readonly #signatures: Signatures
+  /** Questions to all validators. */
+  readonly #turns = new Turns({ runningMax: 4, waitingMax: 64 })
+  readonly #untilQuestion: () => Promise<void>
+  readonly #answers = new Map<string, Promise<AttestReply>>()
+
+  constructor(options: AttestingOptions) {
+    this.#options = options
+    this.#untilQuestion = spaced(options.clock, questionEveryMs)
+    this.#signatures = new Signatures(options)
+    this.lists = new ListKeeper(options, this.#signatures)
+    this.ranges = new Ranges(options)
+  }
+
+  /** Signs nothing from now on. Between two final blocks of one height the operator has to choose first. */
+  halt(): void {
+    this.#signatures.halt()
+  }
+
+  /** Whether this node is a validator, or connected to one. */
+  get reachesValidator(): boolean {
+    return this.#hasVote() || this.#options.transport.peers().some(({ validator }) => validator !== null)
+  }
+
+  async answer(request: AttestRequest, from: PeerId): Promise<AttestReply> {
+    if (!(await this.#isFinal(request.kind === 'batch' ? request.to : request.height)))
+      return this.#replyWith(undefined)
+    if (request.kind !== 'attesters')
+      return (request.isForAll ? this.all(request) : undefined) ?? this.#own(request)
+    this.lists.cards.learn(request.cards, from)
+    return this.#replyWith(await this.lists.sign(request.height))
+  }
+
+  /** The answers of all validators about final blocks. Their cards are checked, and their signatures only where two differ.
+   *  Undefined if this node is asked too much at once. */
+  all(subject: AttestSubject): Promise<AttestReply> | undefined {
+    const name = bytesToHex(encodeAttestRequest({ ...subject, isForAll: true }))
+    const known = this.#answers.get(name)
+    if (known !== undefined || this.#turns.isFull) return known
+    const answer = this.#turns.run(() => this.#askAll(subject))
+    this.#answers.set(name, answer)
+    const forget = () => void this.#options.clock.schedule(sharedMs, () => this.#answers.delete(name))
+    answer.then(forget, forget)
+    return answer
+  }
+
+  #hasVote(): boolean {
+    const { sets, keys } = this.#options
+    const self = sets.placeOf(keys.votingKey)
+    return self !== undefined && [...sets.members.values()].includes(self)
+  }
+
+  async #askAll(subject: AttestSubject): Promise<AttestReply> {
+    const { sets, transport } = this.#options
+    await this.#untilQuestion()
+    // Validators are connected to each other, and each speaks for itself there.
+    const isForAll = !this.#hasVote()
+    const forwarders = () => transport.peers().filter(({ validator }) => validator !== null)
+    const peers = isForAll ? forwarders().slice(0, forwardersMax) : rollPeers(this.#options)
+    const asked = peers.map(async ({ peerId, validator }): Promise<AttestReply> => {
+      const reply = await askToAttest(this.#options, peerId, { ...subject, isForAll })
+      const counts = (each: ValidatorIndex) =>
+        isForAll ? each < sets.newest.powers.length : each === validator
+      const attestations = reply.attestations.filter((each) => counts(each.validator))
+      return {
+        attestations: this.lists.cards.genuine(attestations, peerId),
+        declined: reply.declined.filter(counts),
+      }
+    })
+    return this.#merged(subject, await Promise.all([this.#own(subject), ...asked]))
+  }
+
+  /** One attestation of each validator. Honest ones always sign the same, so only lies make two differ. */
+  async #merged(subject: AttestSubject, replies: readonly AttestReply[]): Promise<AttestReply> {
+    const merged = new Map<ValidatorIndex, Attestation>()
+    for (const each of replies.flatMap(({ attestations }) => attestations)) {
+      const known = merged.get(each.validator)
+      const isOther = known !== undefined && Buffer.compare(known.signature, each.signature) !== 0
+      const statement = isOther ? await this.#statementOf(subject) : undefined
+      if (known === undefined || (statement !== undefined && (await this.#signatures.holds(statement, each))))
+        merged.set(each.validator, each)
+    }
+    const declined = new Set(replies.flatMap((reply) => reply.declined))
+    return {
+      attestations: [...merged.values()].sort((a, b) => a.validator - b.validator),
+      declined: [...declined].filter((validator) => !merged.has(validator)).sort((a, b) => a - b),
+    }
+  }
+
+  async #own(subject: AttestSubject): Promise<AttestReply> {
+    const statement = this.#options.attestingKey && (await this.#statementOf(subject))
+    return this.#replyWith(statement && (await this.#signatures.sign(statement)))
+  }
+
+  #replyWith(own: Attestation | undefined): AttestReply {
+    const { sets, keys } = this.#options
+    const self = sets.placeOf(keys.votingKey)
+    if (own !== undefined) return { attestations: [own], declined: [] }
+    return self === undefined ? noAnswer : { attestations: [], declined: [self] }
+  }
+
+  /** Undefined unless this node has all these blocks as final ones. */
+  async #statementOf(subject: AttestSubject): Promise<Statement | undefined> {
+    const { kind } = subject
+    if (kind === 'batch') {
+      const range = await this.ranges.of(subject)
+      return range !== 'busy' && range?.to === subject.to ? { kind, bytes: encodeRange(range) } : undefined
+    }
+    const { head, store } = this.#options
+    const block = subject.height > head.state.height ? undefined : await store.readHeader(subject.height)
+    return block && { kind, bytes: hexToBytes(block.id) }
+  }
+
+  /** Waits a moment for a block that others have already. */
+  async #isFinal(height: Height): Promise<boolean> {
+    const { head, clock } = this.#options
+    const untilMs = clock.elapsedMs() + awaitedMs
+    while (head.state.height < height) {
+      if (height > head.state.height + awaitedBlocksMax || clock.elapsedMs() >= untilMs) return false
+      await pause(clock, lookEveryMs)
+    }
+    return true
+  }
+}

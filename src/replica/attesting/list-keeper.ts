@@ -1,0 +1,264 @@
+// Keeps the lists of attesters up to date (EA4, EA6, EA7). In each round a node exchanges cards with validators and takes over
+// their lists. If contracts cannot come to its own list by these, it collects signatures of that one.
+import {
+  type Attestation,
+  type AttesterList,
+  attesterListOf,
+  attestingThreshold,
+  type CardsAndLists,
+  type KeptListsRequest,
+  listsPerReply,
+  powerOfAttesters,
+  type SetRules,
+  type SignedList,
+} from '../../codec/index.ts'
+import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import { storedRules } from '../sets.ts'
+import { askToAttest, type RollPeer, rollPeers } from './asking.ts'
+import { Cards } from './cards.ts'
+import { Handover } from './handover.ts'
+import { KeptLists } from './kept-lists.ts'
+import type { AttestingOptions } from './options.ts'
+import { Rounds } from './rounds.ts'
+import { type Signatures, statementOfList } from './signatures.ts'
+import { pause, within } from './waiting.ts'
+
+/** Lists are signed for so many of the last final blocks. */
+const signedHeights = 64
+/** New validators have so long to connect and to get the block that names them, before a list leaves them out. */
+const cardsAwaitedMs = 5_000
+/** Validators that are asked for all their lists in a round. They take turns. */
+const historiesPerRound = 3
+/** A peer is asked for further lists for so long in a round. */
+const readingMaxMs = 15_000
+const readEveryMs = 25
+/** A user waits so long for a round, and then gets the lists as they are. */
+const roundAwaitedMs = 4_000
+
+export class ListKeeper {
+  readonly cards: Cards
+  readonly #options: AttestingOptions
+  readonly #signatures: Signatures
+  readonly #kept: KeptLists
+  readonly #rounds: Rounds
+  readonly #handover: Handover
+  /** The newest set, since when this node knows it, and whether it has asked its validators for their cards. */
+  #set = { number: -1, sinceMs: 0, isAsked: false }
+  #turn = 0
+  #checked: Promise<unknown> = Promise.resolve()
+  #saving: Promise<unknown> = Promise.resolve()
+  #isSaved = true
+  /** Lists of one height cannot follow each other, and genesis has none. */
+  #needsBlock = false
+
+  constructor(options: AttestingOptions, signatures: Signatures) {
+    this.#options = options
+    this.#signatures = signatures
+    this.#rounds = new Rounds(options, () => this.#round())
+    this.cards = new Cards(options, () => {
+      this.#isSaved = false
+      this.#rounds.soon()
+    })
+    const lists = options.attesterStore?.known.lists ?? []
+    this.#kept = new KeptLists(lists, (validator) => this.cards.isCancelled(validator))
+    this.#handover = new Handover(options, this.#kept)
+  }
+
+  /** A node that does not attest makes rounds only for its users. */
+  start(): void {
+    this.onFinal()
+    if (this.#options.attestingKey !== undefined) this.#rounds.repeat()
+  }
+
+  /** Resolves when a running write is done. */
+  async stop(): Promise<void> {
+    this.#rounds.stop()
+    await this.#saving.catch(() => undefined)
+  }
+
+  onFinal(): void {
+    const { sets, clock } = this.#options
+    const { number } = sets.newest.set
+    const isNewSet = number !== this.#set.number
+    if (isNewSet) this.#set = { number, sinceMs: clock.elapsedMs(), isAsked: false }
+    if (isNewSet || this.#needsBlock) this.#rounds.soon()
+    this.#needsBlock = false
+  }
+
+  /** Defined while contracts need this node although it left, with the new validators that have shown no card. */
+  get handover(): { readonly notAttesting: readonly ValidatorIndex[] } | undefined {
+    return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutCard() }
+  }
+
+  answer({ from, skip, cards }: KeptListsRequest, peer: PeerId): CardsAndLists {
+    this.cards.learn(cards, peer)
+    const lists = this.#kept.all.filter(({ height }) => height >= from).slice(skip, skip + listsPerReply)
+    return { cards: this.cards.all(), lists }
+  }
+
+  /** Everything that this node keeps, for a user. `newest` is undefined while no list has the newest validators. */
+  async current(): Promise<CardsAndLists & { readonly newest: SignedList | undefined }> {
+    const { attestingKey, clock, head } = this.#options
+    if (attestingKey === undefined || !this.#isUpToDate())
+      await within(clock, roundAwaitedMs, this.#rounds.now())
+    const own = this.#ownList(head.state.height)
+    const last = this.#kept.all.at(-1)
+    // A late card does not make the list before it useless.
+    const isOfNewest = last !== undefined && this.#namesNewest(last)
+    const newest = (own && this.#kept.newestLike(own)) ?? (isOfNewest ? last : undefined)
+    return { cards: this.cards.all(), lists: this.#kept.all, newest }
+  }
+
+  /** Signs this node's own list, never one that it is shown. It leaves out only validators that it has asked itself. */
+  async sign(height: Height): Promise<Attestation | undefined> {
+    const list = this.#ownList(height)
+    if (list === undefined || !this.#hasAskedAll()) return undefined
+    const attestation = await this.#signatures.sign(statementOfList(list))
+    if (attestation !== undefined) this.#kept.noteSigned(list)
+    return attestation
+  }
+
+  #namesNewest({ height }: Pick<AttesterList, 'height'>): boolean {
+    const { sets } = this.#options
+    return sets.at(height + 2)?.set.number === sets.newest.set.number
+  }
+
+  /** Undefined unless it is a recent one of the newest validators, with which a contract could work. */
+  #ownList(height: Height): AttesterList | undefined {
+    const { sets, head } = this.#options
+    const age = head.state.height - height
+    if (height === 0 || age < 0 || age >= signedHeights || !this.#namesNewest({ height })) return undefined
+    const cards = this.cards.all().filter(({ validator }) => !this.cards.isCancelled(validator))
+    const list = attesterListOf(height, sets.newest, cards)
+    return powerOfAttesters(list.attesters) >= list.threshold ? list : undefined
+  }
+
+  #withoutCard(): ValidatorIndex[] {
+    const shown = new Set(this.cards.all().map(({ validator }) => validator))
+    return this.#options.sets.newest.powers.flatMap((power, at) => (power > 0 && !shown.has(at) ? [at] : []))
+  }
+
+  #hasAskedAll(): boolean {
+    const { number, isAsked } = this.#set
+    return (isAsked && number === this.#options.sets.newest.set.number) || this.#withoutCard().length === 0
+  }
+
+  #isUpToDate(): boolean {
+    const own = this.#ownList(this.#options.head.state.height)
+    return own !== undefined && this.#kept.leadTo(own)
+  }
+
+  #isDone(): boolean {
+    return this.#isUpToDate() && this.#hasAskedAll() && this.#handover.awaited === undefined
+  }
+
+  async #round(): Promise<boolean> {
+    await this.#exchange()
+    const { height } = this.#options.head.state
+    const own = this.#ownList(height)
+    if (own !== undefined && !this.#kept.leadTo(own) && this.#hasAskedAll()) await this.#collect(own)
+    const open = own === undefined ? [] : this.#kept.endsUnlike(own)
+    this.#needsBlock = height === 0 || open.some((end) => end.height === height)
+    await this.#save()
+    return this.#isDone()
+  }
+
+  async #exchange(): Promise<void> {
+    const set = this.#set
+    const isLateEnough = this.#options.clock.elapsedMs() - set.sinceMs >= cardsAwaitedMs
+    const peers = rollPeers(this.#options)
+    const isDone = this.#isDone()
+    const open = [...this.#kept.ends(), this.#handover.awaited].flatMap((list) => list?.height ?? [])
+    const from = this.#kept.all.length === 0 ? 0 : Math.min(...open)
+    this.#turn += historiesPerRound
+    await Promise.all(
+      peers.map(async (peer, at) => {
+        if ((at + this.#turn) % peers.length < historiesPerRound) await this.#read(peer, 0)
+        else if (!isDone) await this.#read(peer, from)
+      }),
+    )
+    if (isLateEnough) set.isAsked = true
+  }
+
+  async #read({ peerId, validator }: RollPeer, from: Height): Promise<void> {
+    const { transport, clock, log } = this.#options
+    const untilMs = clock.elapsedMs() + readingMaxMs
+    for (let skip = 0; clock.elapsedMs() < untilMs && !this.#rounds.isStopped; skip += listsPerReply) {
+      const reply = await transport
+        .ask(peerId, 'attesters', { from, skip, cards: skip === 0 ? this.cards.all() : [] })
+        .catch((error: unknown) => void log.debug({ peer: peerId, error }, 'a peer told no attesters'))
+      if (reply === undefined) return
+      this.cards.learn(reply.cards, peerId)
+      // One peer after another: most of them bring the same lists, which are checked once.
+      const taken = this.#checked.then(() => this.#takeOver(reply.lists, peerId))
+      this.#checked = taken.catch(() => undefined)
+      if (!(await taken)) return
+      this.#handover.note(validator, reply.lists)
+      if (reply.lists.length < listsPerReply) return
+      await pause(clock, readEveryMs)
+    }
+  }
+
+  /** Checks wanted lists by the chain's sets, the cards and the signatures. Returns false if the peer lied. */
+  async #takeOver(lists: readonly SignedList[], peer: PeerId): Promise<boolean> {
+    const { genesis, store, head, transport } = this.#options
+    for (const list of lists) {
+      if (list.height > head.state.height || !this.#kept.wants(list)) continue
+      // A node that began at a checkpoint may not know the set, so the peer is not blamed.
+      if (!isListOf((await storedRules(genesis, store))(list.height + 2), list)) continue
+      if (this.cards.genuine(list.attesters, peer).length < list.attesters.length) return false
+      const attestations = this.cards.genuine(list.attestations, peer)
+      const statement = statementOfList(list)
+      for (const each of attestations) {
+        if (await this.#signatures.holds(statement, each)) continue
+        transport.reportPeer(peer, 'a list of attesters with a false signature')
+        return false
+      }
+      this.#keep({ ...list, attestations })
+    }
+    return true
+  }
+
+  /** Asks all peers, because the standby node of a validator that left looks like any other. */
+  async #collect(list: AttesterList): Promise<void> {
+    const request = { kind: 'attesters', height: list.height, cards: this.cards.all() } as const
+    const statement = statementOfList(list)
+    const asked = this.#options.transport.peers().map(async ({ peerId }) => {
+      const { attestations } = await askToAttest(this.#options, peerId, request)
+      return this.cards.genuine(attestations.slice(0, 1), peerId)[0]
+    })
+    const answers = (await Promise.all([this.sign(list.height), ...asked])).flatMap((each) => each ?? [])
+    if (!this.#kept.wants({ ...list, attestations: answers })) return
+    const attestations: Attestation[] = []
+    // An honest peer may know more cards, and so have signed another list.
+    for (const each of answers) if (await this.#signatures.holds(statement, each)) attestations.push(each)
+    this.#keep({ ...list, attestations })
+  }
+
+  #keep(list: SignedList): void {
+    if (!this.#kept.add(list)) return
+    this.#isSaved = false
+    const { height, threshold, attesters } = list
+    this.#options.log.info(
+      { height, threshold, power: powerOfAttesters(attesters) },
+      'keeps a list of attesters',
+    )
+  }
+
+  async #save(): Promise<void> {
+    const { attesterStore } = this.#options
+    if (this.#isSaved || this.#rounds.isStopped || attesterStore === undefined) return
+    this.#isSaved = true
+    this.#saving = attesterStore.save({ cards: this.cards.all(), lists: this.#kept.all })
+    await this.#saving.catch((error: unknown) => {
+      this.#isSaved = false
+      throw error
+    })
+  }
+}
+
+/** Whether a list has the threshold and the powers of a set, and enough of them. */
+function isListOf(rules: SetRules, { threshold, attesters }: AttesterList): boolean {
+  const hasPowers = attesters.every(({ validator, power }) => power > 0 && power === rules.powers[validator])
+  return hasPowers && threshold === attestingThreshold(rules) && powerOfAttesters(attesters) >= threshold
+}

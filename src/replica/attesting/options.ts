@@ -1,0 +1,21 @@
+// The parts of a replica that attesting uses. It only reads them: no vote, frame or block depends on this folder.
+import type { VerifySigned } from '../../sequencing/index.ts'
+import type { ChainStore } from '../../storage/index.ts'
+import type { Genesis, Height } from '../../types/index.ts'
+import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport } from '../ports.ts'
+import type { Sets } from '../sets.ts'
+
+export interface AttestingOptions {
+  readonly genesis: Genesis
+  readonly sets: Pick<Sets, 'placeOf' | 'members' | 'at' | 'newest' | 'leftAt'>
+  readonly head: { readonly state: { readonly height: Height } }
+  readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'readHeaders' | 'readMessages' | 'readSets'>
+  readonly keys: Pick<Keys, 'votingKey'>
+  /** Undefined if the node does not sign for contracts. */
+  readonly attestingKey?: AttestingKey | undefined
+  readonly attesterStore?: AttesterStore | undefined
+  readonly verifySigned: VerifySigned
+  readonly transport: Omit<Transport<'attest' | 'attesters'>, 'publish'>
+  readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
+  readonly log: Log
+}

@@ -1,0 +1,73 @@
+// Counts a namespace's messages in this node's own final blocks (EA5). Anybody may ask for that, so ranges are read one at a
+// time, with rests between them.
+import { maxRangeBlocks, type NamespaceBlocks, type NamespaceRange } from '../../codec/index.ts'
+import { sha256 } from '../../crypto/native/index.ts'
+import { RecentMap } from '../../crypto/recent-map.ts'
+import { sequenceRoot } from '../../sequencing/index.ts'
+import type { MessageId } from '../../types/index.ts'
+import type { AttestingOptions } from './options.ts'
+import { pause, Turns } from './waiting.ts'
+
+/** A range ends with the block that exceeds this amount of data. All nodes count alike, so they sign the same range. */
+const readMaxBytes = 8 * 1024 * 1024
+/** Data that takes as long to read as a message without any. */
+const messageBytes = 200
+const keptMax = 256
+
+export class Ranges {
+  readonly #options: AttestingOptions
+  readonly #turns = new Turns({ runningMax: 1, waitingMax: 16 })
+  readonly #kept = new RecentMap<string, NamespaceRange>(keptMax)
+  #restedAtMs = 0
+
+  constructor(options: AttestingOptions) {
+    this.#options = options
+  }
+
+  /** The range may end before `to`. Undefined if this node does not have block `from`. */
+  async of({ namespace, from, to }: NamespaceBlocks): Promise<NamespaceRange | 'busy' | undefined> {
+    const { head, store } = this.#options
+    const blocks = { namespace, from, to: Math.min(to, head.state.height, from + maxRangeBlocks - 1) }
+    if (from < store.firstHeight || from > blocks.to) return undefined
+    const known = () => this.#kept.get(nameOf(blocks))
+    return (
+      known() ??
+      (this.#turns.isFull ? 'busy' : this.#turns.run(async () => known() ?? this.#afterRest(blocks)))
+    )
+  }
+
+  /** Each rest takes as long as the reading before it. */
+  async #afterRest(blocks: NamespaceBlocks): Promise<NamespaceRange | undefined> {
+    const { clock } = this.#options
+    if (this.#restedAtMs > clock.elapsedMs()) await pause(clock, this.#restedAtMs - clock.elapsedMs())
+    const startMs = clock.elapsedMs()
+    const range = await this.#read(blocks)
+    this.#restedAtMs = 2 * clock.elapsedMs() - startMs
+    if (range !== undefined) for (const each of [blocks, range]) this.#kept.set(nameOf(each), range)
+    return range
+  }
+
+  async #read({ namespace, from, to }: NamespaceBlocks): Promise<NamespaceRange | undefined> {
+    const { store } = this.#options
+    const ids: MessageId[] = []
+    let last = from - 1
+    let readBytes = 0
+    for (const { header } of await store.readHeaders(from, to - from + 1)) {
+      if (readBytes > readMaxBytes) break
+      const messages = header.namespaceCount === 0 ? [] : await store.readMessages(header.height)
+      // Blocks may be pruned meanwhile.
+      if (header.height !== last + 1 || messages === undefined) return undefined
+      for (const { id, message } of messages) {
+        readBytes += messageBytes + message.data.length
+        if (message.namespace === namespace) ids.push(id)
+      }
+      last = header.height
+    }
+    if (last < from) return undefined
+    return { namespace, from, to: last, count: ids.length, root: sequenceRoot(ids, sha256) }
+  }
+}
+
+function nameOf({ namespace, from, to }: NamespaceBlocks): string {
+  return `${from} ${to} ${namespace}`
+}

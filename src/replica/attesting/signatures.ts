@@ -1,0 +1,70 @@
+// Makes and checks signatures for contracts, slowly enough that no vote waits for them.
+import { type Attestation, type AttesterList, bytesToHex, encodeAttesters } from '../../codec/index.ts'
+import type { StatementKind } from '../../crypto/domain.ts'
+import { ethereumSignerOf, keccak256, statementHash } from '../../crypto/portable/ethereum.ts'
+import { RecentMap } from '../../crypto/recent-map.ts'
+import type { AttestingOptions } from './options.ts'
+import { spaced, within } from './waiting.ts'
+
+export interface Statement {
+  readonly kind: StatementKind
+  readonly bytes: Uint8Array
+}
+
+/** Time between two new signatures, each of which takes about a millisecond of the thread that votes. */
+const signatureEveryMs = 50
+/** Time between two checks, each of which takes about three. */
+const checkEveryMs = 10
+/** Signatures that are kept, so that asking again costs nothing. */
+const keptMax = 1_024
+/** A signer apart that takes longer does not hold up the answers of the others. */
+const signerTimeoutMs = 2_000
+
+export function statementOfList(list: AttesterList): Statement {
+  return { kind: 'attesters', bytes: keccak256(encodeAttesters(list, list.attesters)) }
+}
+
+export class Signatures {
+  readonly #options: AttestingOptions
+  readonly #signed = new RecentMap<string, Uint8Array>(keptMax)
+  readonly #untilSignature: () => Promise<void>
+  readonly #untilCheck: () => Promise<void>
+  #isHalted = false
+
+  constructor(options: AttestingOptions) {
+    this.#options = options
+    this.#untilSignature = spaced(options.clock, signatureEveryMs)
+    this.#untilCheck = spaced(options.clock, checkEveryMs)
+  }
+
+  halt(): void {
+    this.#isHalted = true
+  }
+
+  /** This node's word on something that it has found out itself. It signs without power too, because a contract may be
+   *  behind. Undefined if it does not attest, or its signer is away. */
+  async sign({ kind, bytes }: Statement): Promise<Attestation | undefined> {
+    const { attestingKey: key, sets, keys, clock, log } = this.#options
+    const validator = sets.placeOf(keys.votingKey)
+    if (key === undefined || validator === undefined) return undefined
+    const name = `${kind} ${bytesToHex(bytes)}`
+    let signature = this.#signed.get(name)
+    if (signature === undefined) {
+      await this.#untilSignature()
+      signature = await within(clock, signerTimeoutMs, key.sign(kind, bytes)).catch(
+        (error: unknown) => void log.debug({ error }, 'the signer did not attest'),
+      )
+    }
+    if (signature === undefined || this.#isHalted) return undefined
+    this.#signed.set(name, signature)
+    return { validator, address: key.address, card: key.card, signature }
+  }
+
+  /** Whether the address has signed the statement. */
+  async holds({ kind, bytes }: Statement, { address, signature }: Attestation): Promise<boolean> {
+    const { genesis } = this.#options
+    await this.#untilCheck()
+    const signer = ethereumSignerOf(statementHash(kind, genesis.hash, bytes), signature)
+    return signer !== undefined && Buffer.compare(signer, address) === 0
+  }
+}

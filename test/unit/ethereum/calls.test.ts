@@ -1,0 +1,136 @@
+// `diseq/ethereum` before nodes that lie.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import type { AttestationsReply } from '../../../src/client/index.ts'
+import { type AttesterList, bytesToHex, encodeAttesters } from '../../../src/codec/index.ts'
+import {
+  attestedBatch,
+  attestedBlock,
+  attestedMessage,
+  attesterChanges,
+  attesterList,
+} from '../../../src/ethereum/index.ts'
+import { AttestingWorld, follower } from '../../support/attesting-world.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { idsOf, there } from '../../support/proven-chain.ts'
+
+const world = await AttestingWorld.create([5, 5, 5, 1, 1])
+await world.addBlock([aMessage('one', { namespace: 'a' }), aMessage('two')])
+await world.start([0, 1, 2])
+await world.pass()
+const { trust } = world.chain
+const [id = '', otherId = ''] = await idsOf(world.chain, 2)
+const bytesOf = (list: AttesterList) => encodeAttesters(list, list.attesters)
+const honest = (t: TestContext) => world.clientOf(t, () => 0)
+
+test('the newest list is checked, and names who is missing', async (t) => {
+  const found = there(await attesterList({ ...honest(t), trust }))
+  assert.deepEqual([found.power, found.threshold, found.missing, found.isNewest], [15, 12, [3, 4], true])
+  assert.equal(bytesToHex(found.list), bytesToHex(bytesOf(world.listOf([0, 1, 2]))))
+})
+
+test('a node cannot give a new contract a false list', async (t) => {
+  const list = world.listOf([0, 1, 2])
+  const owned = (places: readonly unknown[]) =>
+    ({
+      ...list,
+      attesters: places.map((validator, at) => ({ ...world.keyOf(0, at), validator, power: 5 })),
+    }) as AttesterList
+  let offered = list
+  const node = world.clientOf(
+    t,
+    () => 0,
+    (path, body) => {
+      if (path !== '/v1/attesters') return body
+      const cards = offered.attesters.map(({ validator, address, card }) => ({
+        validator,
+        address: bytesToHex(address),
+        card: bytesToHex(card),
+      }))
+      return { newest: { list: Buffer.from(bytesOf(offered)).toString('base64') }, cards, changes: [] }
+    },
+  )
+  assert.equal((await attesterList({ ...node, trust }))?.power, 15)
+  for (offered of [
+    owned([0, 0, 0]),
+    // Places that are no numbers would name the same validator to a careless reader.
+    owned([0, '0', ['0']]),
+    owned([0, 1, 2]),
+    { ...list, threshold: 8 },
+    { ...list, height: 3 },
+    { ...list, attesters: [{ ...world.keyOf(0), power: 12 }] },
+    world.listOf([0, 1]),
+  ])
+    await assert.rejects(attesterList({ ...node, trust }), { code: 'bad-proof' })
+})
+
+test('a copied signature stands once in a call, and a false one not at all', async (t) => {
+  const node = world.clientOf(
+    t,
+    () => 0,
+    (path, body: AttestationsReply) => {
+      if (path !== '/v1/attestations/2') return body
+      const copy = { ...body.attestations[0], validator: 3, power: 1 }
+      return {
+        ...body,
+        attestations: [...body.attestations, copy, { ...copy, validator: 4, signature: '01'.repeat(64) }],
+      }
+    },
+  )
+  const call = there(await attestedMessage({ ...node, id }))
+  assert.deepEqual(call.data, (await attestedMessage({ ...honest(t), id }))?.data)
+  assert.deepEqual([call.signatures.length, call.declined], [3 * 64, [4]])
+})
+
+test('answers about something else are refused, and what is not final is undefined', async (t) => {
+  const node = honest(t)
+  const asking = (from: string, to: string) => ({
+    ...node,
+    fetch: (url: unknown) => node.fetch(String(url).replace(from, to)),
+  })
+  const range = { namespace: 'a', from: 1, to: 1 }
+  for (const call of [
+    () => attestedMessage({ ...asking(id, otherId), id }),
+    () => attestedBlock({ ...asking('ions/2', 'ions/1'), height: 2 }),
+    () => attestedBatch({ ...asking('=a', '=b'), ...range }),
+    () => attestedBatch({ ...asking('to=1', 'to=2'), ...range }),
+  ])
+    await assert.rejects(call, { code: 'bad-reply' })
+  assert.equal(await attestedBlock({ ...node, height: 3 }), undefined)
+  assert.equal(await attestedBatch({ ...node, namespace: 'a', from: 3 }), undefined)
+})
+
+test('a node without validators is not waited for', async (t) => {
+  const alone = await AttestingWorld.create([1])
+  await alone.start([follower])
+  await assert.rejects(attestedBlock({ ...alone.clientOf(t, () => follower), height: 1 }), {
+    code: 'failed',
+    message: /no validator/,
+  })
+})
+
+test('changes are the fewest that lead on, from a list or its height, as far as there is a way', async (t) => {
+  const changing = await AttestingWorld.create([1, 0, 0])
+  await changing.start([0, 1, 2])
+  const first = bytesOf(changing.listOf([0]))
+  const node = changing.clientOf(t, () => 2)
+  const way = async (after: Uint8Array | number) => {
+    await changing.pass()
+    const { calls, isComplete } = await attesterChanges({ ...node, after })
+    return [calls.map(({ height }) => height), isComplete]
+  }
+  assert.deepEqual(await way(first), [[], true])
+  await changing.change([2, 0, 0])
+  assert.deepEqual(await way(first), [[5], true])
+  await changing.change([1, 0, 0])
+  assert.deepEqual(await way(first), [[7], true], 'it passes a change that was taken back')
+  await changing.change([0, 1, 0])
+  await changing.pass()
+  changing.stop(0)
+  await changing.change([0, 2, 0])
+  for (const after of [first, 3]) assert.deepEqual(await way(after), [[9, 11], true])
+  changing.stop(1)
+  await changing.change([0, 0, 1])
+  assert.deepEqual(await way(first), [[9, 11], false])
+  assert.equal((await attesterList({ ...node, trust: changing.chain.trust, list: first }))?.isNewest, false)
+})

@@ -1,0 +1,248 @@
+// One test for each rule without which a contract could not follow the validators (docs/attesting.md).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Card, SignedList } from '../../../../src/codec/index.ts'
+import { AttestingWorld, follower } from '../../../support/attesting-world.ts'
+import { there } from '../../../support/proven-chain.ts'
+
+async function settled(running: readonly number[], powers?: readonly number[]) {
+  const world = await AttestingWorld.create(powers)
+  await world.start(running)
+  await world.pass()
+  return world
+}
+
+/** The signature that a stranger gets of a node's list. */
+async function signatureOf(
+  world: AttestingWorld,
+  at: number,
+  { height = world.height, cards = [] as Card[] } = {},
+) {
+  return (await world.answerOf(at, { kind: 'attesters', height, cards })).attestations
+}
+
+const wordOn = async (world: AttestingWorld, listed: number[], at: number) =>
+  (await world.signed(world.listOf(listed), [at])).attestations
+const lastSigners = (world: AttestingWorld, at: number) =>
+  world.disks
+    .get(at)
+    ?.lists.at(-1)
+    ?.attestations.map(({ validator }) => validator)
+    .join('')
+
+test('all keep one first list, and then ask three validators a minute and no more', async () => {
+  const world = await settled([0, 1, 2, 3, 4], [1, 1, 1, 1, 1])
+  world.asked.length = 0
+  await world.addBlock()
+  await world.pass(600_000)
+  for (const at of [0, 1, 2, 3, 4]) assert.deepEqual(world.keptBy(at), ['01234'])
+  assert.deepEqual(
+    world.asked.filter(({ from }) => from === 0).map(({ name }) => name),
+    Array(30).fill('attesters'),
+  )
+})
+
+test('too few validators make no list, and ask less and less often', async () => {
+  const world = await settled([0, 1])
+  await world.pass(600_000)
+  assert.deepEqual([world.keptBy(0), await signatureOf(world, 0)], [[], []])
+  const times = world.asked.filter(({ from }) => from === 0).map(({ atMs }) => atMs)
+  assert(times.length < 20 && there(times.at(-1)) > 560_000, `${times}`)
+})
+
+test('EA6: a node signs its own list, whichever cards the asker shows', async () => {
+  const world = await settled([0, 1, 2, 3])
+  const cards = [0, 1, 2].map((at) => world.keyOf(at))
+  assert.deepEqual(await signatureOf(world, 0, { cards }), await wordOn(world, [0, 1, 2, 3], 0))
+})
+
+test('EA6: whoever asks first cannot have a newcomer left out, even one that takes seconds to connect', async () => {
+  const world = await settled([0, 1, 2, 3], [1, 1, 1, 1, 0])
+  await world.change([1, 1, 1, 1, 1])
+  assert.deepEqual(await signatureOf(world, 0), [])
+  await world.pass(4_000)
+  assert.deepEqual(await signatureOf(world, 0), [])
+  await world.start([4])
+  await world.pass()
+  for (const at of [0, 4]) assert.deepEqual(world.keptBy(at), ['0123', '01234'])
+})
+
+test('EA5: lists are signed for the last 64 blocks, and only of the newest validators', async () => {
+  const world = await settled([0], [1, 0])
+  while (world.height < 70) await world.addBlock()
+  const count = async (height: number) => (await signatureOf(world, 0, { height })).length
+  assert.deepEqual([await count(6), await count(7)], [0, 1])
+  await world.change([2, 0])
+  assert.deepEqual([await count(70), await count(71)], [0, 1])
+})
+
+test('EA2: two cards cancel each other, whichever a node saw first, and a third changes nothing', async () => {
+  const world = await AttestingWorld.create()
+  await world.start([0, 1, 2])
+  for (const at of [0, 1, 2]) world.node(at).lists.cards.learn([world.keyOf(3, at)], world.peerId(3))
+  await world.pass()
+  for (const at of [0, 1, 2])
+    assert.deepEqual([world.keptBy(at), world.disks.get(at)?.cards.length], [['012'], 5])
+  assert.deepEqual(world.reports, [])
+})
+
+test('EA7: a late card makes a list, which old contracts can take after the next block', async () => {
+  const world = await settled([0, 1, 2])
+  await world.start([3])
+  await world.pass(300_000)
+  await world.addBlock()
+  await world.pass(3_000)
+  assert.deepEqual(world.keptBy(0), ['012', '0123', '0123'])
+  assert.deepEqual(
+    world.disks.get(0)?.lists.map(({ height }) => height),
+    [1, 1, 2],
+  )
+})
+
+test('EA7: a list that only a stranger has collected gets a later one too', async () => {
+  const world = await settled([0, 1, 2])
+  await world.addBlock()
+  for (const at of [0, 1, 2]) assert.equal((await signatureOf(world, at)).length, 1)
+  await world.start([3])
+  await world.pass()
+  await world.addBlock()
+  await world.pass()
+  assert.equal(world.disks.get(0)?.lists.at(-1)?.height, 3)
+})
+
+test('EA7: the signature of a validator with two cards does not end the asking', async () => {
+  const world = await settled([0, 1, 2, 3], [1, 1, 1, 1, 0])
+  world.stop(2)
+  await world.change([0, 0, 0, 0, 1])
+  await world.start([4])
+  world.node(4).lists.cards.learn(world.twoCardsOf(3), world.peerId(3))
+  await world.pass()
+  assert.equal(lastSigners(world, 4), '0134')
+  assert.notEqual(world.node(0).lists.handover, undefined)
+  await world.start([2])
+  await world.pass(90_000)
+  assert.equal(lastSigners(world, 4), '01234')
+})
+
+test('EA8: a leaver stays until more than f of the new validators keep the list, and names who does not attest', async () => {
+  const world = await settled([0], [1, 0, 0, 0, 0])
+  assert.equal(world.node(0).lists.handover, undefined)
+  await world.start([1, 2])
+  await world.change([0, 1, 1, 1, 1])
+  await world.pass()
+  assert.deepEqual(world.node(0).lists.handover, { notAttesting: [3, 4] })
+  world.stop(2)
+  world.node(0).lists.cards.learn([world.keyOf(3)], world.peerId(3))
+  await world.pass()
+  assert.deepEqual([world.keptBy(1), world.node(0).lists.handover], [['0', '123'], { notAttesting: [4] }])
+  await world.start([2])
+  await world.pass(90_000)
+  assert.equal(world.node(0).lists.handover, undefined)
+})
+
+test('a change is finished after all nodes were killed at any moment of it', async () => {
+  for (const afterMs of [0, 12, 40, 300, 1_100]) {
+    const world = await settled([0], [1, 0])
+    await world.start([1])
+    await world.change([0, 1])
+    await world.pass(afterMs)
+    world.stop(0, 1)
+    await world.start([0, 1])
+    await world.pass()
+    assert.deepEqual(
+      [world.keptBy(1), lastSigners(world, 1), world.node(0).lists.handover],
+      [['0', '1'], '01', undefined],
+    )
+  }
+})
+
+test('new contracts can begin after a set went without signing, and old ones follow if it comes back', async () => {
+  const world = await settled([0, 1], [1, 0])
+  world.stop(0)
+  await world.change([0, 1])
+  await world.pass()
+  assert.deepEqual([world.keptBy(1), lastSigners(world, 1)], [['0', '1'], '1'])
+  await world.addBlock()
+  await world.start([0])
+  await world.pass(90_000)
+  assert.equal(lastSigners(world, 1), '01')
+})
+
+test('a node without a file gets all lists, in several replies, also after a liar gave it only the last', async () => {
+  const world = await settled([0], [1, 0])
+  for (let power = 2; power <= 10; power += 1) {
+    await world.change([power, 0])
+    await world.pass()
+  }
+  const { cards, lists } = there(world.disks.get(0))
+  world.stop(0)
+  world.answering.set(1, { attesters: () => ({ cards, lists: lists.slice(-1) }) })
+  await world.start([follower])
+  const count = async () => (await world.result(world.node(follower).lists.current())).lists.length
+  assert.equal(await count(), 1)
+  await world.start([0])
+  assert.equal(await count(), 10)
+})
+
+test('no list is taken over with false signatures, cards, powers, threshold or height, or too few signers', async () => {
+  const world = await AttestingWorld.create()
+  const list = world.listOf([0, 1, 2, 3])
+  const good = await world.signed(list, [0, 1, 2])
+  const withFirst = (change: object) =>
+    list.attesters.map((each, at) => (at === 0 ? { ...each, ...change } : each))
+  const { signature } = there(good.attestations[0])
+  const offers: [SignedList, number, string?][] = [
+    [
+      { ...good, attestations: good.attestations.map((each) => ({ ...each, signature })) },
+      0,
+      '3: a list of attesters with a false signature',
+    ],
+    [
+      await world.signed({ ...list, attesters: withFirst({ address: world.keyOf(3).address }) }, [2, 3]),
+      0,
+      '3: a card that its validator did not sign',
+    ],
+    [await world.signed({ ...list, attesters: withFirst({ power: 3 }) }, [0]), 0],
+    [await world.signed({ ...list, threshold: 1 }, [3]), 0],
+    [await world.signed({ ...list, height: 2 }, [0, 1, 2]), 0],
+    [await world.signed(list, [2, 3]), 0],
+    [good, 1],
+  ]
+  for (const [offered, count, report] of offers) {
+    world.answering.set(3, { attesters: () => ({ cards: [], lists: [offered] }) })
+    await world.start([follower])
+    assert.equal((await world.result(world.node(follower).lists.current())).lists.length, count)
+    assert.equal(world.reports.pop(), report)
+  }
+})
+
+test('cards of strangers, a false signature and lists without end hold nobody up', async () => {
+  const world = await AttestingWorld.create()
+  const own = world.keyOf(3)
+  const lists = Array(8).fill(await world.signed(world.listOf([0, 1, 3]), [3]))
+  world.answering.set(3, {
+    attesters: () => ({ cards: [own, { ...own, validator: 500 }], lists }),
+    attest: () => ({ attestations: [{ ...own, signature: new Uint8Array(64).fill(1) }], declined: [] }),
+  })
+  world.delayMs = () => 400
+  await world.start([0, 1, 2])
+  await signatureOf(world, 0, { cards: [{ ...own, validator: 1 }] })
+  await world.pass()
+  assert.deepEqual(
+    [world.keptBy(0), lastSigners(world, 0), world.disks.get(0)?.cards.length],
+    [['0123'], '012', 4],
+  )
+  assert.deepEqual(world.reports, [`${follower}: a card that its validator did not sign`])
+})
+
+test('a write that fails is told and tried again', async () => {
+  const world = await AttestingWorld.create([1])
+  let failures = 2
+  const save = async (kept: never) => {
+    if (failures-- > 0) throw new Error('the disk is full')
+    world.disks.set(0, kept)
+  }
+  await world.start([0], { attesterStore: { known: { cards: [], lists: [] }, save } })
+  await world.pass()
+  assert.deepEqual([world.keptBy(0), world.warnings.length], [['0'], 2])
+})
