@@ -18,6 +18,9 @@ export function noteAnswer(state: CoreState, input: Input): void {
     case 'block-unbuildable':
       if (input.view === state.view) state.ownBlock = 'unbuildable'
       break
+    case 'commitment-unbacked':
+      state.commitments.delete(input.validator)
+      break
     case 'timer':
       noteTimer(state, input.timer)
   }

@@ -1,5 +1,4 @@
-// Inputs of the core. Everything from the network was verified before, and belongs to the current height or, where the
-// core says so, to the next.
+// Inputs of the core. Everything from the network was verified before, and belongs to this height or the next.
 import type { Thresholds } from '../quorum/index.ts'
 import type {
   Block,
@@ -69,6 +68,8 @@ export type Input =
   /** Answers `build-block`. */
   | { readonly kind: 'block-built'; readonly height: Height; readonly view: View; readonly block: Block }
   | { readonly kind: 'block-unbuildable'; readonly height: Height; readonly view: View }
+  /** D12: nobody sends batches that this validator's commitment lists. */
+  | { readonly kind: 'commitment-unbacked'; readonly height: Height; readonly validator: ValidatorIndex }
   /** Whether the pool has a batch that the next block could take. Sent after every change. */
   | { readonly kind: 'pool'; readonly hasWork: boolean }
   | { readonly kind: 'timer'; readonly timer: Timer }
@@ -94,10 +95,7 @@ export function heightOf(input: Input): Height | undefined {
       return input.block.header.height
     case 'timer':
       return input.timer.height
-    case 'block-built':
-    case 'block-unbuildable':
-      return input.height
     default:
-      return undefined
+      return 'height' in input ? input.height : undefined
   }
 }

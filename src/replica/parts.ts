@@ -40,6 +40,7 @@ import { LostCommitments, waitingOf } from './voting/lost-commitments.ts'
 import { Outputs } from './voting/outputs.ts'
 import { PoolCommitments } from './voting/pool-commitments.ts'
 import { SigningBasis } from './voting/signing-basis.ts'
+import { UnbackedCommitments } from './voting/unbacked-commitments.ts'
 import { VrfProofs } from './voting/vrf-proofs.ts'
 
 export interface Arrivals {
@@ -164,10 +165,11 @@ export function partsOf(
           fetch: (id, height) => fetcher.want(id, { height, holders: [], isUrgent: true }),
           ...waitingOf(core, options.transport),
         })
+  const unbacked = new UnbackedCommitments({ ...shared, lost })
   const commitments = new PoolCommitments({ ...shared, basis, heights, work, lost })
   const proofs = new VrfProofs(shared)
   const outputs = new Outputs({
-    ...{ ...shared, basis, commitments, proofs, work, exchange, evidence, submissions, admission },
+    ...{ ...shared, basis, commitments, unbacked, proofs, work, exchange, evidence, submissions, admission },
     allowed: synchrony && ((wanted) => synchrony.allowed(wanted)),
   })
   const driver = new Driver({
@@ -179,6 +181,6 @@ export function partsOf(
     ...{ core, blockPace, mempool, batches, head },
     ...{ basis, poolWork, admission, submissions, evidence, fetcher, missing, work },
     ...{ heights, links, sync, awaited, exchange, answers, witnesses, attesting: shared.attesting },
-    ...{ inputs, driver, commitments, lost, synchrony },
+    ...{ inputs, driver, commitments, lost, unbacked, synchrony },
   }
 }

@@ -128,6 +128,11 @@ export class Replica {
     return this.#parts.witnesses
   }
 
+  /** Whether this validator holds its commitment back, because it has lost batches that it lists (protocol D11). */
+  get lacksOwnBatches(): boolean {
+    return this.#parts.lost?.isHeldBack === true
+  }
+
   /** Last status of a peer. */
   statusOf(peer: PeerId): PeerStatus | undefined {
     return this.#parts.heights.statusOf(peer)
@@ -227,7 +232,7 @@ export class Replica {
 
   /** Takes a verified frame from gossip, a direct stream, a request or a reply. */
   onFrame(frame: VerifiedFrame, from: ConnectedPeer): void {
-    const { core, evidence, missing, inputs, synchrony } = this.#parts
+    const { core, evidence, missing, unbacked, inputs, synchrony } = this.#parts
     this.#options.signing?.notice(frame)
     if (synchrony?.isOfLeft(frame) === true) return
     // Only the synchronous model takes frames of heights beyond the next.
@@ -243,6 +248,7 @@ export class Replica {
       case 'pool-commitment':
         // Only validators need batches before a block has them.
         if (core.context.voters.self !== undefined && !isDistant) missing.onCommitment(frame.commitment)
+        if (unbacked.has(frame.commitment)) return
     }
     inputs.add(frame)
   }
@@ -302,6 +308,9 @@ export class Replica {
     missing.settle(event.height)
     if (this.sets.isOutdated) this.#halt()
     else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
+    // A repaired database may have the blocks that recorded votes of the next height depend on.
+    if (this.#options.oldBlocks !== undefined && (signing?.earlier(event.height + 1).length ?? 0) > 0)
+      this.#beginAgain().catch(this.#options.onFatal)
     awaited.look()
     links.onHeight()
     this.attesting.lists.onFinal()

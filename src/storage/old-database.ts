@@ -11,6 +11,7 @@ import { ChainReader } from './chain-reader.ts'
 import { type ChainStore, type PoolBatch, readSigningNumber } from './chain-store.ts'
 import { likelyCause, StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
+import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { allOf } from './keys.ts'
 import { LevelStore } from './level.ts'
@@ -95,7 +96,8 @@ export class OldDatabase extends ChainReader {
     this.#tipHeight = height
   }
 
-  /** Copies what no peer can send: waiting messages and evidence. Damaged entries are left out.
+  /** Copies what no peer can send: waiting messages, evidence, and the blocks and certificates that the last votes
+   *  depend on (protocol D1). Damaged entries are left out.
    *  @returns the number of copied batches. */
   async carryOver(into: ChainStore): Promise<number> {
     const evidence = await unlessUnreadable(async () => (await EvidenceLog.open(this.store)).load())
@@ -118,6 +120,12 @@ export class OldDatabase extends ChainReader {
       }
     })
     await save()
+    await unlessUnreadable(async () => {
+      for await (const [key, value] of this.store.iterate(allOf('frame'))) {
+        const frame = await unlessUnreadable(async () => openFrame(key, value, this.context))
+        if (frame !== undefined) await into.saveStep({ frames: [frame] })
+      }
+    })
     return count
   }
 

@@ -11,7 +11,10 @@ import type { Presence } from './presence.ts'
 import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
 
 export interface SigningSources {
-  readonly replica: Pick<Replica, 'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'witnesses'>
+  readonly replica: Pick<
+    Replica,
+    'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'witnesses' | 'lacksOwnBatches'
+  >
   readonly validator: ValidatorIndex | undefined
   readonly signing:
     | Pick<AnySigning, 'halted' | 'gap' | 'firstHeight' | 'signerState' | 'entries' | 'earlier'>
@@ -69,7 +72,12 @@ export function ownSigning(sources: SigningSources): SigningView {
   if (height + 1 < signing.firstHeight)
     return not(
       'awaits-height',
-      `it begins at block ${signing.firstHeight}, and the others make those before it`,
+      `it begins at block ${signing.firstHeight}, and the others make those before it, for which a quorum of them has to run`,
+    )
+  if (replica.lacksOwnBatches)
+    return not(
+      'awaits-others',
+      'it asks the others for messages that it listed and lost, and goes on without them after a minute',
     )
   if (away?.reason !== undefined)
     return not('away', 'it did not run or reach the others for a while, and asks them first')

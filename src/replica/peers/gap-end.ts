@@ -79,12 +79,12 @@ export function gapEndOf(situation: GapSituation): GapEnd | undefined {
   return (isNeeded && areWitnesses) || isEnough ? { from: next, isSure: false } : undefined
 }
 
-/** Whether only an operator can end the gap: too many have lost their records, or this validator is a quorum alone, or it
- *  is needed where others may lie. */
+/** Whether only an operator can end the gap: too many have lost their records or stay away, or this validator is a quorum
+ *  alone, or it is needed where others may lie. */
 export function needsDecision({ rules, self, told, sinceMs, nowMs, isDecided }: GapSituation): boolean {
   if (isDecided) return false
   const isLost = (validator: ValidatorIndex) =>
-    nowMs - sinceMs > 2 * quietMs && told.get(validator)?.isWitness === false
+    nowMs - sinceMs > 2 * quietMs && told.get(validator)?.isWitness !== true
   return !rules.every((each) => {
     const others = othersOf(each.powers, self)
     const able = others.filter((other) => !isLost(other))

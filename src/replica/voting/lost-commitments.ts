@@ -61,6 +61,11 @@ export class LostCommitments {
     return this.#lost.has(height)
   }
 
+  /** Whether the present height lacks this validator's commitment for that reason. */
+  get isHeldBack(): boolean {
+    return [...this.#lost.keys()].some(this.#options.isWanted)
+  }
+
   /** Returns the height without own commitments that cannot be sent. */
   leaveOut(restored: RestoredHeight): RestoredHeight {
     return { ...restored, commitments: restored.commitments.filter((each) => !this.isLost(each)) }

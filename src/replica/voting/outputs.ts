@@ -15,6 +15,7 @@ import type { Unsigned } from './own-statements.ts'
 import type { PoolCommitments } from './pool-commitments.ts'
 import type { AnySigning } from './signing.ts'
 import type { SigningBasis } from './signing-basis.ts'
+import type { UnbackedCommitments } from './unbacked-commitments.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface OutputsOptions {
@@ -22,6 +23,7 @@ export interface OutputsOptions {
   readonly timers: Pick<CoreTimers, 'arm'>
   readonly basis: SigningBasis
   readonly commitments: PoolCommitments
+  readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable'>
   readonly proofs: VrfProofs
   /** Undefined if the node is no validator. */
   readonly signing: AnySigning | undefined
@@ -160,12 +162,13 @@ export class Outputs {
 
   async #build(output: Extract<Output, { kind: 'build-block' }>): Promise<void> {
     const { height, view, commitments } = output
-    const { proofs, work, inputs } = this.#options
+    const { proofs, work, inputs, unbacked } = this.#options
     const proof = proofs.prove()
     const vrfProof = proof instanceof Uint8Array ? proof : await proof.catch(() => undefined)
     const block = vrfProof && (await work.build({ height, view, vrfProof, commitments }))
-    if (block === undefined) inputs.add({ kind: 'block-unbuildable', height, view })
-    else inputs.add({ kind: 'block-built', height, view, block })
+    if (block !== undefined) return inputs.add({ kind: 'block-built', height, view, block })
+    inputs.add({ kind: 'block-unbuildable', height, view })
+    unbacked.onUnbuildable(height)
   }
 }
 

@@ -163,6 +163,8 @@ export class SharedSigning implements AnySigning {
   #earlier(signed: SignedPayload, validator: ValidatorIndex): Statement[] {
     const isNew = this.#remember(signed.signature)
     const statement = statementOf(signed, { validator, entriesMax: this.#options.entriesMax })
+    // A height that begins again needs its commitment again, and perhaps no peer has it (protocol D12).
+    if (statement?.kind === 'pool-commitment') return [statement]
     return !isNew || statement === undefined || statement.kind === 'proposal' ? [] : [statement]
   }
 

@@ -95,9 +95,20 @@ test('only an operator ends the gap of the only validator, of one that is needed
     assert.equal(needsDecision(decided), false)
   }
   assert.equal(needsDecision(aSituation([1, 1, 1], {})), false)
+  assert.equal(
+    needsDecision(aSituation([1, 1, 1, 1], { 1: witness, 2: witness }, later)),
+    true,
+    'one stays away',
+  )
   assert.equal(needsDecision(aSituation([1, 1, 1, 1], { 1: lost }, later)), true)
   assert.equal(
-    needsDecision(aSituation([1, 1, 1, 1, 1], { 1: lost }, { ...later, faultModel: 'crash' })),
+    needsDecision(
+      aSituation(
+        [1, 1, 1, 1, 1],
+        { 1: lost, 2: witness, 3: witness, 4: witness },
+        { ...later, faultModel: 'crash' },
+      ),
+    ),
     false,
   )
 })

@@ -1,0 +1,58 @@
+// Where no validator may fail, a block needs every commitment and every batch that one lists. So one commitment whose batches
+// went with a database would stop the chain. Each validator forgets such a commitment (protocol D12), and its signer then
+// replaces it (D11, lost-commitments.ts).
+import type { CoreState } from '../../consensus/index.ts'
+import type { BatchId, Height, PoolCommitment } from '../../types/index.ts'
+import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { Clock, Inputs, Log } from '../ports.ts'
+import type { LostCommitments } from './lost-commitments.ts'
+
+interface UnbackedCommitmentsOptions {
+  readonly core: Pick<CoreState, 'context' | 'commitments'>
+  readonly batches: Pick<BatchesInHand, 'get' | 'isNeeded'>
+  readonly clock: Pick<Clock, 'schedule'>
+  readonly inputs: Inputs
+  readonly lost: Pick<LostCommitments, 'isLost'> | undefined
+  readonly log: Log
+}
+
+/** Well below the minute of D11, so that nobody has the first commitment when the second one comes. */
+const patienceMs = 15_000
+
+export class UnbackedCommitments {
+  readonly #options: UnbackedCommitmentsOptions
+  /** The last height at which batches stayed away for too long. */
+  #height: Height = 0
+
+  constructor(options: UnbackedCommitmentsOptions) {
+    this.#options = options
+  }
+
+  /** Call when this validator, as the leader, could not make a block. */
+  onUnbuildable(height: Height): void {
+    const { core, clock } = this.#options
+    if (core.context.voters.thresholds.faultyMax === 0) clock.schedule(patienceMs, () => this.#forget(height))
+  }
+
+  /** Whether the core has to do without this commitment. It counts again as soon as its batches are there. */
+  has({ height, entries }: PoolCommitment): boolean {
+    return height === this.#height && entries.some(({ batchId }) => this.#isMissing(batchId))
+  }
+
+  #isMissing(id: BatchId): boolean {
+    const { batches } = this.#options
+    return batches.isNeeded(id) && batches.get(id) === undefined
+  }
+
+  #forget(height: Height): void {
+    const { core, inputs, lost, log } = this.#options
+    if (core.context.height !== height) return
+    this.#height = height
+    for (const [validator, commitment] of core.commitments) {
+      if (!this.has(commitment)) continue
+      log.warn({ height, validator }, 'nobody sends batches that a validator lists; waits for another list')
+      inputs.add({ kind: 'commitment-unbacked', height, validator })
+      if (validator === core.context.voters.self) lost?.isLost(commitment)
+    }
+  }
+}
