@@ -6,6 +6,7 @@ import type { CoreState, RestoredHeight } from '../consensus/index.ts'
 import type { Mempool } from '../mempool/index.ts'
 import type { HeightWindow } from '../network/ports.ts'
 import type { Thresholds } from '../quorum/index.ts'
+import type { HeightFrame } from '../storage/index.ts'
 import type { StateTrie } from '../trie/index.ts'
 import type { Batch, BatchId, Evidence, Height, Message, PeerId, ValidatorIndex } from '../types/index.ts'
 import type { Attesting } from './attesting/attesting.ts'
@@ -19,7 +20,7 @@ import { oldBlocksSource } from './peers/old-blocks.ts'
 import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
-import { loadChain, loadHeight, restorePool, signedEarlier } from './restart.ts'
+import { heightFrom, loadChain, loadHeight, restorePool, signedEarlier } from './restart.ts'
 import type { Sets } from './sets.ts'
 import { timedWindowOf } from './synchronous/timed-window.ts'
 import type { Synchrony } from './synchronous/watch.ts'
@@ -30,6 +31,8 @@ export class Replica {
   readonly #options: ReplicaOptions
   readonly #parts: Parts
   readonly #listeners = new Set<(event: FinalEvent) => void>()
+  /** Saved frames at the start. A repaired database has them for a height that its blocks have yet to reach. */
+  #savedFrames: readonly HeightFrame[] = []
 
   /** Loads the chain's state from the store. Nothing runs before `start`. */
   static async open(options: ReplicaOptions): Promise<Replica> {
@@ -159,7 +162,8 @@ export class Replica {
     const { evidence, poolWork, driver, exchange, witnesses, sync, synchrony } = this.#parts
     const { height } = this.head.state
     const pooled = await store.loadPool()
-    const { restored, listed } = await loadHeight(this.#options, height + 1)
+    this.#savedFrames = await store.loadFrames(height + 1)
+    const { restored, listed } = heightFrom(this.#options, height + 1, this.#savedFrames)
     await restorePool({ ...this.#parts, store, pooled, commitments: listed })
     evidence.restore(await store.loadEvidence())
     log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'took up the chain')
@@ -292,7 +296,10 @@ export class Replica {
   }
 
   #signedEarlier(height: Height): RestoredHeight | undefined {
-    const restored = signedEarlier(this.#options, height)
+    this.#savedFrames = this.#savedFrames.filter((frame) => heightOf(frame) >= height)
+    const restored = this.#savedFrames.some((frame) => heightOf(frame) === height)
+      ? heightFrom(this.#options, height, this.#savedFrames).restored
+      : signedEarlier(this.#options, height)
     return restored && this.#sendable(restored)
   }
 
@@ -308,9 +315,6 @@ export class Replica {
     missing.settle(event.height)
     if (this.sets.isOutdated) this.#halt()
     else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
-    // A repaired database may have the blocks that recorded votes of the next height depend on.
-    if (this.#options.oldBlocks !== undefined && (signing?.earlier(event.height + 1).length ?? 0) > 0)
-      this.#beginAgain().catch(this.#options.onFatal)
     awaited.look()
     links.onHeight()
     this.attesting.lists.onFinal()

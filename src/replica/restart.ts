@@ -6,7 +6,13 @@ import type { RestoredHeight } from '../consensus/index.ts'
 import { beaconOf, sha256 } from '../crypto/native/index.ts'
 import { assert, mark } from '../quorum/index.ts'
 import { beginsEra, noEras } from '../sequencing/index.ts'
-import { type ChainStore, corrupted, type PoolBatch, type RecordedSignature } from '../storage/index.ts'
+import {
+  type ChainStore,
+  corrupted,
+  type HeightFrame,
+  type PoolBatch,
+  type RecordedSignature,
+} from '../storage/index.ts'
 import type { StateTrie } from '../trie/index.ts'
 import type {
   Block,
@@ -87,24 +93,39 @@ async function catchUpTrie(store: ChainStore, trie: StateTrie): Promise<void> {
   }
 }
 
+interface HeightSources {
+  readonly genesis: Genesis
+  readonly keys: Keys
+  readonly signing: AnySigning | undefined
+  readonly verifier: Verifier
+  readonly sets: Pick<Sets, 'placeOf'>
+}
+
+interface SavedHeight {
+  readonly restored: RestoredHeight
+  readonly listed: readonly PoolCommitment[]
+}
+
 /** Loads the saved data of a height: its frames, its signatures, the commitment made ahead for the next height, and own
  *  commitments whose batches others may still request. */
 export async function loadHeight(
-  options: {
-    genesis: Genesis
-    store: ChainStore
-    keys: Keys
-    signing: AnySigning | undefined
-    verifier: Verifier
-    sets: Pick<Sets, 'placeOf'>
-  },
+  options: HeightSources & { readonly store: ChainStore },
   height: Height,
-): Promise<{ restored: RestoredHeight; listed: readonly PoolCommitment[] }> {
-  const { store, verifier } = options
+): Promise<SavedHeight> {
+  return heightFrom(options, height, await options.store.loadFrames(height))
+}
+
+/** As `loadHeight`, from frames that were read before. */
+export function heightFrom(
+  options: HeightSources,
+  height: Height,
+  frames: readonly HeightFrame[],
+): SavedHeight {
+  const { verifier } = options
   const own = statementsOf(options, options.signing?.entries() ?? [])
   const blocks = new Map<string, Block>()
   const certificates: Verified<Certificate>[] = []
-  for (const frame of await store.loadFrames(height)) {
+  for (const frame of frames) {
     if (frame.kind === 'block' && frame.block.header.height === height) {
       const block = withOwnSignature(frame.block, own.proposals)
       if (verifier.verifyFrame({ kind: 'block', block }).ok) blocks.set(block.id, block)

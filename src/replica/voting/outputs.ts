@@ -23,7 +23,7 @@ export interface OutputsOptions {
   readonly timers: Pick<CoreTimers, 'arm'>
   readonly basis: SigningBasis
   readonly commitments: PoolCommitments
-  readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable'>
+  readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable' | 'isReplacement'>
   readonly proofs: VrfProofs
   /** Undefined if the node is no validator. */
   readonly signing: AnySigning | undefined
@@ -92,7 +92,7 @@ export class Outputs {
   }
 
   #performLater(output: Output): void {
-    const { timers, work, exchange, evidence, onFatal } = this.#options
+    const { timers, work, exchange, evidence, unbacked, onFatal } = this.#options
     switch (output.kind) {
       case 'arm-timer':
         timers.arm(output.timer, output.growth)
@@ -116,7 +116,7 @@ export class Outputs {
         else work.appendFinal(output.finalization, output.block).catch(onFatal)
         return
       case 'evidence':
-        evidence.report(output.pair)
+        if (!unbacked.isReplacement(output.pair)) evidence.report(output.pair)
     }
   }
 
