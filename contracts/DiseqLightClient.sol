@@ -61,7 +61,9 @@ contract DiseqLightClient {
     /// A threshold of which two could be reached by separate attesters, or that all together do not reach.
     error NoMajority();
 
-    event AttestersChanged(uint64 height);
+    /// By these two anybody can compare all that this contract has ever stored with the chain.
+    event AttestersChanged(uint64 height, bytes list);
+    event Recorded(uint64 height, bytes32 id);
 
     /// Half of the order of secp256k1. Each signature has a twin with s above it.
     uint256 private constant HALF_ORDER = 0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a0;
@@ -107,7 +109,9 @@ contract DiseqLightClient {
 
     /// Remembers a final block. Worth its price from the second call about the block on.
     function record(bytes calldata header, bytes calldata signatures) external {
-        isRecorded[finalBlock(header, signatures).id] = true;
+        Block memory found = finalBlock(header, signatures);
+        isRecorded[found.id] = true;
+        emit Recorded(found.height, found.id);
     }
 
     /// A final block. `signatures` may be empty if it is recorded.
@@ -130,8 +134,8 @@ contract DiseqLightClient {
     }
 
     /// A final message: its place never changes. Nothing is said about its truth. Anybody can send any data to DISEQ, also
-    /// a copy of another's under a new id. So a contract that acts on data has to find a signature in them, over itself, its
-    /// chain and a number that it takes only once.
+    /// a copy of another's under a new id. So a contract that acts on data has to find a signature in them, over their
+    /// content, itself, its chain and a number that it takes only once. The same data may have an earlier place too.
     function finalMessage(
         bytes calldata header,
         bytes calldata message,
@@ -200,7 +204,7 @@ contract DiseqLightClient {
         if (threshold > total || 2 * threshold <= total) revert NoMajority();
         kept = new KeptBytes(list);
         _current = kept;
-        emit AttestersChanged(uint64(_wordAt(list, 0) >> 192));
+        emit AttestersChanged(uint64(_wordAt(list, 0) >> 192), list);
     }
 
     /// Reverts unless attesters with the threshold's power have signed the statement about this chain.

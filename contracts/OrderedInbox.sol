@@ -18,7 +18,7 @@ contract OrderedInbox {
     /// ends at such a value.
     bytes32 public transactionsHash;
 
-    /// No contract at the address, a namespace that has not 1 to 64 bytes, or height 0: such an inbox could take nothing.
+    /// An address that tells no genesis hash, a namespace that has not 1 to 64 bytes, or height 0.
     error Unusable();
     error OtherNamespace();
     error Gap(uint64 from, uint64 expected);
@@ -27,7 +27,8 @@ contract OrderedInbox {
 
     constructor(DiseqLightClient chain_, bytes memory namespace, uint64 firstHeight_) {
         bool isNamespace = namespace.length > 0 && namespace.length <= 64;
-        if (address(chain_).code.length == 0 || !isNamespace || firstHeight_ == 0) revert Unusable();
+        (bool isAnswered, bytes memory hash) = address(chain_).staticcall(abi.encodeCall(chain_.genesisHash, ()));
+        if (!isAnswered || hash.length != 32 || !isNamespace || firstHeight_ == 0) revert Unusable();
         chain = chain_;
         namespaceHash = keccak256(namespace);
         firstHeight = firstHeight_;

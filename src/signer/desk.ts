@@ -88,7 +88,7 @@ export class SignerDesk {
 
   get #attestingKey(): NonNullable<SignerDeskOptions['attestingKey']> {
     const { attestingKey } = this.#options
-    if (attestingKey === undefined) throw new Error('the signer has no key for contracts on Ethereum')
+    if (attestingKey === undefined) throw new Error('the signer runs without --attest')
     return attestingKey
   }
 

@@ -22,6 +22,8 @@ export interface Artifact {
 export interface Outcome {
   readonly gas: number
   readonly returned: Uint8Array
+  /** The data of each event. */
+  readonly events: readonly Uint8Array[]
   /** Name of the contract's error, or the EVM's; undefined if the call succeeded. */
   readonly error: string | undefined
 }
@@ -73,7 +75,8 @@ export class Evm {
     const { exceptionError, returnValue } = execResult
     const error =
       exceptionError === undefined ? undefined : (errorOf(artifact, returnValue) ?? exceptionError.error)
-    return { gas: Number(totalGasSpent), returned: returnValue, error, address: createdAddress }
+    const events = (execResult.logs ?? []).map(([, , bytes]) => bytes)
+    return { gas: Number(totalGasSpent), events, returned: returnValue, error, address: createdAddress }
   }
 }
 

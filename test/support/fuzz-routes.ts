@@ -39,6 +39,8 @@ export const requests: readonly (readonly [line: string, type: string, body: str
   ['GET /v1/blocks/latest', '', ''],
   ['GET /v1/blocks/0', '', ''],
   ['GET /v1/headers?from=0&count=3', '', ''],
+  ['GET /v1/attestations?namespace=a&from=1&to=2', '', ''],
+  ['GET /v1/attesters?after=1', '', ''],
   ['GET /v1/namespaces/orders/blocks/1', '', ''],
   ['GET /v1/namespace-proofs/1?namespace=a/b', '', ''],
   [`GET /v1/trie/${id}/proof?height=1`, '', ''],

@@ -12,6 +12,7 @@ import { Failure, lineOf, UsageError } from '../errors.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
+  readonly attest?: true
   readonly socket?: string
   readonly listen?: HostPort
   readonly node?: readonly PublicKey[]
@@ -35,6 +36,7 @@ export function addSignerCommand(program: Command, context: Context): void {
         readKey(text),
       ]),
     )
+    .option('--attest', 'sign for contracts on Ethereum too, whatever its nodes call final')
     .action((options: Options) => runSigner(options, context))
 }
 
@@ -51,7 +53,14 @@ async function runSigner(options: Options, { terminal }: Context): Promise<void>
   const { signal } = terminal.untilStopped({ isService: true })
   const { startSigner } = await import('../../node/signing/signer-process.ts')
   const socket = options.socket ?? homePaths(home).signerSocket
-  const signer = await startSigner({ home, socket, nodes, log, ...(listen === undefined ? {} : { listen }) })
+  const signer = await startSigner({
+    home,
+    socket,
+    nodes,
+    log,
+    attests: options.attest === true,
+    ...(listen === undefined ? {} : { listen }),
+  })
   void signal.then((cause) => {
     log.info({ signal: cause }, 'stopping')
     signer.stop()

@@ -22,7 +22,7 @@ export function Attesters({ id, height }: { id: string; height: number }) {
         {silent.length > 0 && <li>No answer: {namesOf(silent)}</li>}
         {isEnough && (
           <li>
-            The contract’s call: <code>diseq attest {id}</code>
+            The contract’s call: <code class="whole">diseq attest {id}</code>
           </li>
         )}
       </ul>

@@ -111,7 +111,7 @@ function FinalMessage({ id, height, index }: { id: string; height: number; index
       <li class="done">
         In <Link to={{ view: 'block', height }}>block {height}</Link>, place {index}
       </li>
-      <li class={loaded.value?.verdict.ok === false ? 'bad' : 'done'}>
+      <li class={loaded.value === undefined ? 'now' : loaded.value.verdict.ok ? 'done' : 'bad'}>
         {loaded.value === undefined ? <Waiting loaded={loaded} /> : <Proof id={id} {...loaded.value} />}
       </li>
       <Attesters id={id} height={height} />

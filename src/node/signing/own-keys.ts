@@ -27,8 +27,8 @@ export interface NodeBasis {
 /** A node's right to sign, and its keys as functions for a replica. */
 export interface Role {
   readonly keys: Keys
-  /** Gets the key for contracts on Ethereum. */
-  readonly attestingKey: () => Promise<AttestingKey>
+  /** Gets the key for contracts on Ethereum; undefined if a signer refuses that. */
+  readonly attestingKey: () => Promise<AttestingKey | undefined>
   readonly signing?: AnySigning
   readonly problem?: SigningProblem
   /** Shows other nodes that this one works for a validator whose node key is another. Returns the end of that. */

@@ -51,7 +51,14 @@ export async function reachSigner(options: {
   const { entriesMax } = decodingLimits(genesis)
   return {
     keys: { ...nodeKeysOf(basis), votingKey, proveVrf: (alpha) => signer.ask('prove', { alpha }) },
-    attestingKey: () => attestingKeyAt(signer),
+    attestingKey: () =>
+      attestingKeyAt(signer).catch(({ message: reason }: Error) => {
+        log.warn(
+          { reason },
+          'votes, but does not attest: start the signer with --attest, and then this node again',
+        )
+        return undefined
+      }),
     signing: new SharedSigning({ signer, votingKey, sets, entriesMax, entries, log }),
     present: (network) => {
       const present = async () => {

@@ -44,6 +44,8 @@ export interface SignerOptions {
   readonly listen?: HostPort
   /** Node keys that are served there. */
   readonly nodes: readonly PublicKey[]
+  /** Whether it signs for contracts on Ethereum. No record guards these signatures, so the operator has to allow them. */
+  readonly attests?: boolean
   readonly log: Log
   /** File of the signing record. Only tests set it. */
   readonly file?: RecordFile
@@ -107,7 +109,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       genesisHash,
       votingKey,
       vrfKey: vrf.publicKey,
-      attestingKey: attestingKeyOf(votingSeed, genesisHash),
+      ...(options.attests === true ? { attestingKey: attestingKeyOf(votingSeed, genesisHash) } : {}),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
         const until = Date.now() + voucherMs

@@ -34,6 +34,8 @@ const readingMaxMs = 15_000
 const readEveryMs = 25
 /** A user waits so long for a round, and then gets the lists as they are. */
 const roundAwaitedMs = 4_000
+/** Users share a round for so long after it, unless a block came. */
+const roundSharedMs = 1_000
 
 export class ListKeeper {
   readonly cards: Cards
@@ -44,6 +46,7 @@ export class ListKeeper {
   readonly #handover: Handover
   /** The newest set, since when this node knows it, and whether it has asked its validators for their cards. */
   #set = { number: -1, sinceMs: 0, isAsked: false }
+  #lastRound = { height: -1, endMs: 0 }
   #turn = 0
   #checked: Promise<unknown> = Promise.resolve()
   #saving: Promise<unknown> = Promise.resolve()
@@ -99,7 +102,9 @@ export class ListKeeper {
   /** Everything that this node keeps, for a user. `newest` is undefined while no list has the newest validators. */
   async current(): Promise<CardsAndLists & { readonly newest: SignedList | undefined }> {
     const { attestingKey, clock, head } = this.#options
-    if (attestingKey === undefined || !this.#isUpToDate())
+    const { height, endMs } = this.#lastRound
+    const isFresh = height === head.state.height && clock.elapsedMs() - endMs < roundSharedMs
+    if (!isFresh && (attestingKey === undefined || !this.#isUpToDate()))
       await within(clock, roundAwaitedMs, this.#rounds.now())
     const own = this.#ownList(head.state.height)
     const last = this.#kept.all.at(-1)
@@ -159,6 +164,7 @@ export class ListKeeper {
     if (own !== undefined && !this.#kept.leadTo(own) && this.#hasAskedAll()) await this.#collect(own)
     const open = own === undefined ? [] : this.#kept.endsUnlike(own)
     this.#needsBlock = height === 0 || open.some((end) => end.height === height)
+    this.#lastRound = { height, endMs: this.#options.clock.elapsedMs() }
     await this.#save()
     return this.#isDone()
   }

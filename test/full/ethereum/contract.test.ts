@@ -7,6 +7,7 @@ import { compiledContracts } from '../../../scripts/make-contracts.mjs'
 import { encodeAttesters, encodeHeader, hexToBytes } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { keccak256 } from '../../../src/crypto/portable/ethereum.ts'
+import { encodeValues } from '../../../src/ethereum/calldata.ts'
 import { sequencePath, sequenceRoot, verifySequencePath } from '../../../src/sequencing/roots.ts'
 import type { FaultModel, Hash, MessageId } from '../../../src/types/index.ts'
 import { inOrder, TestAttesters, wordOf } from '../../support/attesters.ts'
@@ -251,6 +252,14 @@ test('the contract follows a signed change of the list, and the old ones count n
     [next, change],
   ] as const)
     assert.equal((await contract.call('changeAttesters', old, signatures)).error, 'NotNewer')
+})
+
+test('each recorded block and each list leaves an event', async () => {
+  const contract = await made()
+  assert.deepEqual((await contract.call('record', header, good)).events, [encodeValues(1, { word: id })])
+  const next = attesters.listOf(chain.builder.state.set, 3)
+  const change = inOrder(attesters.sign('attesters', keccak256(next), { by: quorum }))
+  assert.deepEqual((await contract.call('changeAttesters', next, change)).events, [encodeValues(3, next)])
 })
 
 test('a contract that began with a false list shows it for ever', async () => {

@@ -35,6 +35,7 @@ test('an inbox', async (t) => {
     for (const [address, size, height, error] of [
       [client.word, 64, 1, undefined],
       [77, 1, 1, 'Unusable'],
+      [inbox.word, 1, 1, 'Unusable'],
       [client.word, 0, 1, 'Unusable'],
       [client.word, 65, 1, 'Unusable'],
       [client.word, 1, 0, 'Unusable'],

@@ -44,4 +44,6 @@ test('a node with an empty database follows the chain though its signer’s vali
     [],
   )
   assert.match(warnings.join(), /no validator's as far as this node knows/)
+  assert.equal(await role.attestingKey(), undefined, 'a signer attests only if its operator allows it')
+  assert.match(warnings.join(), /start the signer with --attest/)
 })

@@ -181,6 +181,8 @@ test('a node without a file gets all lists, in several replies, also after a lia
   const count = async () => (await world.result(world.node(follower).lists.current())).lists.length
   assert.equal(await count(), 1)
   await world.start([0])
+  assert.equal(await count(), 1, 'users share a round for a second')
+  await world.pass(1_000)
   assert.equal(await count(), 10)
 })
 

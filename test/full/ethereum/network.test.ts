@@ -1,0 +1,205 @@
+// Validators of a real network sign for contracts in a local EVM, by the commands that people use.
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { Client } from '../../../src/client/index.ts'
+import { loadConfig } from '../../../src/home/config.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
+import { createLogger } from '../../../src/node/log.ts'
+import { type RunningNode, startNode } from '../../../src/node/node.ts'
+import { artifactOf, type Contract, Evm } from '../../support/evm.ts'
+import { untilReady } from '../../support/local-network.ts'
+import { diseq, Operators } from '../../support/operators.ts'
+import { type NodeProcess, TestNetwork } from '../../support/processes.ts'
+import { there } from '../../support/proven-chain.ts'
+import { SignerProcess } from '../../support/signer-process.ts'
+
+const attest = (node: NodeProcess, ...args: string[]) => diseq(['attest', ...args, '--node', node.url])
+const listOf = async (contract: Contract) => `0x${(await contract.bytes('attesters')).toString('hex')}`
+const clientOf = (node: NodeProcess) => new Client({ nodes: [node.url] })
+
+test('contracts follow a network', { timeout: 900_000 }, async (t) => {
+  // The nodes run in this process, because a dozen starts of their own would take minutes.
+  const running = new Map<NodeProcess, RunningNode>()
+  const start = async (each: NodeProcess, flags = {}) => {
+    const { home } = each
+    const config = loadConfig({ home, flags: { logLevel: 'silent', ...flags }, env: {} })
+    running.set(each, await startNode({ home, config, log: createLogger(config) }))
+    await untilReady(each.url)
+  }
+  const stop = async (each: NodeProcess) => {
+    await running.get(each)?.stop()
+    running.delete(each)
+  }
+  t.after(() => Promise.all([...running.keys()].map(stop)))
+  const network = await TestNetwork.make(t, { config: { attest: 'on', trieThread: 'never' } })
+  const [first, second, third, fourth] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
+  const signer = new SignerProcess(second.home)
+  t.after(() => signer.end('SIGKILL'))
+  await Promise.all([
+    signer.start(['--attest']).then(() => start(second, { signer: signer.socket })),
+    start(fourth, { attest: 'off' }),
+    start(first),
+    start(third),
+  ])
+  const operators = new Operators(t)
+  const evm = await Evm.create()
+  const genesis = ['--genesis', homePaths(first.home).genesis]
+  /** The node that users ask. */
+  let node = first
+  let sent = 0
+
+  const send = async () => {
+    const message = { data: Buffer.from(`transaction ${++sent}`), namespace: 'rollup' }
+    return there((await clientOf(node).send([message], { isFinalAwaited: true }))[0])
+  }
+  /** The lines that the command prints, as soon as it succeeds. */
+  const printed = async (...args: string[]) => {
+    let lines: string[] = []
+    await network.until(`diseq attest ${args.join(' ')}`, async () => {
+      const { code, out, err } = await attest(node, ...args)
+      assert.equal(code, 0, err)
+      lines = out.match(/(?<=^0x)\w+$/gm) ?? []
+      return true
+    })
+    return lines.map((line) => Buffer.from(line, 'hex'))
+  }
+  const made = async (name: string, ...args: string[]) =>
+    evm.deployData(artifactOf(name), there((await printed(...args))[0]))
+  const errorOf = async (to: Contract, ...args: string[]) =>
+    (await to.sendData(there((await printed(...args))[0]))).error
+  const checked = async (of: Contract) => (await attest(node, '--check', await listOf(of), ...genesis)).out
+  /** Brings a contract changes until it has these validators. */
+  const follow = (behind: Contract, validators: readonly number[]) =>
+    network.until(`the contract has ${validators}`, async () => {
+      // A late card needs a block.
+      await send()
+      for (const call of await printed('--after', await listOf(behind)))
+        refused.push((await behind.sendData(call)).error)
+      const { out } = await attest(node, '--check', await listOf(behind), '--json', ...genesis)
+      const { attesters, isNewest } = JSON.parse(out) as {
+        attesters: { validator: number }[]
+        isNewest: boolean
+      }
+      return isNewest && String(attesters.map(({ validator }) => validator)) === String(validators)
+    })
+  const refused: (string | undefined)[] = []
+  const newcomers = async (count: number) => {
+    const added: NodeProcess[] = []
+    while (added.length < count) added.push(await network.addFollower(node))
+    await Promise.all(added.map((each) => start(each)))
+    return added
+  }
+  const change = async (
+    by: readonly NodeProcess[],
+    added: readonly NodeProcess[],
+    left: readonly NodeProcess[],
+  ) => {
+    const records = await Promise.all(added.map((each) => operators.recordOf(each)))
+    const flags = [
+      ...records.flatMap((path) => ['--add', path]),
+      ...left.flatMap(({ name }) => ['--remove', name]),
+    ]
+    const request = await operators.propose(node, ...flags)
+    const files = await operators.sign(request, by)
+    for (const { name, home, url } of added) {
+      const { code, out, err } = await diseq(['validators', 'ready', request, '--home', home, '--node', url])
+      assert.equal(code, 0, err)
+      files.push(operators.file(`ready-${name}.json`, out))
+    }
+    const { code, err } = await operators.submit(request, files, node)
+    assert.equal(code, 0, err)
+  }
+  const switchOff = async (leaver: NodeProcess) => {
+    await network.until(
+      `${leaver.name} may stop`,
+      async () => (await clientOf(leaver).status()).membership?.mayStop === true,
+    )
+    await stop(leaver)
+  }
+
+  assert.match((await attest(node, '--contract', ...genesis)).err, /no final block yet; send a message first/)
+  const oldest = await send()
+  const contract = await made('DiseqLightClient', '--contract', ...genesis)
+  const forgotten = await made('DiseqLightClient', '--contract', ...genesis)
+  const inbox = await made('OrderedInbox', '--namespace', 'rollup', '--inbox', contract.address.toString())
+  const accept = async () => {
+    const from = String((await inbox.number('doneHeight')) + 1)
+    assert.equal(await errorOf(inbox, '--namespace', 'rollup', '--height', from), undefined)
+    assert.equal(await inbox.number('messageCount'), sent)
+  }
+
+  await t.test('three of four attest, one of them through a signer', async () => {
+    assert.match(await checked(contract), /newest validators\.\n.*0 may be away\. Not listed: node3\./)
+    assert.equal(await errorOf(contract, oldest.id), undefined)
+    assert.equal(await errorOf(contract, oldest.id, '--recorded'), 'NoQuorum')
+    assert.equal(await errorOf(contract, '--record', String(oldest.height)), undefined)
+    assert.equal(await errorOf(contract, oldest.id, '--recorded'), undefined)
+    await accept()
+  })
+
+  await t.test('the command names who is missing, and a signer that comes back attests again', async () => {
+    const { id, height = 0 } = await send()
+    await network.until(
+      'node2 has the block',
+      async () => (await clientOf(third).status()).finalHeight >= height,
+    )
+    await Promise.all([signer.end('SIGKILL'), stop(fourth)])
+    const { code, err } = await attest(node, id)
+    assert.equal(code, 1)
+    assert.match(err, /power 2 of the 3 needed have signed; node3 did not answer; node1 did not attest/)
+    await Promise.all([signer.start(['--attest']), start(fourth)])
+    await network.until('it signs', async () => (await errorOf(contract, id)) === undefined)
+  })
+
+  await t.test('a validator that begins to attest comes into the list', () => follow(contract, [0, 1, 2, 3]))
+
+  const fifth = there((await newcomers(1))[0])
+  await t.test('a node without a vote answers too', async () => {
+    node = fifth
+    await follow(contract, [0, 1, 2, 3])
+    await accept()
+  })
+
+  await t.test('a validator joins', async () => {
+    await change([first, third, fourth], [fifth], [])
+    await network.until('the list is old', async () =>
+      /The validators have changed since/.test(await checked(contract)),
+    )
+    await follow(contract, [0, 1, 2, 3, 4])
+  })
+
+  await t.test('one leaves that is down', async () => {
+    await stop(second)
+    await change([first, third, fourth, fifth], [], [second])
+    await follow(contract, [0, 2, 3, 4])
+    assert.equal(await errorOf(contract, (await send()).id), undefined)
+  })
+
+  await t.test('all four are replaced at once, and switched off as soon as they may', async () => {
+    const old = [first, third, fourth, fifth]
+    const added = await newcomers(4)
+    await change(old, added, old)
+    await Promise.all(old.map(switchOff))
+    node = there(added[0])
+    const { id } = await send()
+    assert.equal(await errorOf(contract, id), 'NoQuorum')
+    await follow(contract, [5, 6, 7, 8])
+    for (const each of [id, oldest.id]) assert.equal(await errorOf(contract, each), undefined)
+    await accept()
+  })
+
+  await t.test(
+    'a contract that nobody brought a change catches up, by a node whose file was damaged',
+    async () => {
+      await stop(node)
+      const path = homePaths(node.home).attesters
+      writeFileSync(path, readFileSync(path).subarray(0, 200))
+      await start(node)
+      await follow(forgotten, [5, 6, 7, 8])
+      assert.equal(await errorOf(forgotten, (await send()).id), undefined)
+      assert.deepEqual(await printed('--after', await listOf(forgotten)), [])
+    },
+  )
+  assert.deepEqual(new Set(refused), new Set([undefined]), 'contracts took every printed change')
+})
