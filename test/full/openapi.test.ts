@@ -88,6 +88,11 @@ parameters = { "path.namespace" = "found", "path.height" = "${height}" }
 include-path-regex = "^/v1/namespace-proofs"
 parameters = { "query.namespace" = "found", "path.height" = "${height}" }
 
+# No schema can say that a namespace is counted in bytes, or that a range does not end before it begins.
+[[operations]]
+include-path = "/v1/attestations"
+parameters = { "query.namespace" = "found", "query.from" = "1" }
+
 # It follows links of its own making, such as from block 0 to proofs, which begin with block 1.
 [phases.stateful]
 checks.positive_data_acceptance.enabled = false

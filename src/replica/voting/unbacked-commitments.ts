@@ -1,4 +1,4 @@
-// Where no validator may fail, a block needs every commitment and every batch that one lists. So one commitment whose batches
+// If no validator may fail, a block needs every commitment and every batch that one lists. So one commitment whose batches
 // went with a database would stop the chain. Each validator forgets such a commitment (protocol D12), and its signer then
 // replaces it (D11, lost-commitments.ts).
 import type { CoreState } from '../../consensus/index.ts'
