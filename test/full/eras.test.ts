@@ -6,9 +6,12 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { checkHome } from '../../src/check/check.ts'
+import { genesisToJson } from '../../src/codec/index.ts'
+import { attestedBatch, attesterList } from '../../src/ethereum/index.ts'
 import type { NodeConfig } from '../../src/home/config.ts'
 import { homePaths, makeHome } from '../../src/home/home.ts'
 import { publicKeysOf } from '../../src/home/keys.ts'
+import { trustGenesis } from '../../src/proofs/index.ts'
 import { aMessage } from '../support/chain-builder.ts'
 import { heightOf } from '../support/chains.ts'
 import { makeEraHome } from '../support/era-home.ts'
@@ -51,7 +54,7 @@ test('a node joins by the newest era, also after kill -9 at any moment of it, an
     nodes.push(node)
     return node
   }
-  const source = await aNode('first')
+  const source = await aNode('first', { attest: 'on' })
   await source.start()
   const joiner = await aNode('joiner', { history: 'eras', bootstrap: [source.p2pAddress] })
   const { joiningDatabase } = homePaths(joiner.home)
@@ -75,6 +78,15 @@ test('a node joins by the newest era, also after kill -9 at any moment of it, an
   const { status, text } = await joiner.post('/v1/messages?wait=final', { data: 'bmV3' })
   assert.equal(status, 200, text)
   assert.equal((await joiner.get(`/v1/blocks/${height + 1}`)).status, 200)
+
+  // Contracts on Ethereum get the lists from it, and signatures of the blocks that it has.
+  for (const path of ['/v1/attestations/1', `/v1/attestations?namespace=a&from=${firstHeight - 1}`])
+    assert.equal((await joiner.get(path)).status, 410)
+  const range = await attestedBatch({ nodes: [joiner.url], namespace: 'a', from: firstHeight })
+  assert.deepEqual([range?.to, range?.power], [height + 1, 1])
+  const trust = trustGenesis(genesisToJson(chain.genesis))
+  assert(trust.ok)
+  await until(async () => (await attesterList({ nodes: [joiner.url], trust: trust.value }))?.power === 1)
 
   await Promise.all(nodes.map((node) => node.stop()))
   assert.deepEqual((await checkHome({ home: joiner.home })).problems, [])
