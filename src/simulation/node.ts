@@ -102,7 +102,12 @@ export class SimulatedNode implements Machine {
 
   /** The node has stopped signing until an operator decides. */
   get isHalted(): boolean {
-    return this.#process?.isHalted === true
+    return this.#process?.signing?.halted !== undefined
+  }
+
+  /** Number of the last signature in its own record; undefined if a signer has the record. */
+  get recordNumber(): number | undefined {
+    return this.signer === undefined ? this.#process?.signing?.number : undefined
   }
 
   /** Undefined while the node is down or starting. */

@@ -130,9 +130,9 @@ export class SimulatedProcess {
     return this.#verifier
   }
 
-  /** The process has stopped signing until an operator decides. */
-  get isHalted(): boolean {
-    return this.#signing?.halted !== undefined
+  /** Undefined until the record was read, and if it is older than the database. */
+  get signing(): AnySigning | undefined {
+    return this.#signing
   }
 
   /** Call once. Failures are reported to `onFailed`. */

@@ -222,7 +222,7 @@ class Run {
       trieRandom: Random.stream(this.#scenario.seed, `trie ${number}`),
       events: {
         onBroadcast: (frame) => {
-          if (!node.isLiar) this.#checks.onSent(frame)
+          if (!node.isLiar) this.#checks.onSent(frame, node)
           this.#links.broadcast(node, frame)
         },
         peers: () => this.#links.peersOf(node),
@@ -252,7 +252,10 @@ class Run {
               `node ${number} stopped: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
             )
         },
-        onCrashed: () => this.#trace(`node ${number} goes down`),
+        onCrashed: () => {
+          this.#trace(`node ${number} goes down`)
+          this.#checks.onCrashed(number)
+        },
         onLog: (level, text, fields) => {
           if (this.#options.trace !== undefined)
             this.#trace(`node ${number} ${level}: ${text} ${JSON.stringify(fields)}`)

@@ -370,7 +370,7 @@ function checkpointOperations(checkpoint: NewCheckpoint | undefined): WriteOpera
 
 /** The highest signing number on which anything in the store depends; 0 if there is none.
  *  @throws StorageError `corrupted`. */
-export function readSigningNumber(store: KeyValueStore): number {
+export function readSigningNumber(store: Pick<KeyValueStore, 'get'>): number {
   const sealed = store.get(metaKeys.signingNumber)
   if (sealed === undefined) return 0
   return decodeNumber(unseal('signing number', metaKeys.signingNumber, sealed), 'signing number')

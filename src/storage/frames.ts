@@ -2,7 +2,7 @@
 // is in memory, so that the end of a height deletes them without searching through deleted entries.
 import { createHash } from 'node:crypto'
 import { decodeFrame, encodeFrame, type Frame, type FrameContext } from '../codec/index.ts'
-import type { Height } from '../types/index.ts'
+import type { BlockId, Height } from '../types/index.ts'
 import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
 import { type FramePlace, frameKey, heightOfKey } from './keys.ts'
@@ -30,10 +30,8 @@ const noSubject = '00'.repeat(32)
  *  frames have different keys, so that neither a block voted for nor a proof of a lie is lost. */
 export function placeOf(frame: HeightFrame): FramePlace {
   switch (frame.kind) {
-    case 'block': {
-      const { id, header } = frame.block
-      return { height: header.height, kind: frameKinds.block, view: 0, validator: 0, subject: id }
-    }
+    case 'block':
+      return placeOfBlock(frame.block.header.height, frame.block.id)
     case 'pool-commitment': {
       const { height, validator, bytes } = frame.commitment
       const subject = createHash('sha256').update(bytes).digest('hex')
@@ -58,9 +56,22 @@ export function placeOf(frame: HeightFrame): FramePlace {
   }
 }
 
+function placeOfBlock(height: Height, id: BlockId): FramePlace {
+  return { height, kind: frameKinds.block, view: 0, validator: 0, subject: id }
+}
+
+export function keyOfFrame(frame: HeightFrame): Uint8Array {
+  return frameKey(placeOf(frame))
+}
+
+/** Key of a block that is not final yet. */
+export function keyOfBlock(height: Height, id: BlockId): Uint8Array {
+  return frameKey(placeOfBlock(height, id))
+}
+
 /** The operation that stores a frame. */
 export function putFrame(frame: HeightFrame): WriteOperation {
-  return putSealed(frameKey(placeOf(frame)), encodeFrame(frame))
+  return putSealed(keyOfFrame(frame), encodeFrame(frame))
 }
 
 /** Decodes the frame of a stored value. @throws StorageError `corrupted`. */

@@ -5,6 +5,7 @@ import type { BlockId, Height, Message, MessageId, ValidatorIndex } from '../../
 import { AgreementCheck } from './agreement.ts'
 import { BoundsCheck } from './bounds.ts'
 import { ContentCheck } from './content.ts'
+import { DurabilityCheck, type Sender } from './durability.ts'
 import type { CheckContext, FinalEvent, Frame } from './judge.ts'
 import { JustificationCheck } from './justification.ts'
 import { PromiseCheck } from './promises.ts'
@@ -21,7 +22,7 @@ interface Moment {
 }
 
 /** Checks for which a short run may offer no occasion. */
-const mayBeIdle: ReadonlySet<string> = new Set(['inclusion', 'justification'])
+const mayBeIdle: ReadonlySet<string> = new Set(['inclusion', 'justification', 'durability'])
 
 export class Checks {
   readonly agreement: AgreementCheck
@@ -29,6 +30,7 @@ export class Checks {
   readonly #signatures: SignatureCheck
   readonly #content: ContentCheck
   readonly #justification: JustificationCheck
+  readonly #durability: DurabilityCheck
   readonly #bounds: BoundsCheck
   readonly #views: ViewsCheck
   readonly #sets: SetTracker
@@ -45,6 +47,7 @@ export class Checks {
     this.#signatures = new SignatureCheck(context)
     this.#content = new ContentCheck(context)
     this.#justification = new JustificationCheck(context)
+    this.#durability = new DurabilityCheck(context)
     this.#bounds = new BoundsCheck(context)
     this.#views = new ViewsCheck(context)
     this.promises = new PromiseCheck(context, { agreement: this.agreement, content: this.#content })
@@ -57,7 +60,8 @@ export class Checks {
   }
 
   /** Call when an honest node sends a frame to all. */
-  onSent(frame: Frame): void {
+  onSent(frame: Frame, sender: Sender): void {
+    this.#durability.onSent(frame, sender)
     this.#signatures.onFrame(frame)
     this.#justification.onFrame(frame)
     this.#justification.onSent(frame)
@@ -100,6 +104,10 @@ export class Checks {
     this.promises.onAccepted(node, atMs, messages)
   }
 
+  onCrashed(node: number): void {
+    this.#durability.onCrashed(node)
+  }
+
   onDiskLost(node: number): void {
     this.promises.voidPromisesOf(node)
   }
@@ -136,6 +144,7 @@ export class Checks {
         content: blocks,
         inclusion: inclusions,
         justification: this.#justification.checkedCount,
+        durability: this.#durability.checkedCount,
         promises: this.promises.promisedCount,
         bounds: this.#bounds.checkedCount,
       },

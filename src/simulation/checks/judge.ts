@@ -1,5 +1,5 @@
 // Common input and output of all checks. A check compares a run with one invariant of the protocol (§6). It uses only
-// the frames that honest nodes send and the blocks they call final, never their internal state.
+// the frames that honest nodes send, the blocks they call final and their disks, never the state of their cores.
 import type { Frame } from '../../codec/index.ts'
 import type { FinalEvent } from '../../replica/index.ts'
 import type {

@@ -117,6 +117,24 @@ export class SimulatedDisk {
     return this.#lost.has(textOf(key))
   }
 
+  /** Whether the key has a value, also after a loss of power. */
+  isDurable(key: Uint8Array): boolean {
+    const text = textOf(key)
+    const isNew = this.#undo.some((undo) =>
+      undo.some(([each, before]) => each === text && before === undefined),
+    )
+    return this.#values.has(text) && !isNew
+  }
+
+  /** The key's value once all writes that have begun are done. */
+  lastWritten(key: Uint8Array): Uint8Array | undefined {
+    for (const { operations } of this.#pending.toReversed()) {
+      const last = operations.findLast((operation) => Buffer.compare(operation.key, key) === 0)
+      if (last !== undefined) return last.type === 'put' ? last.value : undefined
+    }
+    return this.#values.get(textOf(key))
+  }
+
   image(): DiskImage {
     return { values: new Map(this.#values), pages: this.#pages.image() }
   }

@@ -21,6 +21,14 @@ export class SimulatedRecordFile {
     return this.#bytes?.slice(0, this.#size)
   }
 
+  /** Whether the durable content has this text. */
+  includes(text: string): boolean {
+    const bytes = this.#bytes
+    return (
+      bytes !== undefined && Buffer.from(bytes.buffer, bytes.byteOffset, this.#size).lastIndexOf(text) !== -1
+    )
+  }
+
   open(): RecordFile {
     this.#opening += 1
     const opening = this.#opening

@@ -9,9 +9,13 @@ import { searchedIn } from '../../simulation/planted-changes.ts'
 /** Bugs that are found quickly, with their last seeds. Changes of the code or of the generator move the seeds, so the
  *  test tries others too: the bug has to be found in a bounded search. */
 const foundAt: Readonly<Record<string, number>> = {
-  'vote-before-sync': 4,
-  'proposal-not-persisted': 40,
-  'proposal-lost-after-notarize': 9,
+  'vote-before-sync': 1,
+  'proposal-not-persisted': 1,
+  'notarize-not-persisted': 1,
+  'batch-lost-after-commitment': 1,
+  'view-certificate-not-persisted': 1,
+  'restart-with-old-record': 3,
+  'proposal-lost-after-notarize': 1,
   'quorum-off-by-one': 1,
   'nullify-after-finalize': 3,
   'finalize-after-nullify': 4,
@@ -22,7 +26,7 @@ const foundAt: Readonly<Record<string, number>> = {
   'fair-time-as-maximum': 2,
   'duplicate-id-not-skipped': 2,
   'certificate-not-forwarded': 1,
-  'nullify-not-persisted': 9,
+  'nullify-not-persisted': 1,
   'order-by-clamped-time': 6,
   'one-lister-is-enough': 1,
   'leader-not-checked': 1,

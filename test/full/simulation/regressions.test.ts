@@ -17,6 +17,7 @@ const once: readonly { readonly bug: string; readonly seed: number; readonly bre
   { bug: 'once: commitment made ahead forgotten', seed: 13, breaks: 'liveness' },
   { bug: 'once: sync believed claims', seed: 1, breaks: 'liveness' },
   { bug: 'once: sync took batches in any order', seed: 102, breaks: 'agreement' },
+  { bug: 'once: signing number shared the next write', seed: 1, breaks: 'durability' },
 ]
 
 for (const { bug, seed, breaks } of once) {

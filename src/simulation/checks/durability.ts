@@ -1,0 +1,103 @@
+// Rules D1 and D3 themselves: when a signature leaves an honest node, a loss of power could take neither the signature nor
+// the data that it depends on. A breach rarely does harm, because other validators mostly have what the node lost. So this
+// check reads the node's disk and does not wait for harm.
+import {
+  batchPlaceKey,
+  type HeightFrame,
+  heightKey,
+  keyOfBlock,
+  keyOfFrame,
+  poolBatchKey,
+  readSigningNumber,
+} from '../../storage/index.ts'
+import type { Certificate, Height, Statement, ValidatorIndex } from '../../types/index.ts'
+import type { SimulatedDisk } from '../world/disk.ts'
+import type { SimulatedRecordFile } from '../world/record-disk.ts'
+import type { CheckContext, Frame } from './judge.ts'
+
+/** A node at the moment when it sends a frame. */
+export interface Sender {
+  readonly number: number
+  readonly validator: ValidatorIndex
+  readonly disk: Pick<SimulatedDisk, 'isDurable' | 'lastWritten' | 'isDamaged'>
+  readonly record: Pick<SimulatedRecordFile, 'includes'>
+  /** Number of its record's last signature. Undefined with a signer: the node then also sends signatures whose data
+   *  another node has saved (D5). */
+  readonly recordNumber: number | undefined
+}
+
+export class DurabilityCheck {
+  readonly #context: CheckContext
+  /** Certificates that each node has sent on since its last signature. */
+  readonly #seen = new Map<number, Certificate[]>()
+  #checkedCount = 0
+
+  constructor(context: CheckContext) {
+    this.#context = context
+  }
+
+  get checkedCount(): number {
+    return this.#checkedCount
+  }
+
+  onCrashed(node: number): void {
+    this.#seen.delete(node)
+  }
+
+  /** Call when an honest node sends a frame to all. */
+  onSent(frame: Frame, sender: Sender): void {
+    if (sender.recordNumber === undefined) return
+    // The synchronous model passes certificates on before it uses them.
+    if (frame.kind === 'certificate' && this.#context.genesis.deltaMs === undefined) {
+      const { certificate } = frame
+      const seen = (this.#seen.get(sender.number) ?? []).filter(({ height }) => height >= certificate.height)
+      this.#seen.set(sender.number, [...seen, certificate])
+    }
+    if (frame.kind !== 'vote' && frame.kind !== 'proposal' && frame.kind !== 'pool-commitment') return
+    const { validator, height, signature } = signedOf(frame)
+    if (validator !== sender.validator) return
+    this.#checkedCount += 1
+    const fault = faultOfRecord(signature, sender) ?? this.#faultOfData(frame, height, sender)
+    if (fault === undefined) return
+    const what = frame.kind === 'vote' ? frame.vote.kind : frame.kind
+    this.#context.report('durability', `node ${sender.number} sends a ${what} of height ${height}, ${fault}`)
+  }
+
+  #faultOfData(statement: Statement, height: Height, { number, disk }: Sender): string | undefined {
+    const isFinal = (at: Height) => disk.isDurable(heightKey('header', at))
+    const has = (frame: HeightFrame) => disk.isDurable(keyOfFrame(frame))
+    const seen = this.#seen.get(number) ?? []
+    this.#seen.delete(number)
+    const lost = seen.find(
+      (each) => !isFinal(each.height) && !has({ kind: 'certificate', certificate: each }),
+    )
+    if (lost !== undefined) return `and the ${lost.kind} of view ${lost.view} is not on its disk`
+    if (isFinal(height)) return undefined
+    if (statement.kind === 'pool-commitment') {
+      const entry = statement.commitment.entries.find(
+        ({ batchId }) => !disk.isDurable(poolBatchKey(batchId)) && !disk.isDurable(batchPlaceKey(batchId)),
+      )
+      return entry && `and batch ${entry.batchId.slice(0, 8)} is not on its disk`
+    }
+    if (statement.kind !== 'vote' || statement.vote.kind !== 'notarize') return undefined
+    const isSaved = disk.isDurable(keyOfBlock(height, statement.vote.blockId))
+    return isSaved ? undefined : 'and the block is not on its disk'
+  }
+}
+
+function faultOfRecord(signature: Uint8Array, { record, disk, recordNumber }: Sender): string | undefined {
+  if (!record.includes(Buffer.from(signature).toString('base64'))) return 'which is not in its signing record'
+  const noted = readSigningNumber({ get: (key) => disk.lastWritten(key) })
+  // A damaged database refuses the note, which stops the node.
+  if (noted === recordNumber || disk.isDamaged) return undefined
+  return `while its record ends at signature ${recordNumber}, and its database notes ${noted}`
+}
+
+function signedOf(statement: Statement): {
+  validator: ValidatorIndex
+  height: Height
+  signature: Uint8Array
+} {
+  if (statement.kind === 'proposal') return { ...statement.proposal, validator: statement.proposal.leader }
+  return statement.kind === 'vote' ? statement.vote : statement.commitment
+}
