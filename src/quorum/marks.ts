@@ -18,7 +18,10 @@ export const marks = [
   'a node joined at an era',
   'a joining node asked another peer for the rest',
   'a node began to join anew, because nobody had the rest any more',
+  'a node reached the block of its checkpoint',
   'a pruned block was asked for',
+  'a node met two final blocks of one height',
+  'a running node asked peers for a damaged block',
   'a repair read a block from the damaged database',
   'a repair asked a peer for a damaged block',
 ] as const

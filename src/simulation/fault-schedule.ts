@@ -5,7 +5,7 @@ import type { Fault } from './scenario.ts'
 import type { Random } from './world/random.ts'
 
 /** Groups of faults to which a run can be restricted. `validators`: operators change them. `seams`: abilities of a node meet
- *  each other (seams.ts). */
+ *  each other (seams/). */
 export const faultGroups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams'] as const
 export type FaultGroup = (typeof faultGroups)[number]
 

@@ -1,6 +1,9 @@
 // Carries out the faults of a scenario and ends them. Remembers which nodes count as liars because of damage to their
 // disks.
 import { allOf, metaKeys } from '../storage/index.ts'
+import type { Checkpoint } from '../types/index.ts'
+import type { Report } from './checks/judge.ts'
+import { flipAndRead } from './flipped-bit.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Fault, FaultKind } from './scenario.ts'
 import { type DiskImage, emptyImage } from './world/disk.ts'
@@ -18,6 +21,8 @@ interface FaultOptions {
   readonly trace: (text: string) => void
   /** Called when a disk is lost, with all messages that only this node had promised. */
   readonly onDiskLost: (node: SimulatedNode) => void
+  readonly onRecordLost: (node: SimulatedNode) => void
+  readonly violate: Report
   /** Called when an operator's command failed. */
   readonly onFailed: (error: unknown) => void
 }
@@ -166,12 +171,28 @@ export class FaultInjector {
         this.#flipRecord(node, fault.forMs)
         return
       case 'lost-record':
+        this.#loseRecord(node, fault)
+        return
+      case 'start-over':
         node.crash({ losesPower: false })
-        node.record.restore(undefined)
-        if (fault.withDatabase) this.#loseDisk(node, emptyImage)
+        this.#startAfter(node, fault.forMs, () => node.resume({ isDecided: false }))
+        return
+      case 'move':
+        node.crash({ losesPower: false })
+        if (!fault.withDatabase) this.loseDisk(node)
+        this.#startAfter(node, fault.forMs, () => node.moveRecord())
+        return
+      case 'signer-cut':
+        node.isCutFromSigner = true
         this.#lasting(fault.forMs, () => {
-          node.resume(fault).then(() => node.start(), this.#options.onFailed)
+          node.isCutFromSigner = false
         })
+        return
+      case 'flipped-bit':
+        flipAndRead(node, this.#options).catch(this.#options.onFailed)
+        return
+      case 'checkpoint':
+        node.history.checkpoint = checkpointOf(this.#options.nodes)
         return
       case 'gone':
         this.#gone.add(node)
@@ -181,6 +202,24 @@ export class FaultInjector {
       case 'stale-database':
       case 'stale-record':
     }
+  }
+
+  /** The nodes of a signer run on meanwhile. */
+  #loseRecord(node: SimulatedNode, fault: Extract<Fault, { kind: 'lost-record' }>): void {
+    const keeper = node.signer ?? node
+    node.signer?.stop()
+    if (keeper === node || fault.withDatabase) node.crash({ losesPower: false })
+    keeper.record.restore(undefined)
+    this.#options.onRecordLost(node)
+    if (fault.withDatabase) this.loseDisk(node)
+    this.#startAfter(node, fault.forMs, () => keeper.resume(fault))
+  }
+
+  /** After a time the operator types a command, and starts the node. */
+  #startAfter(node: SimulatedNode, forMs: number, command: () => Promise<void>): void {
+    this.#lasting(forMs, () => {
+      command().then(() => node.start(), this.#options.onFailed)
+    })
   }
 
   #crash(node: SimulatedNode, fault: Extract<Fault, { kind: 'crash' }>): void {
@@ -220,7 +259,7 @@ export class FaultInjector {
         return
       }
       if (fault.withRecord) {
-        this.#tainted.add(node)
+        if (fault.isFoundOut !== true) this.#tainted.add(node)
         node.record.restore(image.record)
       }
       this.#replaceDisk(node, image.database, fault.forMs)
@@ -230,7 +269,7 @@ export class FaultInjector {
   #replaceDisk(node: SimulatedNode, image: DiskImage, forMs = 0): void {
     if (this.#gone.has(node)) return
     node.crash({ losesPower: false })
-    this.#loseDisk(node, image)
+    this.loseDisk(node, image)
     if (forMs === 0) node.start()
     else this.#lasting(forMs, () => node.start())
   }
@@ -250,7 +289,8 @@ export class FaultInjector {
     node.start()
   }
 
-  #loseDisk(node: SimulatedNode, image: DiskImage): void {
+  /** Replaces the database of a node that is down. */
+  loseDisk(node: SimulatedNode, image = emptyImage): void {
     node.history.forget()
     node.disk.restore(image)
     this.#putBack.add(node)
@@ -298,4 +338,15 @@ export class FaultInjector {
   #nodeOf(fault: Fault): SimulatedNode | undefined {
     return 'node' in fault ? this.#options.nodes[fault.node] : undefined
   }
+}
+
+/** `diseq checkpoint` of an honest node that has a block, and whose newest validators are in force. */
+function checkpointOf(nodes: readonly SimulatedNode[]): Checkpoint | undefined {
+  for (const { replica, isLiar } of nodes) {
+    if (replica === undefined || isLiar) continue
+    const { height, blockId, set } = replica.head.state
+    const from = replica.sets.newestFrom
+    if (height > 0 && from <= height + 1) return { height, blockId, set, from }
+  }
+  return undefined
 }

@@ -3,12 +3,19 @@
 import { defaultLimits } from '../codec/index.ts'
 import { takesRequests } from '../replica/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
-import { completerLie, copiedHomeLie, lieNames, plotterLie, twinLie } from './byzantine/index.ts'
+import {
+  completerLie,
+  copiedHomeLie,
+  falseWitnessLie,
+  lieNames,
+  plotterLie,
+  twinLie,
+} from './byzantine/index.ts'
 import { type FaultGroup, faultGroups, faultsOf } from './fault-schedule.ts'
 import { FrailNodes } from './frail-nodes.ts'
 import { newestProtocol } from './node.ts'
 import type { Liar, Scenario, Submission } from './scenario.ts'
-import { withSeams } from './seams.ts'
+import { withSeams } from './seams/index.ts'
 import { setWishesOf } from './set-wishes.ts'
 import { timelyRunOf } from './timely-runs.ts'
 import { Random } from './world/random.ts'
@@ -37,7 +44,7 @@ const changesShare = 0.5
 export function scenarioOf(options: GenerateOptions): Scenario {
   const scenario = plainScenarioOf(options)
   const hasSeams = (options.faults ?? faultGroups).includes('seams') && options.lies === undefined
-  return hasSeams ? withSeams(scenario, Random.stream(options.seed, 'seams')) : scenario
+  return hasSeams ? withSeams(scenario, options) : scenario
 }
 
 function plainScenarioOf(options: GenerateOptions): Scenario {
@@ -170,7 +177,7 @@ function limitsOf(random: Random): ProtocolLimits {
 const roomyLimits = { maxBlockBatches: 100, maxCommitmentEntries: 200 }
 
 /** Lies drawn independently. The completer is added to others, and a copied home replaces them. */
-const addedLies = [completerLie, copiedHomeLie, plotterLie]
+const addedLies = [completerLie, copiedHomeLie, plotterLie, falseWitnessLie]
 const drawnLies = lieNames.filter((name) => !addedLies.includes(name))
 
 function liarsOf(options: {

@@ -2,8 +2,8 @@
 // prunes former ones; and a damaged database is repaired from its own blocks. The node runs the same parts.
 import { Joining, Pruning, type Replica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
-import { type ChainStore, carryToJoined, OldDatabase } from '../storage/index.ts'
-import type { Genesis } from '../types/index.ts'
+import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
+import type { Checkpoint, Genesis } from '../types/index.ts'
 import { type DiskImage, type DiskOptions, SimulatedDisk } from './world/disk.ts'
 
 /** Chains of a run are so short that block sync would soon have fetched them. */
@@ -12,6 +12,10 @@ const lookEveryMs = 20
 export class SimulatedHistory {
   /** The option `history: eras`. */
   keepsEras = false
+  /** A block that the operator trusts from elsewhere. */
+  checkpoint: Checkpoint | undefined
+  /** Forks that the node met. They outlive its database. */
+  forks: readonly Fork[] = []
   readonly #disk: SimulatedDisk
   readonly #options: DiskOptions
   /** A complete database that begins at an era and waits for the next start. */
@@ -84,7 +88,7 @@ export class SimulatedHistory {
       onJoined()
     }
     new Joining({
-      ...{ ...options, openStore, onJoined: take },
+      ...{ ...options, openStore, onJoined: take, checkpoint: this.checkpoint },
       ...{ isWanted: this.keepsEras, roundsMax: 3, lookEveryMs },
     }).start()
     if (this.keepsEras) new Pruning({ ...options, delay: 2 }).start()

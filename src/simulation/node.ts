@@ -4,8 +4,8 @@ import { heightOf, heightsAhead, type RequestName, type VerifiedFrame } from '..
 import { signingInput } from '../crypto/native/index.ts'
 import { type EarlyFrame, EarlyFrames } from '../network/frames/early-frames.ts'
 import { answeringWith } from '../network/requests/asking.ts'
-import type { Replica, Submission } from '../replica/index.ts'
-import { SigningRecord, StorageError } from '../storage/index.ts'
+import type { AnySigning, Replica, Submission } from '../replica/index.ts'
+import { type ChainStore, readSigningNumber, SigningRecord, StorageError } from '../storage/index.ts'
 import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
 import { Behaviours } from './behaviours.ts'
 import { SimulatedHistory } from './history.ts'
@@ -64,6 +64,7 @@ export class SimulatedNode implements Machine {
   crashAtWrite: { moment: 'before' | 'after'; skip: number; losesPower: boolean } | undefined
   /** The node refuses to sign, because its record is older than its database. */
   isMute = false
+  isCutFromSigner = false
   readonly #options: NodeOptions
   #process: SimulatedProcess | undefined
   /** Gossip of heights beyond those that the process takes now. */
@@ -102,17 +103,25 @@ export class SimulatedNode implements Machine {
 
   /** The node has stopped signing until an operator decides. */
   get isHalted(): boolean {
-    return this.#process?.signing?.halted !== undefined
+    return this.signing?.halted !== undefined
   }
 
   /** Number of the last signature in its own record; undefined if a signer has the record. */
   get recordNumber(): number | undefined {
-    return this.signer === undefined ? this.#process?.signing?.number : undefined
+    return this.signer === undefined ? this.signing?.number : undefined
   }
 
   /** Undefined while the node is down or starting. */
   get replica(): Replica | undefined {
     return this.#process?.replica
+  }
+
+  get signing(): AnySigning | undefined {
+    return this.#process?.signing
+  }
+
+  get store(): ChainStore | undefined {
+    return this.#process?.store
   }
 
   nowMs(): number {
@@ -141,12 +150,28 @@ export class SimulatedNode implements Machine {
 
   /** `diseq signing resume`, with `--now` if the operator has decided. The node must be down. */
   async resume({ isDecided }: { readonly isDecided: boolean }): Promise<void> {
+    const record = await this.#openRecord()
+    await record.openGap(this.#databaseNumber, isDecided)
+    this.isMute = false
+  }
+
+  /** `diseq signing export`, and `import` into a home without a record. The node must be down. */
+  async moveRecord(): Promise<void> {
+    const text = (await this.#openRecord()).exportRecord()
+    this.record.restore(undefined)
+    await (await this.#openRecord()).importRecord(text, this.#databaseNumber)
+  }
+
+  get #databaseNumber(): number {
+    return readSigningNumber({ get: (key) => this.disk.lastWritten(key) })
+  }
+
+  #openRecord(): Promise<SigningRecord> {
     const { hash: genesisHash, faultModel } = this.#options.common.genesis
     const { votingKey } = this.#options.identity
     const sign = (kind: SignedKind, bytes: Uint8Array) => this.signAnything(kind, bytes)
     const file = this.record.open()
-    const record = await SigningRecord.open({ file, genesisHash, faultModel, votingKey, sign })
-    await record.openGap(0, isDecided)
+    return SigningRecord.open({ file, genesisHash, faultModel, votingKey, sign })
   }
 
   /** Ends the process at once, in the middle of any work. */

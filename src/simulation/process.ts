@@ -70,6 +70,7 @@ export interface Machine {
   readonly knownProtocol: number
   /** Holds the record of its validator; undefined if the machine does. */
   readonly signer?: SimulatedSigner | undefined
+  readonly isCutFromSigner: boolean
 }
 
 /** So short that a run has several eras. */
@@ -108,6 +109,7 @@ export class SimulatedProcess {
   readonly #options: ProcessOptions
   #isAlive = true
   #replica: Replica | undefined
+  #store: ChainStore | undefined
   #signing: AnySigning | undefined
   #leaveSigner: () => void = () => undefined
   #verifier: SharedVerifier | undefined
@@ -123,6 +125,11 @@ export class SimulatedProcess {
   /** Undefined while the process starts. */
   get replica(): Replica | undefined {
     return this.#replica
+  }
+
+  /** Undefined while the process starts. */
+  get store(): ChainStore | undefined {
+    return this.#store
   }
 
   /** Undefined until the disk was read. */
@@ -151,13 +158,16 @@ export class SimulatedProcess {
     const log = this.#log()
     await machine.history.takeJoined(genesis)
     const store = await ChainStore.open({ store: machine.disk.open(), genesis })
-    const sets = await Sets.of(genesis, store, undefined, machine.knownProtocol)
+    const { checkpoint, forks } = machine.history
+    const sets = await Sets.of(genesis, store, checkpoint, machine.knownProtocol)
     for (const { peer, validator } of common.vouched)
       sets.vouch(peer, { validator, until: Number.MAX_SAFE_INTEGER })
     const verifier = new SharedVerifier({ genesis, sets, schemes, verdicts })
     this.#verifier = verifier
     const old = await machine.history.openDamaged(store, genesis)
     const signing = await this.#openSigning(store, sets, log)
+    if (signing !== undefined) this.#reportStrikes(signing)
+    this.#signing = signing
     const transport = this.#wire(sets, verifier)
     const clock = {
       nowMs: () => machine.nowMs(),
@@ -177,6 +187,13 @@ export class SimulatedProcess {
       transport,
       verifier,
       oldBlocks: old,
+      checkpoint,
+      forks: {
+        known: forks,
+        save: async (all) => {
+          machine.history.forks = all
+        },
+      },
       schemes,
       fewestEraBlocks,
       clock,
@@ -190,6 +207,7 @@ export class SimulatedProcess {
     await replica.start()
     if (!this.#isAlive) return
     this.#replica = replica
+    this.#store = store
     events.onStarted()
     const onJoined = () => {
       if (this.#isAlive) this.#options.onJoined()
@@ -226,38 +244,40 @@ export class SimulatedProcess {
   }
 
   async #reachSigner(signer: SimulatedSigner, store: ChainStore, sets: Sets, log: Log): Promise<AnySigning> {
-    const { identity, common } = this.#options
+    const { identity, common, machine } = this.#options
     const { votingKey } = identity
-    const { signer: shared, entries, leave } = await signer.connect(store.signingNumber)
-    this.#leaveSigner = leave
-    if (!this.#isAlive) leave()
+    const line = signer.connect({
+      databaseNumber: () => store.signingNumber,
+      isCut: () => machine.isCutFromSigner,
+    })
+    this.#leaveSigner = () => line.close()
+    if (!this.#isAlive) line.close()
+    const entries = await line.met
     const { entriesMax } = decodingLimits(common.genesis)
-    return new SharedSigning({ signer: shared, votingKey, sets, entriesMax, entries, log })
+    return new SharedSigning({ signer: line, votingKey, sets, entriesMax, entries, log })
   }
 
   async #openSigning(store: ChainStore, sets: Sets, log: Log): Promise<AnySigning | undefined> {
     const { machine, identity, common, sign, onRecordRead } = this.#options
     const { genesis } = common
     const { votingKey } = identity
-    if (machine.signer !== undefined) {
-      this.#signing = await this.#reachSigner(machine.signer, store, sets, log)
-      return this.#signing
-    }
+    if (machine.signer !== undefined) return this.#reachSigner(machine.signer, store, sets, log)
     const file = machine.record.open()
     const { hash: genesisHash, faultModel } = genesis
     const record = await SigningRecord.open({ file, genesisHash, faultModel, votingKey, sign })
     const problem = checkAgainstDatabase({ recordNumber: record.number, databaseNumber: store.signingNumber })
     onRecordRead(problem !== undefined)
     if (problem !== undefined) return undefined
-    const signing = new (machine.heedsItsKey ? Signing : HeedlessSigning)({ record, votingKey, sets, log })
+    return new (machine.heedsItsKey ? Signing : HeedlessSigning)({ record, votingKey, sets, log })
+  }
+
+  #reportStrikes(signing: AnySigning): void {
     const strike = signing.strike.bind(signing)
     signing.strike = async (signature) => {
-      const struck = record.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
+      const struck = signing.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
       await strike(signature)
       if (struck !== undefined) this.#options.events.onStruck(struck.subject.height)
     }
-    this.#signing = signing
-    return signing
   }
 
   #keys(): Keys {

@@ -13,6 +13,8 @@ import { Leavers } from './leavers.ts'
 import { liarToolsOf } from './liar-tools.ts'
 import { genesisOf, peerIdOfNode } from './network-of.ts'
 import { SimulatedNode } from './node.ts'
+import { ForkChoice } from './operators/fork-choice.ts'
+import { Resuming } from './operators/resuming.ts'
 import type { Common } from './process.ts'
 import type { RunReport } from './report.ts'
 import type { Liar, Scenario, Submission } from './scenario.ts'
@@ -42,6 +44,7 @@ const tickMs = 100
  *  others. */
 const eventsMax = 4_000_000
 const eventsMaxNodes = 20
+const lastMessage = { data: Buffer.from('all sign again'), timestamp: 0 }
 
 /** Runs a scenario to its end, or to the first violation. */
 export async function run(scenario: Scenario, options: RunOptions = {}): Promise<RunReport> {
@@ -74,10 +77,12 @@ class Run {
   readonly #changes: SetChanges
   readonly #leavers: Leavers | undefined
   readonly #client: InsistentClient
+  readonly #resuming: Resuming | undefined
+  readonly #fork: ForkChoice | undefined
   #violation: Violation | undefined
 
   constructor(scenario: Scenario, options: RunOptions) {
-    const { seed, settings, distance, standbys = [] } = scenario
+    const { seed, settings, distance, standbys = [], signers = [] } = scenario
     this.#scenario = scenario
     this.#options = options
     const genesis = genesisOf(scenario)
@@ -88,7 +93,7 @@ class Run {
       verdicts: new SharedVerdicts(),
       scheduler: this.#scheduler,
     }
-    this.#signers = new StandbySigners({ common: this.#common, seed, standbys })
+    this.#signers = new StandbySigners({ common: this.#common, seed, standbys, signers })
     const trace = (text: string) => this.#trace(text)
     const weather = new Weather({ random: Random.stream(seed, 'weather'), distance })
     this.#links = new Links({
@@ -102,7 +107,7 @@ class Run {
       genesis,
       schemes: this.#common.schemes,
       isHonest: (validator) => !this.#isTainted(validator),
-      isOverdue: scenario.isOverdue === true,
+      isOverdue: scenario.isOverdue === true || scenario.hasFork === true,
       nowMs: () => this.#scheduler.nowMs,
       report: (check, text) => this.#violate(check, text),
     })
@@ -141,8 +146,19 @@ class Run {
       onDiskLost: (node) => {
         this.#checks.onDiskLost(node.number)
       },
+      onRecordLost: (node) => this.#checks.onRecordLost(node.validator),
       onFailed: (error) => this.onUncaught(error),
+      violate: (check, text) => this.#violate(check, text),
     })
+    const operators = {
+      ...{ scenario, trace },
+      nodes: () => nodes.filter((node) => !node.isLiar && !this.#faults.isGone(node)),
+      putAside: (node: SimulatedNode) => this.#faults.loseDisk(node),
+      sendLast: ({ number }: SimulatedNode) => this.#submit({ node: number, messages: [lastMessage] }),
+      violate: (check: string, text: string) => this.#violate(check, text),
+    }
+    if (scenario.operators !== undefined) this.#resuming = new Resuming(operators)
+    if (scenario.hasFork === true) this.#fork = new ForkChoice(operators)
   }
 
   async execute(): Promise<Omit<RunReport, 'marks'>> {
@@ -171,9 +187,12 @@ class Run {
         checks: this.#checks,
         changes: this.#changes,
         client: this.#client,
+        awaited: () => this.#fork?.awaited ?? this.#resuming?.awaited,
         violate: (check, text) => this.#violate(check, text),
         isViolated,
       }).run()
+    if (this.#fork !== undefined && this.#checks.agreement.isForked)
+      this.#violate('agreement', 'the chain forked again after the operators chose a side')
     if (scheduler.eventCount > most)
       this.#violate('bounds', `more than ${most} events: something runs in circles`)
     for (const { node, lies: names } of scenario.liars)
@@ -227,7 +246,7 @@ class Run {
         },
         peers: () => this.#links.peersOf(node),
         carry: (request) => this.#links.carry(node, request),
-        onSeen: (frame) => this.#checks.onFrame(frame),
+        onSeen: (frame) => this.#checks.onFrame(frame, number),
         onBadFrame: (peer, reason) => this.#onBadFrame(node, peer, reason),
         onReport: (peer, reason) => this.#onReport(node, peer, reason),
         toldHeight: () => this.#checks.agreement.height,
@@ -236,7 +255,7 @@ class Run {
             `node ${number} finalises ${event.height} (${event.messageIds.length} messages, view ${event.final.finalization.view})`,
           )
           this.#options.onFinal?.(node.number, this.#scheduler.nowMs, event)
-          if (!node.isLiar) this.#checks.onFinal(node.number, event, this.#moment())
+          if (!node.isLiar) this.#checkFinal(node, event)
         },
         onStarted: () => {
           const { height, blockId } = node.replica?.head.state ?? { height: 0, blockId: undefined }
@@ -244,7 +263,7 @@ class Run {
           if (!node.isLiar && blockId !== undefined)
             this.#checks.onStarted(number, { height, blockId, wasPutBack: this.#faults.wasPutBack(node) })
         },
-        onStruck: (height) => this.#checks.onStruck(validator, height),
+        onStruck: (height) => this.#checks.onStruck(standby?.validator ?? validator, height),
         onFatal: (error) => {
           if (!node.isLiar && !this.#faults.isTainted(node))
             this.#violate(
@@ -266,6 +285,13 @@ class Run {
     node.history.keepsEras = this.#scenario.eraNodes?.includes(number) === true
     this.#nodes.push(node)
     return node
+  }
+
+  #checkFinal(node: SimulatedNode, event: FinalEvent): void {
+    const moment = this.#moment()
+    const check = () => this.#checks.onFinal(node.number, event, moment)
+    if (this.#fork === undefined) check()
+    else this.#fork.onFinal({ node, height: event.height, id: event.final.block.id, check })
   }
 
   #makeLiar(liar: Liar): void {
@@ -298,6 +324,8 @@ class Run {
   }
 
   #onBadFrame(node: SimulatedNode, peer: PeerId, reason: string): void {
+    // Blocks of the other side of a fork do not fit.
+    if (this.#fork?.awaited !== undefined) return
     const sender = this.#nodes.find(({ peerId }) => peerId === peer)
     if (sender?.isLiar !== false || this.#faults.isTainted(sender)) return
     this.#violate(
@@ -341,6 +369,10 @@ class Run {
   #everyTick(): void {
     this.#scheduler.after(tickMs, () => {
       this.#leavers?.onTick()
+      if (this.#scheduler.nowMs > this.#scenario.healMs) {
+        this.#fork?.onTick()
+        if (this.#fork?.awaited === undefined) void this.#resuming?.onTick()
+      }
       if (this.#isQuiet) this.#client.onTick()
       for (const node of this.#nodes) {
         if (node.isUp) node.behaviours.onTick()

@@ -51,11 +51,14 @@ export type Fault =
         readonly node: number
         readonly agoMs: number
         readonly withRecord: boolean
+        /** All others are asked (protocol D6), so an old record makes no liar. */
+        readonly isFoundOut?: boolean
         readonly forMs: number
       }
     /** An old copy of the signing record replaces it, and the database stays. The node must sign nothing. */
     | { readonly kind: 'stale-record'; readonly node: number; readonly agoMs: number; readonly forMs: number }
-    /** The signing record is lost, perhaps with the database. The operator types `diseq signing resume`. */
+    /** The signing record of the node or of its signer is lost, perhaps with the database. The operator types `diseq
+     *  signing resume`. */
     | {
         readonly kind: 'lost-record'
         readonly node: number
@@ -64,6 +67,16 @@ export type Fault =
         readonly isDecided: boolean
         readonly forMs: number
       }
+    /** The operator types `diseq signing start-over`, although the record is whole. */
+    | { readonly kind: 'start-over'; readonly node: number; readonly forMs: number }
+    /** The validator moves to another machine, by an export and an import of its record. */
+    | { readonly kind: 'move'; readonly node: number; readonly withDatabase: boolean; readonly forMs: number }
+    /** The node cannot reach its signer. */
+    | { readonly kind: 'signer-cut'; readonly node: number; readonly forMs: number }
+    /** A bit of a stored block flips, and a client reads that block. */
+    | { readonly kind: 'flipped-bit'; readonly node: number }
+    /** The operator gets a checkpoint from an honest node. It counts from the next start on. */
+    | { readonly kind: 'checkpoint'; readonly node: number }
     /** The node is down from then on. */
     | { readonly kind: 'gone'; readonly node: number }
   )
@@ -90,6 +103,8 @@ export interface SetWish {
   readonly protocol?: number
   /** Length of eras, from the first one on. */
   readonly eraBlocks?: number
+  /** The operators ask before `atMs` if an era begins within so many blocks. */
+  readonly blocksBeforeEra?: number
 }
 
 /** A node whose operator installs the newest release only at this time. */
@@ -123,6 +138,13 @@ export interface Scenario {
   readonly leaversGo?: boolean
   /** Observers that stand by for a validator. Both ask one signer. */
   readonly standbys?: readonly { readonly node: number; readonly validator: number }[]
+  /** Validators with one node and a signer. */
+  readonly signers?: readonly number[]
+  /** Operators do what the status of their nodes says, and every validator has to sign in the end. `mayDecide`: rule D9
+   *  may need one of them. */
+  readonly operators?: { readonly mayDecide: boolean }
+  /** The faults make a fork, and operators choose a side after `healMs`. */
+  readonly hasFork?: boolean
   /** Nodes with `history: eras`. */
   readonly eraNodes?: readonly number[]
   readonly liars: readonly Liar[]

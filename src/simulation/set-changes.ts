@@ -2,7 +2,7 @@
 // until a block takes it, as "diseq validators submit" does.
 import { encodeReadyBody, encodeSetRequest } from '../codec/index.ts'
 import { sha256Hex, signingInput } from '../crypto/native/index.ts'
-import { messageOfSetChange } from '../sequencing/index.ts'
+import { eraStart, messageOfSetChange } from '../sequencing/index.ts'
 import type { Hash, Message, SetChange, SetRequest, SetSignatureKind, ValidatorSet } from '../types/index.ts'
 import { peerIdOfNode } from './network-of.ts'
 import type { SimulatedNode } from './node.ts'
@@ -20,6 +20,8 @@ interface SetChangesOptions {
 }
 
 const retryMs = 400
+/** Shorter than a height. */
+const lookEveryMs = 10
 /** Tries for a wish after which operators send only each tenth: a full network would take longer for each. */
 const eagerTries = 10
 const weekMs = 7 * 24 * 3_600_000
@@ -56,7 +58,16 @@ export class SetChanges {
     const wish = wishes[this.#doneCount]
     if (wish === undefined) return
     const { scheduler } = common
-    scheduler.after(Math.max(0, wish.atMs - scheduler.nowMs), () => this.#try(wish))
+    const leftMs = Math.max(0, wish.atMs - scheduler.nowMs)
+    if (wish.blocksBeforeEra === undefined || leftMs === 0) scheduler.after(leftMs, () => this.#try(wish))
+    else if (this.#isEraWithin(wish.blocksBeforeEra)) this.#try(wish)
+    else scheduler.after(lookEveryMs, () => this.start())
+  }
+
+  #isEraWithin(blocks: number): boolean {
+    const states = this.#options.nodes.flatMap(({ replica }) => replica?.head.state ?? [])
+    const [best] = states.sort((a, b) => b.height - a.height)
+    return best !== undefined && (eraStart(best.set, best.height + blocks) ?? 0) > best.height
   }
 
   #try(wish: SetWish): void {

@@ -20,6 +20,8 @@ interface SettlingOptions {
   readonly checks: Checks
   readonly changes: Pick<SetChanges, 'isDone'>
   readonly client: Pick<InsistentClient, 'isDone'>
+  /** Text of what operators still wait for. */
+  readonly awaited: () => string | undefined
   readonly violate: (check: Violation['check'], text: string) => void
   /** Whether a violation was found already, which ends the run. */
   readonly isViolated: () => boolean
@@ -58,6 +60,8 @@ export class Settling {
       await scheduler.runUntil(scheduler.nowMs + this.#levelMs, () => isViolated() || this.#isLevelAt(height))
     if (!this.#options.changes.isDone && !isViolated())
       this.#options.violate('liveness', 'a valid request for another validator set was never taken')
+    const awaited = this.#options.awaited()
+    if (awaited !== undefined && !isViolated()) this.#options.violate('liveness', awaited)
     if (!isViolated()) checks.onSettled(this.#heights(), height)
   }
 
@@ -93,6 +97,7 @@ export class Settling {
     if (!changes.isDone || !client.isDone) return false
     const lastMs = scenario.submissions.at(-1)?.atMs ?? 0
     if (scheduler.nowMs < lastMs + 1_000 || checks.promises.open().next().done !== true) return false
+    if (this.#options.awaited() !== undefined) return false
     return this.#isMoving || this.#isLevelAt(checks.agreement.height)
   }
 

@@ -1,4 +1,4 @@
-// Signers of the validators that have a node standing by. Both nodes of such a validator ask the same signer.
+// Signers of the validators that have one. A node that stands by asks the same signer as its validator's first node.
 import { signingInput } from '../crypto/native/index.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'
@@ -10,6 +10,7 @@ interface StandbySignersOptions {
   readonly common: Common
   readonly seed: number
   readonly standbys: NonNullable<Scenario['standbys']>
+  readonly signers: NonNullable<Scenario['signers']>
 }
 
 export class StandbySigners {
@@ -20,10 +21,11 @@ export class StandbySigners {
     this.#options = options
   }
 
-  /** Undefined for a validator that has one node, which signs by itself. */
+  /** Undefined for a validator whose node signs by itself. */
   of(validator: number): SimulatedSigner | undefined {
-    const { standbys, seed, common } = this.#options
-    if (!standbys.some((standby) => standby.validator === validator)) return undefined
+    const { standbys, signers, seed, common } = this.#options
+    if (!signers.includes(validator) && !standbys.some((standby) => standby.validator === validator))
+      return undefined
     const known = this.#signers.get(validator)
     if (known !== undefined) return known
     const { genesis, schemes, scheduler } = common

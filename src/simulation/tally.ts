@@ -20,6 +20,11 @@ const groupOfKind: Readonly<Record<FaultKind, string>> = {
   'stale-database': 'disk',
   'stale-record': 'disk',
   'lost-record': 'disk',
+  'flipped-bit': 'disk',
+  'signer-cut': 'network',
+  move: 'operators',
+  'start-over': 'operators',
+  checkpoint: 'operators',
   gone: 'disk',
 }
 

@@ -1,15 +1,12 @@
 // Searches for the planted bugs, seed after seed from 1 on, and prints how each was found, for docs/reliability.md:
 // `node test/simulation/find-bugs.ts [name…]`. A seed counts only if the node without the bug passes it.
-import { run, scenarioOf } from '../../src/simulation/index.ts'
-import { withBug } from './plant.ts'
+import * as sound from '../../src/simulation/index.ts'
+import { stageOf, withBug } from './plant.ts'
 import { plantedBugs } from './planted-bugs.ts'
-import { searchedIn } from './planted-changes.ts'
 import { findTimedBug, timedBugs } from './timed-bugs.ts'
 
 const seedsMax = Number(process.env.SEEDS_MAX ?? 400)
 const budgetMs = Number(process.env.BUDGET_MS ?? 60_000)
-/** Shorter than in other runs: a bug that stops the chain shows sooner. */
-const settleMsDefault = 60_000
 const names = process.argv.slice(2)
 const timedNames = timedBugs.map((bug) => bug.name)
 
@@ -23,20 +20,15 @@ async function searchTimed(name: string): Promise<string> {
 }
 
 async function search(name: string): Promise<string> {
-  const { settleMs = settleMsDefault, ...among } = searchedIn(name)
-  const described = `${among.faults.length >= 5 ? 'all' : among.faults.join(', ')}${among.lies === undefined ? '' : ` (${among.lies.join()})`}`
-  const planted = await withBug(name)
+  const [stage, planted] = [stageOf(name), await withBug(name)]
   const startedMs = performance.now()
   let seed = 1
   for (; seed <= seedsMax && performance.now() - startedMs < budgetMs; seed++) {
-    const { violation } = await planted.run({ ...planted.scenarioOf({ seed, ...among }), settleMs })
-    if (violation === undefined) continue
-    const sound = await run({ ...scenarioOf({ seed, ...among }), settleMs })
-    if (sound.violation !== undefined) {
-      console.error(`${name}: seed ${seed} fails without the bug too: ${sound.violation.text}`)
-      continue
-    }
-    return `| ${name} | ${described} | ${seed} | ${violation.check}: ${violation.text.slice(0, 120)} |`
+    const found = await stage(planted, seed)
+    if (found === undefined) continue
+    const without = await stage(sound, seed)
+    if (without === undefined) return `| ${name} | seeds | ${seed} | ${found.slice(0, 130)} |`
+    console.error(`${name}: seed ${seed} fails without the bug too: ${without}`)
   }
-  return `| ${name} | ${described} | not in ${seed - 1} | |`
+  return `| ${name} | seeds | not in ${seed - 1} | |`
 }

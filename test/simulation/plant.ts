@@ -4,7 +4,9 @@ import { registerHooks } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type * as Core from '../../src/consensus/index.ts'
 import type * as Simulation from '../../src/simulation/index.ts'
-import { type Change, changesOf } from './planted-changes.ts'
+import { plantedBugs } from './planted-bugs.ts'
+import { type Change, changesOf, searchedIn } from './planted-changes.ts'
+import { type Stage, textOf } from './stages.ts'
 
 const sourceUrl = new URL('../../src/', import.meta.url).href
 /** Marks the modules that are loaded with a bug. */
@@ -15,6 +17,17 @@ let isHooked = false
 /** The simulator with a node that has this bug. @throws Error if the bug's lines are not in the source. */
 export function withBug(name: string): Promise<typeof Simulation> {
   return planted(name, 'simulation')
+}
+
+/** The runs in which a bug is searched for. */
+export function stageOf(name: string): Stage {
+  const own = plantedBugs.find((bug) => bug.name === name)?.stage
+  // Shorter than in other runs: a bug that stops the chain shows sooner.
+  const { settleMs = 60_000, ...among } = searchedIn(name)
+  return (
+    own ??
+    (async ({ run, scenarioOf }, seed) => textOf(await run({ ...scenarioOf({ seed, ...among }), settleMs })))
+  )
 }
 
 /** The voting core alone with this bug. */

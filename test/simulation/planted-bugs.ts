@@ -3,6 +3,7 @@
 
 import { seamBugs } from './seam-bugs.ts'
 import { setBugs } from './set-bugs.ts'
+import type { Stage } from './stages.ts'
 
 export interface PlantedBug {
   readonly name: string
@@ -10,6 +11,8 @@ export interface PlantedBug {
   readonly wrong: string
   /** The rule of the protocol that it breaks. */
   readonly breaks: string
+  /** The run that shows it best. Without one it is searched for among seeds. */
+  readonly stage?: Stage
 }
 
 export const plantedBugs: readonly PlantedBug[] = [

@@ -1,5 +1,6 @@
 // Fetches a block again that the disk has damaged: one of the chain, read for a client or a peer. It is verified as in
 // block sync. Its finalization also proves that it is the same block, because no height has two.
+import { mark } from '../../quorum/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
@@ -35,6 +36,7 @@ class BlockMender {
   mend(height: Height): Promise<boolean> {
     const known = this.#underWay.get(height)
     if (known !== undefined) return known
+    mark('a running node asked peers for a damaged block')
     const mending = this.#mend(height).finally(() => this.#underWay.delete(height))
     this.#underWay.set(height, mending)
     return mending

@@ -1,6 +1,7 @@
 // Two final blocks of one height (protocol X1). In the synchronous model this happens if messages took longer than D, or
 // too many validators lied. No node can tell which of the two others will follow, so it keeps both proofs, reports who
 // signed both, and stops until its operator has chosen.
+import { mark } from '../../quorum/index.ts'
 import type { Fork } from '../../storage/index.ts'
 import type { BlockId, Finalization, Height, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { EvidenceReports } from '../pool/evidence-reports.ts'
@@ -49,6 +50,7 @@ export class Forks {
     const { height } = first
     if (this.open !== undefined || this.#forks.some((known) => known.height === height)) return
     this.#forks = [...this.#forks, { height, finalizations: [first, second] }]
+    mark('a node met two final blocks of one height')
     const signedBoth = signersOfBoth(first, second)
     log.error(
       { height, blocks: [first.blockId, second.blockId], signedBoth },

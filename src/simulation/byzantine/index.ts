@@ -4,6 +4,7 @@ import { batchWithholder } from './batch-withholder.ts'
 import { copiedHome } from './copied-home.ts'
 import { doubleCommitments } from './double-commitments.ts'
 import { equivocatingVoter } from './equivocating-voter.ts'
+import { falseWitness } from './false-witness.ts'
 import { garbageSender } from './garbage-sender.ts'
 import { idleProdder } from './idle-prodder.ts'
 import { lineFiller } from './line-filler.ts'
@@ -31,6 +32,8 @@ export const busyLie = 'line-filler'
 export const completerLie = 'vote-completer'
 /** The lie of the synchronous model, where liars can win by their timing. */
 export const plotterLie = 'plotter'
+/** The lie that is aimed at a validator whose record has a gap. */
+export const falseWitnessLie = 'false-witness'
 
 export const lies: Readonly<Record<string, MakeBehaviour>> = {
   [twinLie]: twin,
@@ -53,6 +56,7 @@ export const lies: Readonly<Record<string, MakeBehaviour>> = {
   [completerLie]: voteCompleter,
   [copiedHomeLie]: copiedHome,
   [plotterLie]: plotter,
+  [falseWitnessLie]: falseWitness,
 }
 
 export const lieNames: readonly string[] = Object.keys(lies)

@@ -54,8 +54,8 @@ export class Checks {
   }
 
   /** Call when a verified frame arrives at any node. */
-  onFrame(frame: Frame): void {
-    this.#signatures.onFrame(frame)
+  onFrame(frame: Frame, node: number): void {
+    this.#signatures.onFrame(frame, node)
     this.#justification.onFrame(frame)
   }
 
@@ -106,6 +106,11 @@ export class Checks {
 
   onCrashed(node: number): void {
     this.#durability.onCrashed(node)
+    this.#signatures.onCrashed(node)
+  }
+
+  onRecordLost(validator: ValidatorIndex): void {
+    this.#signatures.onRecordLost(validator)
   }
 
   onDiskLost(node: number): void {

@@ -1,12 +1,30 @@
 // Invariant 2: no honest validator contradicts itself, across all its crashes. Uses all signatures on the wire, no
-// matter who sent them, because nobody else can make an honest validator's signature.
-import type { Height, PoolCommitment, Proposal, ValidatorIndex, Vote } from '../../types/index.ts'
+// matter who sent them, because nobody else can make an honest validator's signature. A signature that went with a
+// lost record binds as long as a running process has it, and again if it comes back from a disk (protocol D8).
+import type {
+  Certificate,
+  Height,
+  PoolCommitment,
+  Proposal,
+  ValidatorIndex,
+  Vote,
+} from '../../types/index.ts'
 import type { CheckContext, Frame } from './judge.ts'
+
+interface Signed {
+  readonly validator: ValidatorIndex
+  readonly said: string
+  /** Nodes that received it since their last start. */
+  readonly holders: Set<number>
+  /** False once the record that had it is lost. */
+  isRecorded: boolean
+}
 
 export class SignatureCheck {
   readonly #context: CheckContext
   /** Signed statements by height, then by kind, view and validator. */
-  readonly #signed = new Map<Height, Map<string, string>>()
+  readonly #signed = new Map<Height, Map<string, Signed>>()
+  readonly #withLostRecord = new Set<ValidatorIndex>()
   #checkedCount = 0
 
   constructor(context: CheckContext) {
@@ -17,17 +35,24 @@ export class SignatureCheck {
     return this.#checkedCount
   }
 
-  onFrame(frame: Frame): void {
+  /** @param to the node that received it; undefined when it is sent. */
+  onFrame(frame: Frame, to?: number): void {
     switch (frame.kind) {
       case 'vote':
-        this.#onVote(frame.vote)
+        this.#onVote(frame.vote, to)
+        return
+      case 'certificate':
+        this.#onCertificate(frame.certificate, to)
+        return
+      case 'block':
+        for (const commitment of frame.block.commitments) this.#onCommitment(commitment, to)
         return
       case 'proposal':
-        this.#onProposal(frame.proposal)
-        for (const commitment of frame.proposal.block?.commitments ?? []) this.#onCommitment(commitment)
+        this.#onProposal(frame.proposal, to)
+        for (const commitment of frame.proposal.block?.commitments ?? []) this.#onCommitment(commitment, to)
         return
       case 'pool-commitment':
-        this.#onCommitment(frame.commitment)
+        this.#onCommitment(frame.commitment, to)
     }
   }
 
@@ -37,22 +62,45 @@ export class SignatureCheck {
     this.#signed.get(height)?.delete(`pool-commitment//${validator}`)
   }
 
+  onRecordLost(validator: ValidatorIndex): void {
+    this.#withLostRecord.add(validator)
+    for (const all of this.#signed.values())
+      for (const signed of all.values()) if (signed.validator === validator) signed.isRecorded = false
+  }
+
+  onCrashed(node: number): void {
+    for (const all of this.#signed.values()) for (const { holders } of all.values()) holders.delete(node)
+  }
+
   /** Drops heights far below, which are final for all nodes. */
   forgetBelow(height: number): void {
     for (const signed of this.#signed.keys()) if (signed < height) this.#signed.delete(signed)
   }
 
-  #onVote(vote: Vote): void {
+  /** Votes come back from a disk inside certificates. Those of whole records were noted when they were sent. */
+  #onCertificate(certificate: Certificate, to?: number): void {
+    for (const signed of certificate.signatures) {
+      if (!this.#withLostRecord.has(signed.validator)) continue
+      if (certificate.kind === 'nullification')
+        this.#onVote({ ...certificate, ...signed, kind: 'nullify' }, to)
+      else {
+        const kind = certificate.kind === 'notarization' ? 'notarize' : 'finalize'
+        this.#onVote({ ...certificate, ...signed, kind }, to)
+      }
+    }
+  }
+
+  #onVote(vote: Vote, to?: number): void {
     const { kind, height, view, validator } = vote
     const said = vote.kind === 'nullify' ? '' : vote.blockId
-    this.#note(validator, height, `${kind}/${view}`, said)
+    this.#note({ validator, height, to }, `${kind}/${view}`, said)
     // The synchronous model allows one block a height (protocol V2s).
     if (kind === 'finalize' && this.#context.genesis.deltaMs !== undefined)
-      this.#note(validator, height, 'finalize/', said)
+      this.#note({ validator, height, to }, 'finalize/', said)
     const opposite = kind === 'nullify' ? 'finalize' : kind === 'finalize' ? 'nullify' : undefined
     if (
       opposite !== undefined &&
-      this.#signed.get(height)?.has(`${opposite}/${view}/${validator}`) &&
+      binds(this.#signed.get(height)?.get(`${opposite}/${view}/${validator}`)) &&
       this.#context.isHonest(validator)
     )
       this.#context.report(
@@ -61,31 +109,43 @@ export class SignatureCheck {
       )
   }
 
-  #onProposal({ height, view, leader, blockId, block }: Proposal): void {
-    this.#note(leader, height, `proposal/${view}`, blockId)
+  #onProposal({ height, view, leader, blockId, block }: Proposal, to?: number): void {
+    this.#note({ validator: leader, height, to }, `proposal/${view}`, blockId)
     if (block !== undefined && block.header.view < view)
-      this.#note(block.header.leader, height, `proposal/${block.header.view}`, block.id)
+      this.#note({ validator: block.header.leader, height, to }, `proposal/${block.header.view}`, block.id)
   }
 
-  #onCommitment({ validator, height, bytes }: PoolCommitment): void {
+  #onCommitment({ validator, height, bytes }: PoolCommitment, to?: number): void {
     const said = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
-    this.#note(validator, height, 'pool-commitment/', said)
+    this.#note({ validator, height, to }, 'pool-commitment/', said)
   }
 
-  #note(validator: ValidatorIndex, height: Height, what: string, said: string): void {
+  #note(
+    { validator, height, to }: { validator: ValidatorIndex; height: Height; to: number | undefined },
+    what: string,
+    said: string,
+  ): void {
     if (!this.#context.isHonest(validator)) return
     this.#checkedCount += 1
-    const signed = this.#signed.get(height) ?? new Map<string, string>()
+    const signed = this.#signed.get(height) ?? new Map<string, Signed>()
     this.#signed.set(height, signed)
     const key = `${what}/${validator}`
-    const before = signed.get(key)
-    if (before === undefined) signed.set(key, said)
-    else if (before !== said)
+    let before = signed.get(key)
+    if (before === undefined || (before.said !== said && !binds(before))) {
+      before = { validator, said, holders: new Set(), isRecorded: true }
+      signed.set(key, before)
+    }
+    if (to !== undefined) before.holders.add(to)
+    if (before.said !== said)
       this.#context.report(
         'double signing',
-        `validator ${validator} signed two different ${what} of height ${height}: ${short(before)} and ${short(said)}`,
+        `validator ${validator} signed two different ${what} of height ${height}: ${short(before.said)} and ${short(said)}`,
       )
   }
+}
+
+function binds(signed: Signed | undefined): boolean {
+  return signed !== undefined && (signed.isRecorded || signed.holders.size > 0)
 }
 
 /** Beginning of a signed statement, an id or bytes, for people. */

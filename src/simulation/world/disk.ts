@@ -135,6 +135,22 @@ export class SimulatedDisk {
     return this.#values.get(textOf(key))
   }
 
+  keysOf({ gte, lt }: KeyRange): Uint8Array[] {
+    const [from, to] = [textOf(gte), textOf(lt)]
+    return [...this.#values.keys()]
+      .filter((key) => key >= from && key < to)
+      .map((key) => Buffer.from(key, 'latin1'))
+  }
+
+  /** Changes one bit of a value, unnoticed by the disk. */
+  flipBit(key: Uint8Array, random: Random): void {
+    const value = this.#values.get(textOf(key))?.slice()
+    if (value === undefined) return
+    const at = random.between(0, value.length - 1)
+    value[at] = (value[at] ?? 0) ^ (1 << random.between(0, 7))
+    this.#values.set(textOf(key), value)
+  }
+
   image(): DiskImage {
     return { values: new Map(this.#values), pages: this.#pages.image() }
   }

@@ -1,13 +1,13 @@
 // A signer of its own on the simulated network: it holds the record of one validator for several nodes. It answers as the
-// real one does (signer/desk.ts); only its sockets are imagined. It never fails, because the nodes' crashes are the point.
-import type { SharedSigner } from '../../replica/index.ts'
-import { type Client, SignerDesk, signerProtocol, Turns } from '../../signer/index.ts'
+// real one does (signer/desk.ts); only its sockets are imagined (signer-line.ts).
+import { SignerDesk, Turns } from '../../signer/index.ts'
 import { SigningRecord } from '../../storage/index.ts'
-import type { Genesis, SignedKind, SignedPayload } from '../../types/index.ts'
+import type { Genesis, SignedKind } from '../../types/index.ts'
 import type { Identity } from '../schemes.ts'
 import type { Random } from './random.ts'
 import { SimulatedRecordFile } from './record-disk.ts'
 import type { Scheduler } from './scheduler.ts'
+import { SignerLine } from './signer-line.ts'
 
 interface SimulatedSignerOptions {
   readonly genesis: Genesis
@@ -18,65 +18,51 @@ interface SimulatedSignerOptions {
 }
 
 export class SimulatedSigner {
+  readonly record: SimulatedRecordFile
   readonly #options: SimulatedSignerOptions
-  readonly #desk: Promise<SignerDesk>
+  /** Undefined while the signer is down. */
+  #desk: SignerDesk | undefined
 
   constructor(options: SimulatedSignerOptions) {
+    const { scheduler, random } = options
     this.#options = options
-    this.#desk = this.#open()
-  }
-
-  /** Connects a process. Call `leave` when it ends. */
-  async connect(
-    databaseNumber: number,
-  ): Promise<{ signer: SharedSigner; entries: readonly SignedPayload[]; leave: () => void }> {
-    const { scheduler, random, genesis } = this.#options
-    const desk = await this.#desk
-    const client: Client = { name: 'a node', isKnown: false }
-    const travel = () =>
-      new Promise<void>((resolve) => {
-        scheduler.after(random.within(0.05, 1), resolve)
-      })
-    const hello = { ask: 'hello', protocol: signerProtocol, genesis: genesis.hash, databaseNumber } as const
-    const { entries } = await desk.answer(hello, client)
-    let state = desk.stateFor(client)
-    const ask: SignerDesk['answer'] = async (question) => {
-      await travel()
-      const answer = await desk.answer(question, client)
-      const then = desk.stateFor(client)
-      await travel()
-      state = then
-      return answer
-    }
-    const signer: SharedSigner = {
-      get state() {
-        return state
-      },
-      awayReason: undefined,
-      sign: (requests) => ask({ ask: 'sign', requests }, client),
-      tellSeen: (signed, isEvidence) => void ask({ ask: 'seen', signed, isEvidence }, client),
-      closeGap: async (end) => {
-        await ask({ ask: 'close-gap', ...end }, client)
-      },
-      strike: async (signature) => {
-        await ask({ ask: 'strike', signature }, client)
-      },
-      settle: () => undefined,
-    }
-    return { signer, entries, leave: () => desk.leave(client) }
-  }
-
-  async #open(): Promise<SignerDesk> {
-    const { genesis, identity, scheduler, random, sign } = this.#options
-    const { hash: genesisHash, faultModel } = genesis
-    const { votingKey, vrfKey } = identity
     const disk = { scheduler, random, pageRandom: random, lagMs: () => 0, onWrite: () => false }
-    const file = new SimulatedRecordFile(disk).open()
-    const record = await SigningRecord.open({ file, genesisHash, faultModel, votingKey, sign })
+    this.record = new SimulatedRecordFile(disk)
+    void this.#openRecord().then((record) => this.#serve(record))
+  }
+
+  /** Connects a process. Close the line when it ends. */
+  connect(node: { readonly databaseNumber: () => number; readonly isCut: () => boolean }): SignerLine {
+    const desk = () => (node.isCut() ? undefined : this.#desk)
+    return new SignerLine({ ...this.#options, databaseNumber: node.databaseNumber, desk })
+  }
+
+  stop(): void {
+    this.#desk = undefined
+    this.record.crash()
+  }
+
+  /** `diseq signing resume` with the signer's home, then its start. It must be down. */
+  async resume({ isDecided }: { readonly isDecided: boolean }): Promise<void> {
+    const record = await this.#openRecord()
+    await record.openGap(0, isDecided)
+    this.#serve(record)
+  }
+
+  #openRecord(): Promise<SigningRecord> {
+    const { genesis, identity, sign } = this.#options
+    const { hash: genesisHash, faultModel } = genesis
+    const file = this.record.open()
+    return SigningRecord.open({ file, genesisHash, faultModel, votingKey: identity.votingKey, sign })
+  }
+
+  #serve(record: SigningRecord): void {
+    const { genesis, identity, scheduler, sign } = this.#options
+    const { votingKey, vrfKey } = identity
     const silent = () => undefined
-    return new SignerDesk({
+    this.#desk = new SignerDesk({
       record,
-      ...{ genesisHash, votingKey, vrfKey },
+      ...{ genesisHash: genesis.hash, votingKey, vrfKey },
       prove: (alpha) => alpha,
       vouch: () => ({ until: 0, signature: new Uint8Array() }),
       isOwn: ({ kind, bytes, signature }) => Buffer.compare(sign(kind, bytes), signature) === 0,

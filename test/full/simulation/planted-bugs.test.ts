@@ -2,9 +2,9 @@
 // lists all of them, and `node test/simulation/find-bugs.ts` searches for each again.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { withBug } from '../../simulation/plant.ts'
+import * as sound from '../../../src/simulation/index.ts'
+import { stageOf, withBug } from '../../simulation/plant.ts'
 import { plantedBugs } from '../../simulation/planted-bugs.ts'
-import { searchedIn } from '../../simulation/planted-changes.ts'
 
 /** Bugs that are found quickly, with their last seeds. Changes of the code or of the generator move the seeds, so the
  *  test tries others too: the bug has to be found in a bounded search. */
@@ -34,19 +34,34 @@ const foundAt: Readonly<Record<string, number>> = {
   'cleaned-page-lost': 8,
   'key-in-use-not-heeded': 1,
   'set-of-a-notarized-block': 7,
-  'recorded-not-sent-again': 459,
   'awaited-blocks-not-made': 6,
   'pool-lost-in-repair': 14,
+  'recorded-not-sent-again': 6,
+  'move-opens-a-gap': 1,
+  'needed-one-awaits-a-quorum': 1,
+  'needed-one-skips-heights': 1,
+  'one-height-kept': 6,
+  'lost-commitment-kept': 1,
+  'nobody-asked-first': 1,
+  'gap-ends-too-low': 1,
+  'invented-height-believed': 4,
+  'held-signatures-not-recorded': 1,
+  'gap-name-ignored': 6,
+  'fork-left-ahead': 1,
+  'absent-for-ever': 2,
+  'shares-by-namespace-alone': 1,
+  'skipped-list-unchecked': 1,
 }
 
 const seedsMax = 60
 
 for (const [name, seed] of Object.entries(foundAt)) {
   test(`finds the planted bug ${name}`, async () => {
-    const { run, scenarioOf } = await withBug(name)
+    const [stage, planted] = [stageOf(name), await withBug(name)]
     for (const tried of [seed, ...Array.from({ length: seedsMax }, (_, at) => at + 1)]) {
-      const { violation } = await run(scenarioOf({ seed: tried, ...searchedIn(name) }))
-      if (violation !== undefined) return
+      if ((await stage(planted, tried)) === undefined) continue
+      assert.equal(await stage(sound, tried), undefined, `seed ${tried} fails without the bug too`)
+      return
     }
     assert.fail(`seeds up to ${seedsMax} pass with the bug`)
   })

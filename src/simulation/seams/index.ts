@@ -1,28 +1,50 @@
 // Runs in which abilities of a node meet that a network rarely needs together: a validator with a standby node, nodes that keep
 // only eras, a node that joins late, repairs of damaged databases, lost records, and power cuts that hit all machines again and
 // again. Each is made of an ordinary scenario, so that validators, limits and rules change meanwhile.
-import { lineWindowBlocks } from '../sequencing/index.ts'
-import { newestProtocol } from './node.ts'
-import type { Fault, Scenario, SetWish } from './scenario.ts'
-import type { Random } from './world/random.ts'
+import { lineWindowBlocks } from '../../sequencing/index.ts'
+import type { FaultModel } from '../../types/index.ts'
+import { newestProtocol } from '../node.ts'
+import type { Fault, Scenario, SetWish } from '../scenario.ts'
+import { Random } from '../world/random.ts'
+import { withFork } from './fork.ts'
+import { signingCases, withSigningCase } from './signing-again.ts'
 
-/** Share of the seeds that have one. */
+/** Share of the seeds that have one of the first kind, and of the rest that have one of the second. */
 const seamsShare = 0.4
 
 type Seam = (scenario: Scenario, random: Random) => Scenario
 
-export function withSeams(scenario: Scenario, random: Random): Scenario {
-  if (!random.chance(seamsShare) || scenario.isOverdue === true) return scenario
-  if (scenario.faultModel === 'synchronous') return withStandby(scenario, random)
-  return random.pick([
-    withStandby,
-    withEraNodes,
-    withEraNodes,
-    withRepair,
-    withLostRecord,
-    withLossInTurn,
-    withPowerCuts,
-  ])(scenario, random)
+/** @param wanted the caller's choices. Seams that bring a network of their own leave such runs alone. */
+export function withSeams(
+  scenario: Scenario,
+  wanted: { readonly faultModel?: FaultModel; readonly validators?: number },
+): Scenario {
+  const random = Random.stream(scenario.seed, 'seams')
+  if (scenario.isOverdue === true) return scenario
+  if (random.chance(seamsShare)) {
+    if (scenario.faultModel === 'synchronous') return withStandby(scenario, random)
+    const seams = [
+      withStandby,
+      withEraNodes,
+      withEraBorders,
+      withRepair,
+      withLostRecord,
+      withLossInTurn,
+      withPowerCuts,
+    ]
+    return random.pick(seams)(scenario, random)
+  }
+  const isFree = wanted.faultModel === undefined && wanted.validators === undefined
+  if (!isFree || !random.chance(seamsShare)) return scenario
+  if (random.chance(0.7)) return withSigningCase(scenario, random.pick(signingCases()))
+  return random.pick([withFork, withFlippedBits, withStandbyRepair])(scenario, random)
+}
+
+export type SeamName = keyof typeof named
+
+/** Gives a scenario the seam of this name, whatever its seed would draw. */
+export function withSeam(scenario: Scenario, name: SeamName): Scenario {
+  return named[name](scenario, Random.stream(scenario.seed, name))
 }
 
 /** Faults that end, and take no data with them. */
@@ -107,6 +129,74 @@ const withEraNodes: Seam = (scenario, random) => {
   }
 }
 
+/** As `withEraNodes`, and more meets there: validators change just before eras begin, messages come again, the late node has a
+ *  checkpoint or stands by for a validator, and a node that has pruned repairs its database. */
+const withEraBorders: Seam = (given, random) => {
+  const hasStandby = random.chance(0.5)
+  const calm = given.faults.filter(({ kind }) => kind === 'duplication' || kind === 'clock-jump')
+  const base = { ...(hasStandby ? honest(given) : given), healMs: 8_000, faults: calm }
+  const scenario = withEraNodes(base, random)
+  const { powers, healMs, submissions } = scenario
+  const late = powers.length
+  const changes = [2, 3].map((factor) => ({
+    atMs: healMs,
+    blocksBeforeEra: random.between(1, 6),
+    powers: [...powers.map((power) => factor * power), 0],
+  }))
+  const node = random.pick(scenario.eraNodes ?? [late])
+  return {
+    ...scenario,
+    ...(hasStandby ? { standbys: [{ node: late, validator: random.between(0, late - 1) }] } : {}),
+    setWishes: [...scenario.setWishes, ...changes],
+    faults: [
+      ...scenario.faults,
+      { kind: 'checkpoint', node: late, atMs: random.between(500, healMs / 2 - 1) },
+      { kind: 'damaged-database', node, atMs: healMs - 600, lost: 0, forMs: 300 },
+    ],
+    submissions: submissions.map((each, at) =>
+      at > 0 && random.chance(0.1)
+        ? { ...each, messages: random.pick(submissions.slice(0, at)).messages }
+        : each,
+    ),
+  }
+}
+
+/** One of a validator's two nodes repairs its database, or loses it and gets a checkpoint, while all others lose power. */
+const withStandbyRepair: Seam = (given, random) => {
+  const scenario = withStandby(given, random)
+  const { powers, healMs, standbys = [] } = scenario
+  const node = random.pick(standbys.flatMap((each) => [each.node, each.validator]))
+  const atMs = random.between(1_000, Math.floor(healMs * 0.7))
+  const others = [...powers.keys(), powers.length].filter((other) => other !== node)
+  // The last block of a validator that is a quorum alone may be nowhere else.
+  const damage: Fault[] =
+    powers.length < 4 || random.chance(0.5)
+      ? [{ kind: 'damaged-database', node, atMs, lost: 0, forMs: 300 }]
+      : [
+          { kind: 'checkpoint', node, atMs: atMs - 500 },
+          { kind: 'flipped-byte', node, atMs, forMs: 300 },
+        ]
+  return { ...scenario, faults: [...damage, ...powerCut(others, { atMs: atMs + 1, random })] }
+}
+
+/** Bits of a node's blocks flip while it runs. Two nodes take each message, so that blocks skip some. */
+const withFlippedBits: Seam = (given, random) => {
+  const scenario = ofThree(honest(given))
+  const faults = Array.from(
+    { length: 12 },
+    (_, at): Fault => ({ kind: 'flipped-bit', node: 0, atMs: 3_000 + 1_000 * at }),
+  )
+  const submissions = scenario.submissions.slice(0, 30).flatMap((each, timestamp) => [
+    each,
+    {
+      ...each,
+      node: (each.node + 1) % 3,
+      messages: [...each.messages, { data: random.bytes(8), timestamp }],
+    },
+  ])
+  return { ...scenario, faults, submissions, healMs: 15_000 }
+}
+
 /** A node repairs its damaged database while the others crash. In half of these runs all three validators are needed. */
 const withRepair: Seam = (given, random) => {
   const scenario = random.chance(0.5) ? given : ofThree(given)
@@ -164,6 +254,13 @@ const withPowerCuts: Seam = (scenario, random) => {
   for (let atMs = random.between(300, 2_000); atMs < healMs - 1_000; atMs += random.between(600, 3_000))
     faults.push(...powerCut(nodes, { atMs, random }))
   return { ...honest(scenario), faults }
+}
+
+const named = {
+  fork: withFork,
+  'era borders': withEraBorders,
+  'flipped bits': withFlippedBits,
+  'standby and repair': withStandbyRepair,
 }
 
 function powerCut(

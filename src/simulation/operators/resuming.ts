@@ -1,0 +1,91 @@
+// Operators who read the status of their validators and type what it says: `diseq signing resume`, perhaps with `--now`. A
+// status that asks for them where the protocol needs nobody (D4, D9) is a violation. When all validators sign, they send a
+// last message.
+import type { Report } from '../checks/judge.ts'
+import type { SimulatedNode } from '../node.ts'
+import type { Scenario } from '../scenario.ts'
+
+interface ResumingOptions {
+  readonly scenario: Pick<Scenario, 'faults' | 'operators'>
+  /** Honest nodes that are not gone for good. */
+  readonly nodes: () => readonly SimulatedNode[]
+  readonly sendLast: (node: SimulatedNode) => Promise<void>
+  readonly violate: Report
+  readonly trace: (text: string) => void
+}
+
+export class Resuming {
+  readonly #options: ResumingOptions
+  #isBusy = false
+  #hasSent = false
+
+  constructor(options: ResumingOptions) {
+    this.#options = options
+  }
+
+  /** Text of what the operators still wait for; undefined if they are done. */
+  get awaited(): string | undefined {
+    const silent = this.#silent
+    if (silent !== undefined) return `node ${silent.number} does not sign again`
+    return this.#hasSent ? undefined : 'no node takes the last message'
+  }
+
+  /** Call every 100 ms once the network has healed. */
+  async onTick(): Promise<void> {
+    if (this.#isBusy) return
+    this.#isBusy = true
+    await this.#look()
+    this.#isBusy = false
+  }
+
+  get #silent(): SimulatedNode | undefined {
+    return this.#options.nodes().find((node) => !signs(node))
+  }
+
+  async #look(): Promise<void> {
+    const { scenario, violate, sendLast } = this.#options
+    const nodes = this.#options.nodes()
+    const stopped = nodes.find(
+      (node) => node.isHalted || node.isMute || node.signing?.signerState === 'record-older',
+    )
+    if (stopped !== undefined) {
+      const isCopy = scenario.faults.some(
+        (fault) => fault.kind === 'stale-database' && fault.node === stopped.number,
+      )
+      if (!isCopy) violate('operators', `node ${stopped.number} has stopped signing, and its home is no copy`)
+      return this.#resume(stopped, { isDecided: false })
+    }
+    const undecided = nodes.find((node) => node.replica?.witnesses?.needsDecision === true)
+    // One operator decides, and the gaps of the others may then close by themselves.
+    if (
+      undecided !== undefined &&
+      !nodes.some(({ signing }) => signing === undefined || signing.gap?.isDecided)
+    ) {
+      if (scenario.operators?.mayDecide !== true)
+        violate('operators', `node ${undecided.number} asks for --now, which rule D9 does not need here`)
+      return this.#resume(undecided, { isDecided: true })
+    }
+    const last = nodes.at(-1)
+    if (this.#hasSent || this.#silent !== undefined || last === undefined) return
+    await sendLast(last)
+    this.#hasSent = true
+  }
+
+  async #resume(node: SimulatedNode, how: { readonly isDecided: boolean }): Promise<void> {
+    this.#options.trace(`node ${node.number}: diseq signing resume${how.isDecided ? ' --now' : ''}`)
+    node.crash({ losesPower: false })
+    node.signer?.stop()
+    await (node.signer ?? node).resume(how)
+    node.start()
+  }
+}
+
+/** Whether a node would sign at its next height, or is no validator there. */
+function signs({ replica, signing }: SimulatedNode): boolean {
+  if (replica === undefined || signing === undefined) return false
+  if (replica.validator === undefined) return true
+  const isFree = signing.halted === undefined && signing.gap === undefined
+  return (
+    isFree && replica.witnesses?.awaited.length === 0 && signing.firstHeight <= replica.head.state.height + 1
+  )
+}

@@ -1,0 +1,39 @@
+// A fork of the synchronous model, and going on after it. A cut keeps two honest validators apart, and a liar with a home on
+// each side helps both. Then the liar goes, so that the chain needs the validator that changes sides.
+import { twinLie } from '../byzantine/index.ts'
+import type { Scenario } from '../scenario.ts'
+import type { Random } from '../world/random.ts'
+
+const [liar, twin] = [2, 3]
+const everyMs = 4_000
+
+export function withFork(scenario: Scenario, random: Random): Scenario {
+  const counts = random.shuffle([random.between(1, 2), random.between(3, 7)])
+  const healMs = everyMs * (Math.max(...counts) + 3)
+  const sent = (node: number, atMs: number) => ({
+    atMs,
+    node,
+    messages: [{ data: random.bytes(8), timestamp: atMs }],
+  })
+  const submissions = counts.flatMap((count, node) =>
+    Array.from({ length: count }, (_, at) => sent(node, 100 + everyMs * at)),
+  )
+  const groups = [
+    [0, liar],
+    [1, twin],
+  ]
+  return {
+    ...scenario,
+    ...{ powers: [1, 1, 1], faultModel: 'synchronous', deltaMs: 250, hasFork: true, healMs },
+    ...{ observers: 0, newcomers: 0, setWishes: [], lateUpgrades: [], leaversGo: false, clockOffsetsMs: [] },
+    operators: { mayDecide: false },
+    settings: { ...scenario.settings, emptyBlockIntervalMs: 0 },
+    distance: { kind: 'uniform', minMs: 1, maxMs: 20 },
+    liars: [{ node: liar, lies: [twinLie] }],
+    faults: [
+      { kind: 'partition', atMs: 0, forMs: healMs, groups },
+      ...[liar, twin].map((node) => ({ kind: 'gone' as const, node, atMs: healMs - 1 })),
+    ],
+    submissions: submissions.sort((a, b) => a.atMs - b.atMs),
+  }
+}

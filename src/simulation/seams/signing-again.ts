@@ -1,0 +1,92 @@
+// The table of signing again (protocol D6 to D11): an event, a network, traffic or none, and the trouble that the fault model
+// leaves room for. Each run ends with all validators signing and a new message final (operators/resuming.ts).
+import { falseWitnessLie } from '../byzantine/index.ts'
+import { thresholdsOfModel } from '../checks/judge.ts'
+import type { Fault, Scenario, Submission } from '../scenario.ts'
+import { Random } from '../world/random.ts'
+import { type SigningEvent, type Staged, signingEvents } from './signing-events.ts'
+
+export interface SigningCase {
+  readonly event: SigningEvent
+  readonly powers: readonly number[]
+  readonly isBusy: boolean
+  /** As many others are gone for good as the fault model leaves; or one of them lies. */
+  readonly trouble: 'none' | 'down' | 'liar'
+}
+
+const networks = [...[1, 2, 3, 4, 5, 7].map((count) => Array<number>(count).fill(1)), [3, 1, 1], [4, 1, 1, 1]]
+
+/** All cases that can happen within the fault model. */
+export function signingCases(): SigningCase[] {
+  const all = (Object.keys(signingEvents) as SigningEvent[]).flatMap((event) =>
+    networks.flatMap((powers) =>
+      (['none', 'down', 'liar'] as const).flatMap((trouble) =>
+        [false, true].map((isBusy) => ({ event, powers, isBusy, trouble })),
+      ),
+    ),
+  )
+  return all.filter((each) => each.powers.some((_, first) => planOf(each, first) !== undefined))
+}
+
+/** The scenario's seed decides which validator the event hits. @throws RangeError for a case that cannot happen. */
+export function withSigningCase(scenario: Scenario, given: SigningCase): Scenario {
+  const { powers, isBusy } = given
+  const random = Random.stream(scenario.seed, 'signing again')
+  // The first validator has the most power, and the last the least.
+  const firsts = random.shuffle([0, powers.length - 1])
+  const plan = firsts.map((first) => planOf(given, first)).find((each) => each !== undefined)
+  if (plan === undefined) throw new RangeError(`the fault model does not allow ${JSON.stringify(given)}`)
+  const { faults, liars, mayDecide, sound, sent, more } = plan
+  const times = new Set([300, 900, 1_500])
+  for (const { atMs } of isBusy ? faults : [])
+    for (let step = -10; step < 10; step++) times.add(150 * Math.max(1, Math.round(atMs / 150) + step))
+  const submissions = [...times].map(
+    (atMs, timestamp): Submission => ({
+      atMs: atMs + random.between(0, 100),
+      node: random.pick(sound),
+      messages: [{ data: random.bytes(8), timestamp }],
+    }),
+  )
+  return {
+    ...scenario,
+    ...{ powers, faultModel: 'byzantine', faults, liars, operators: { mayDecide } },
+    ...{ observers: 0, newcomers: 0, setWishes: [], lateUpgrades: [], leaversGo: false, clockOffsetsMs: [] },
+    settings: { ...scenario.settings, emptyBlockIntervalMs: 0, statusIntervalMs: 2_000 },
+    // A request has to fit a message.
+    limits: { ...scenario.limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 },
+    submissions: [...submissions, ...sent].sort((a, b) => a.atMs - b.atMs),
+    healMs: 500 + Math.max(...faults.map((fault) => fault.atMs + ('forMs' in fault ? fault.forMs : 0))),
+    // A status asks for a decision after two minutes, and two gaps and a lost commitment take one each.
+    settleMs: 400_000,
+    ...more,
+  }
+}
+
+/** Undefined if the case cannot happen to this validator. */
+function planOf({ event, powers, trouble }: SigningCase, first: number) {
+  const { faulty, lying, quorum } = thresholdsOfModel(powers, 'byzantine')
+  const powerOf = (nodes: readonly number[]) => nodes.reduce((sum, node) => sum + (powers[node] ?? 0), 0)
+  const others = [...powers.keys()].filter((node) => node !== first).reverse()
+  const staged: Staged | undefined = signingEvents[event]({ powers, first, others, faulty })
+  if (staged === undefined) return undefined
+  const { hit, gaps = [], isCopy = false, sent = [], more = {} } = staged
+  const lostPower = Math.max(0, ...gaps.map(powerOf))
+  // D7 and D8 need nobody.
+  const mayDecide = gaps.some(
+    (nodes) => powerOf(nodes) > faulty && (lying > 0 || nodes.length > 1 || powerOf(nodes) >= quorum),
+  )
+  // A gap is a fault until it is closed, so fewer may be down. A liar must do no harm even then, unless an operator or an
+  // old copy relies on its word.
+  const room = trouble === 'liar' && !mayDecide && !isCopy ? lying : faulty - lostPower
+  const troubled: number[] = []
+  for (const node of trouble === 'none' ? [] : others)
+    if (!hit.includes(node) && powerOf([...troubled, node]) <= room) troubled.push(node)
+  if (trouble !== 'none' && troubled.length === 0) return undefined
+  const gone = troubled.map((node): Fault => ({ kind: 'gone', node, atMs: 2_000 }))
+  return {
+    ...{ mayDecide, sent, more },
+    faults: [...(trouble === 'down' ? gone : []), ...staged.faults].sort((a, b) => a.atMs - b.atMs),
+    liars: trouble === 'liar' ? troubled.map((node) => ({ node, lies: [falseWitnessLie] })) : [],
+    sound: [...powers.keys()].filter((node) => !troubled.includes(node)),
+  }
+}

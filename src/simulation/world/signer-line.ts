@@ -1,0 +1,146 @@
+// The connection of one simulated process to its signer. As signer/client.ts does, it comes back by itself, asks again what
+// was not answered, and learns the signer's state from time to time.
+import { assert } from '../../quorum/index.ts'
+import type { SharedSigner } from '../../replica/index.ts'
+import { type Client, type SignerDesk, signerProtocol } from '../../signer/index.ts'
+import { type GapEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
+import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
+import type { Random } from './random.ts'
+import type { Scheduler } from './scheduler.ts'
+
+interface SignerLineOptions {
+  readonly genesis: Genesis
+  readonly scheduler: Scheduler
+  readonly random: Random
+  readonly databaseNumber: () => number
+  /** Undefined while the signer cannot be reached. */
+  readonly desk: () => SignerDesk | undefined
+}
+
+interface Connection {
+  readonly desk: SignerDesk
+  readonly client: Client
+}
+
+const beatMs = 250
+
+export class SignerLine implements SharedSigner {
+  readonly #options: SignerLineOptions
+  readonly #met = Promise.withResolvers<readonly SignedPayload[]>()
+  /** Sends a question that has no answer yet. */
+  readonly #unanswered = new Set<() => Promise<void>>()
+  #connection: Connection | undefined
+  #state: SharedSigner['state'] | undefined
+  #final: Height = 0
+  #isClosed = false
+
+  constructor(options: SignerLineOptions) {
+    this.#options = options
+    this.#beat()
+  }
+
+  /** Resolves when the signer was reached for the first time, with its signatures. */
+  get met(): Promise<readonly SignedPayload[]> {
+    return this.#met.promise
+  }
+
+  get state(): SharedSigner['state'] {
+    assert(this.#state !== undefined, 'the signer was not reached yet')
+    return this.#state
+  }
+
+  get awayReason(): string | undefined {
+    return this.#isOpen(this.#connection) ? undefined : 'it does not answer'
+  }
+
+  sign(requests: readonly SigningRequest[]): ReturnType<SharedSigner['sign']> {
+    const isOver = () => requests.every((request) => (subjectOf(request)?.height ?? 0) <= this.#final)
+    return this.#ask(async ({ desk, client }) =>
+      isOver() ? [] : desk.answer({ ask: 'sign', requests }, client),
+    )
+  }
+
+  tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
+    const first = this.#connection
+    void this.#ask(async ({ desk, client }) => {
+      // Lost with its connection.
+      if (client === first?.client) await desk.answer({ ask: 'seen', signed, isEvidence }, client)
+    })
+  }
+
+  async closeGap(end: GapEnd): Promise<void> {
+    await this.#ask(({ desk, client }) => desk.answer({ ask: 'close-gap', ...end }, client))
+  }
+
+  async strike(signature: Uint8Array): Promise<void> {
+    await this.#ask(({ desk, client }) => desk.answer({ ask: 'strike', signature }, client))
+  }
+
+  settle(height: Height): void {
+    this.#final = height
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#leave()
+  }
+
+  #beat(): void {
+    if (this.#isClosed) return
+    this.#options.scheduler.after(beatMs, () => this.#beat())
+    const connection = this.#connection
+    if (this.#isOpen(connection)) this.#state = connection.desk.stateFor(connection.client)
+    else void this.#connect()
+  }
+
+  async #connect(): Promise<void> {
+    const { genesis, databaseNumber } = this.#options
+    this.#leave()
+    const desk = this.#options.desk()
+    if (desk === undefined) return
+    const client: Client = { name: 'a node', isKnown: false }
+    const hello = { protocol: signerProtocol, genesis: genesis.hash, databaseNumber: databaseNumber() }
+    const { entries } = await desk.answer({ ask: 'hello', ...hello }, client)
+    if (this.#isClosed) return
+    this.#connection = { desk, client }
+    this.#state = desk.stateFor(client)
+    this.#met.resolve(entries)
+    for (const send of this.#unanswered) void send()
+  }
+
+  #ask<T>(question: (connection: Connection) => Promise<T>): Promise<T> {
+    const { promise, resolve } = Promise.withResolvers<T>()
+    const send = async () => {
+      const connection = this.#connection
+      await this.#travel()
+      if (!this.#isOpen(connection)) return
+      const answer = await question(connection)
+      await this.#travel()
+      if (!this.#isOpen(connection)) return
+      this.#state = connection.desk.stateFor(connection.client)
+      this.#unanswered.delete(send)
+      resolve(answer)
+    }
+    this.#unanswered.add(send)
+    void send()
+    return promise
+  }
+
+  /** A connection that was seen to be broken stays so. */
+  #isOpen(connection: Connection | undefined): connection is Connection {
+    if (this.#connection?.desk !== this.#options.desk()) this.#leave()
+    return connection !== undefined && connection === this.#connection
+  }
+
+  #leave(): void {
+    this.#connection?.desk.leave(this.#connection.client)
+    this.#connection = undefined
+  }
+
+  #travel(): Promise<void> {
+    const { scheduler, random } = this.#options
+    return new Promise((resolve) => {
+      scheduler.after(random.within(0.05, 1), resolve)
+    })
+  }
+}
