@@ -187,4 +187,17 @@ export const seamBugs: readonly (PlantedBug & { readonly changes: readonly Chang
       },
     ],
   },
+  {
+    name: 'old-database-ends-joining',
+    wrong: 'an error of the database under repair ends a node that joins an era',
+    breaks: 'peers send what a repair cannot read',
+    stage: seam('era borders'),
+    changes: [
+      {
+        file: 'replica/peers/disk-source.ts',
+        from: 'if (others === undefined || !(error instanceof StorageError)) throw error',
+        to: 'throw error',
+      },
+    ],
+  },
 ]

@@ -144,6 +144,8 @@ const withEraBorders: Seam = (given, random) => {
     powers: [...powers.map((power) => factor * power), 0],
   }))
   const node = random.pick(scenario.eraNodes ?? [late])
+  // Blocks of the only validator may be nowhere else.
+  const lost = node === late || late > 1 ? random.pick([0, 0.1]) : 0
   return {
     ...scenario,
     ...(hasStandby ? { standbys: [{ node: late, validator: random.between(0, late - 1) }] } : {}),
@@ -151,7 +153,7 @@ const withEraBorders: Seam = (given, random) => {
     faults: [
       ...scenario.faults,
       { kind: 'checkpoint', node: late, atMs: random.between(500, healMs / 2 - 1) },
-      { kind: 'damaged-database', node, atMs: healMs - 600, lost: 0, forMs: 300 },
+      { kind: 'damaged-database', node, atMs: healMs - 600, lost, forMs: 300 },
     ],
     submissions: submissions.map((each, at) =>
       at > 0 && random.chance(0.1)

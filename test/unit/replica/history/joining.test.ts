@@ -3,27 +3,25 @@ import { test } from 'node:test'
 import { networkOf } from '../../../../src/check/check-chain.ts'
 import { type JoiningOptions, Joining, withDisk } from '../../../../src/replica/index.ts'
 import { keptFrom } from '../../../../src/sequencing/index.ts'
+import { type ChainStore, StorageError } from '../../../../src/storage/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 import { powerChange } from '../../../support/power-change.ts'
 
-test('a node whose damaged database begins at an era that nobody has any more joins the newest one', async () => {
-  const eraBlocks = 70
+const eraBlocks = 70
+const firstEra = 4 + eraBlocks
+const newestBase = firstEra + 2 * eraBlocks - 1
+const quiet = () => undefined
+
+/** Joins from a peer that has only the newest era. Resolves with the height after which the node goes on. */
+async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> {
   const chain = await ChainBuilder.create({ validatorCount: 1 })
   await chain.addBlock()
   await chain.addBlock({ messages: [powerChange(chain, [1], { protocol: 2, eraBlocks })] })
-  const firstEra = 4 + eraBlocks
   await chain.addBlocksUpTo(firstEra + 2 * eraBlocks + 1)
   const { genesis, store, state } = chain
   for await (const _ of store.prune(keptFrom(state.set, firstEra + 2 * eraBlocks)));
-  const quiet = () => undefined
-  // Only the links to its validators are whole.
-  const old = {
-    firstHeight: firstEra - 64,
-    readFinal: async () => undefined,
-    readHeaderWithIds: quiet,
-    readSetLinks: (after: number) => store.readSetLinks(after),
-  }
+  const old = oldOf(store)
   const { newest } = networkOf(genesis).sets
   const options = {
     ...{ genesis, old, isWanted: true, roundsMax: 1 },
@@ -47,8 +45,31 @@ test('a node whose damaged database begins at an era that nobody has any more jo
     },
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
   }
-  const joined = await new Promise<number>((onJoined, onFatal) => {
+  return new Promise<number>((onJoined, onFatal) => {
     new Joining({ ...options, onJoined, onFatal } as unknown as JoiningOptions).start()
   })
-  assert.equal(joined, firstEra + 2 * eraBlocks - 1)
+}
+
+test('a node whose damaged database begins at an era that nobody has any more joins the newest one', async () => {
+  // Only the links to its validators are whole.
+  const joined = await joinBeside((store) => ({
+    firstHeight: firstEra - 64,
+    readFinal: async () => undefined,
+    readHeaderWithIds: quiet,
+    readSetLinks: (after: number) => store.readSetLinks(after),
+  }))
+  assert.equal(joined, newestBase)
+})
+
+test('a node asks peers for what its damaged database cannot read, or no longer can because it is closed', async () => {
+  const failing = (code: 'closed' | 'corrupted') => () => {
+    throw new StorageError(code, 'cannot be read')
+  }
+  const joined = await joinBeside((store) => ({
+    firstHeight: store.firstHeight,
+    readFinal: failing('corrupted'),
+    readHeaderWithIds: failing('closed'),
+    readSetLinks: failing('closed'),
+  }))
+  assert.equal(joined, newestBase)
 })
