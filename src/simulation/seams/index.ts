@@ -134,7 +134,10 @@ const withEraNodes: Seam = (scenario, random) => {
 const withEraBorders: Seam = (given, random) => {
   const hasStandby = random.chance(0.5)
   const calm = given.faults.filter(({ kind }) => kind === 'duplication' || kind === 'clock-jump')
-  const base = { ...(hasStandby ? honest(given) : given), healMs: 8_000, faults: calm }
+  // Its 250 blocks would take most of a search's time in a large network, with real signatures or with a flood.
+  const small = given.powers.length > 4 ? ofThree(honest(given)) : given
+  const liars = hasStandby ? [] : small.liars.map(({ node }) => ({ node, lies: ['equivocating-voter'] }))
+  const base = { ...small, liars, hasRealCrypto: false, healMs: 8_000, faults: calm }
   const scenario = withEraNodes(base, random)
   const { powers, healMs, submissions } = scenario
   const late = powers.length
