@@ -1,6 +1,6 @@
 // Plants a bug: loads the simulator, and the node with it, a second time with some lines of source replaced. The files
 // on disk do not change. A bug whose lines are no longer in the source is an error, so the list stays correct.
-import { registerHooks } from 'node:module'
+import { registerHooks, stripTypeScriptTypes } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type * as Core from '../../src/consensus/index.ts'
 import type * as Simulation from '../../src/simulation/index.ts'
@@ -12,6 +12,8 @@ const sourceUrl = new URL('../../src/', import.meta.url).href
 /** Marks the modules that are loaded with a bug. */
 const mark = /\?bug=([^?]+)$/
 const applied = new Map<string, Set<Change>>()
+/** JavaScript by its TypeScript. A bug leaves nearly all files as they are, so their types are stripped once. */
+const stripped = new Map<string, string>()
 let isHooked = false
 
 /** The simulator with a node that has this bug. @throws Error if the bug's lines are not in the source. */
@@ -66,7 +68,10 @@ function hook(): void {
         typeof loaded.source === 'string'
           ? loaded.source
           : Buffer.from(loaded.source as Uint8Array).toString()
-      return { ...loaded, source: changed(bug, plain, source) }
+      const text = changed(bug, plain, source)
+      if (!plain.endsWith('.ts')) return { ...loaded, source: text }
+      if (!stripped.has(text)) stripped.set(text, stripTypeScriptTypes(text))
+      return { format: 'module', source: stripped.get(text) }
     },
   })
 }

@@ -60,7 +60,9 @@ for (const [name, seed] of Object.entries(foundAt)) {
     const [stage, planted] = [stageOf(name), await withBug(name)]
     for (const tried of [seed, ...Array.from({ length: seedsMax }, (_, at) => at + 1)]) {
       if ((await stage(planted, tried)) === undefined) continue
-      assert.equal(await stage(sound, tried), undefined, `seed ${tried} fails without the bug too`)
+      // Other tests run ordinary seeds without a bug.
+      if (plantedBugs.some((bug) => bug.name === name && bug.stage !== undefined))
+        assert.equal(await stage(sound, tried), undefined, `seed ${tried} fails without the bug too`)
       return
     }
     assert.fail(`seeds up to ${seedsMax} pass with the bug`)

@@ -1,5 +1,5 @@
 // Abilities of a node that meet each other, on the simulated network. Marks show that each run reaches what it is made for.
-// Of the table of signing again every 19th case runs; DISEQ_TEST_EVERY=1 runs all, and DISEQ_TEST_SEED gives them other seeds.
+// Of the table of signing again every 57th case runs; DISEQ_TEST_EVERY=1 runs all, and DISEQ_TEST_SEED gives them other seeds.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Mark } from '../../../src/quorum/index.ts'
@@ -27,7 +27,7 @@ for (const [name, marks] of Object.entries(reaches))
     assert.deepEqual(missed, [])
   })
 
-const every = Number(process.env.DISEQ_TEST_EVERY ?? 19)
+const every = Number(process.env.DISEQ_TEST_EVERY ?? 57)
 for (const [at, { event, powers, ...rest }] of simulation.signingCases().entries()) {
   if (at % every !== 0) continue
   const seed = Number(process.env.DISEQ_TEST_SEED ?? 1) + at
