@@ -57,7 +57,7 @@ export function withSigningCase(scenario: Scenario, given: SigningCase): Scenari
     submissions: [...submissions, ...sent].sort((a, b) => a.atMs - b.atMs),
     healMs: 500 + Math.max(...faults.map((fault) => fault.atMs + ('forMs' in fault ? fault.forMs : 0))),
     // A status asks for a decision after two minutes, and two gaps and a lost commitment take one each.
-    settleMs: 400_000,
+    settleMs: (scenario.settleMs * 5) / 3,
     ...more,
   }
 }
