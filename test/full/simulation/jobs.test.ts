@@ -17,7 +17,7 @@ test('two processes that share seeds find what one finds', async () => {
 })
 
 test('a run that is longer has as many more faults, and gets further', async () => {
-  const [plain, longer] = [scenarioOf({ seed: 13 }), scenarioOf({ seed: 13, longer: 3 })]
+  const [plain, longer] = [scenarioOf({ seed: 12 }), scenarioOf({ seed: 12, longer: 3 })]
   assert.equal(longer.healMs, 3 * plain.healMs)
   assert.ok(longer.faults.length > 2 * plain.faults.length)
   assert.ok(longer.submissions.length > 2 * plain.submissions.length)

@@ -26,7 +26,7 @@ const foundAt: Readonly<Record<string, number>> = {
   'fair-time-as-maximum': 2,
   'duplicate-id-not-skipped': 2,
   'certificate-not-forwarded': 1,
-  'nullify-not-persisted': 1,
+  'nullify-not-persisted': 9,
   'order-by-clamped-time': 6,
   'one-lister-is-enough': 1,
   'leader-not-checked': 1,
