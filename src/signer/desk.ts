@@ -52,6 +52,11 @@ export class SignerDesk {
     this.#turns = options.turns ?? new Turns()
   }
 
+  /** Call when a node was greeted. */
+  arrive(client: Client): void {
+    this.#turns.arrive(client)
+  }
+
   /** Call when a node's connection ended. */
   leave(client: Client): void {
     this.#turns.leave(client)

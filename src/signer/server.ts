@@ -45,7 +45,10 @@ export class SignerServer {
       const { id, question } = readQuestion(value)
       if (!client.isKnown && question.ask !== 'hello') throw new Error('it did not introduce itself')
       this.#desk.answer(question, client).then(
-        (answer) => writeLine(stream, { id, state: this.#desk.stateFor(client), answer }),
+        (answer) => {
+          if (question.ask === 'hello') this.#desk.arrive(client)
+          writeLine(stream, { id, state: this.#desk.stateFor(client), answer })
+        },
         (error: unknown) => {
           if (isOfDisk(error)) {
             // Without an answer the node asks again, when the signer is back.

@@ -12,6 +12,8 @@ export class Turns<Node extends object> {
   readonly #schedule: (delayMs: number, action: () => void) => () => void
   #first: Node | undefined
   readonly #waiting = new Set<() => void>()
+  /** In the order in which they came. */
+  readonly #connected = new Set<Node>()
   readonly #gone = new WeakSet<Node>()
 
   /** @param options.schedule runs an action later, and returns what cancels it. By default the process's own timers. */
@@ -29,9 +31,18 @@ export class Turns<Node extends object> {
     return this.#first === node
   }
 
-  /** Whether another node is first. */
+  /** Whether another node is first. While none is, the one that came first stands for it. */
   isBehindAnother(node: Node): boolean {
-    return this.#first !== undefined && this.#first !== node
+    const [oldest = node] = this.#connected
+    return (this.#first ?? oldest) !== node
+  }
+
+  /** Call when a node has connected. It stands behind those that were there, also on a chain where nothing is to be signed. */
+  arrive(node: Node): void {
+    if (this.#gone.has(node)) return
+    this.#connected.add(node)
+    const [oldest] = this.#connected
+    this.#first ??= oldest
   }
 
   /** Resolves when the request may be tried: at once for the first node, and for answers that are known already.
@@ -55,6 +66,7 @@ export class Turns<Node extends object> {
   /** Call when a node's connection ended. The next one that asks is first. */
   leave(node: Node): void {
     this.#gone.add(node)
+    this.#connected.delete(node)
     if (this.#first !== node) return
     this.#first = undefined
     this.settle()

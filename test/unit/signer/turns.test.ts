@@ -18,3 +18,13 @@ test('a node that went while it waited takes nobody’s turn', async () => {
   assert.equal(await waiting, false)
   assert.ok(turns.isFirst(first))
 })
+
+test('all nodes but one stand by, although nobody asks for a signature', () => {
+  const turns = new Turns()
+  const [first, second, third] = [{}, {}, {}]
+  const standBy = (...nodes: object[]) => nodes.map((node) => turns.isBehindAnother(node))
+  for (const node of [first, second, third]) turns.arrive(node)
+  assert.deepEqual(standBy(first, second, third), [false, true, true])
+  turns.leave(first)
+  assert.deepEqual(standBy(second, third), [false, true])
+})
