@@ -24,13 +24,15 @@ export function unpackRelease(commit: string): string {
   mkdirSync(release)
   execFileSync('tar', ['-xf', archive, '-C', release])
   // Most releases have the dependencies of the one before.
-  if (dependenciesOf(release) === dependenciesOf(root))
-    symlinkSync(join(root, 'node_modules'), join(release, 'node_modules'))
+  if (hasDependenciesOf(release)) symlinkSync(join(root, 'node_modules'), join(release, 'node_modules'))
   else execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts'], { cwd: release, stdio: 'inherit' })
   return release
 }
 
-function dependenciesOf(folder: string): string {
-  const { dependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-  return JSON.stringify(dependencies)
+/** Whether this checkout has installed every dependency of a release, in the same version. */
+function hasDependenciesOf(release: string): boolean {
+  const read = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const { dependencies, devDependencies } = read(root)
+  const installed = { ...dependencies, ...devDependencies }
+  return Object.entries(read(release).dependencies).every(([name, version]) => installed[name] === version)
 }
