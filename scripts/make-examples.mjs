@@ -11,7 +11,7 @@ writeFileSync(join(root, 'config', 'genesis.json'), exampleGenesisText())
 
 const { commandReference, configurationReference } = await import('./reference/program.ts')
 
-writeFileSync(join(root, 'docs', 'cli.md'), commandReference())
+writeFileSync(join(root, 'docs', 'cli.md'), await commandReference())
 writeFileSync(join(root, 'docs', 'configuration.md'), configurationReference())
 
 const { clientReference } = await import('./reference/client.ts')

@@ -8,7 +8,7 @@ import { makeProgram } from '../../src/cli/program.ts'
 import { capital, cell, notice } from './text.ts'
 
 /** docs/cli.md */
-export function commandReference(): string {
+export async function commandReference(): Promise<string> {
   const silent = () => undefined
   const terminal = {
     print: silent,
@@ -20,7 +20,7 @@ export function commandReference(): string {
     env: {},
     untilStopped: () => ({ signal: new Promise<string>(silent), insisted: new Promise<void>(silent) }),
   }
-  const program = makeProgram({ terminal, exitCode: exitCodes.done })
+  const program = await makeProgram({ terminal, exitCode: exitCodes.done })
   const sections = program.commands.flatMap((command) => sectionsOf(command, 'diseq'))
   return `${notice}
 

@@ -2,68 +2,41 @@
 import { Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
 import type { Context } from './command.ts'
-import { addAttestCommand } from './commands/attest.ts'
-import { addBenchCommand } from './commands/bench.ts'
-import { addBlockCommand } from './commands/block.ts'
-import { addCheckCommand } from './commands/check.ts'
-import { addCheckpointCommand } from './commands/checkpoint.ts'
-import { addCompletionCommand } from './commands/completion.ts'
-import { addDebugCommand } from './commands/debug.ts'
-import { addDevnetCommand } from './commands/devnet.ts'
-import { addFollowCommand } from './commands/follow.ts'
-import { addForkCommand } from './commands/fork.ts'
-import { addGenesisCommand } from './commands/genesis.ts'
-import { addInitCommand } from './commands/init.ts'
-import { addInspectCommand } from './commands/inspect.ts'
-import { addKeysCommand } from './commands/keys.ts'
-import { addMessageCommand } from './commands/message.ts'
-import { addMoveCommand } from './commands/move.ts'
-import { addPoolCommand } from './commands/pool.ts'
-import { addProofCommand } from './commands/proof.ts'
-import { addSendCommand } from './commands/send.ts'
-import { addSignerCommand } from './commands/signer.ts'
-import { addSigningCommand } from './commands/signing.ts'
-import { addSimulateCommand } from './commands/simulate.ts'
-import { addStartCommand } from './commands/start.ts'
-import { addStatusCommand } from './commands/status.ts'
-import { addTestnetCommand } from './commands/testnet.ts'
-import { addValidatorsCommand } from './commands/validators.ts'
-import { addVerifyCommand } from './commands/verify.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import type { Terminal } from './terminal.ts'
 import { mistakeIn, plainWords } from './typed-words.ts'
 
-/** In the order of `--help`. */
-const commands = [
-  addDevnetCommand,
-  addSendCommand,
-  addStatusCommand,
-  addMessageCommand,
-  addBlockCommand,
-  addPoolCommand,
-  addFollowCommand,
-  addProofCommand,
-  addVerifyCommand,
-  addAttestCommand,
-  addCheckpointCommand,
-  addKeysCommand,
-  addGenesisCommand,
-  addInitCommand,
-  addValidatorsCommand,
-  addTestnetCommand,
-  addStartCommand,
-  addCheckCommand,
-  addInspectCommand,
-  addSignerCommand,
-  addMoveCommand,
-  addSigningCommand,
-  addForkCommand,
-  addDebugCommand,
-  addBenchCommand,
-  addSimulateCommand,
-  addCompletionCommand,
-]
+/** In the order of `--help`. A call loads its own command alone: all of them take twice as long to start. */
+const commands = {
+  devnet: async () => (await import('./commands/devnet.ts')).addDevnetCommand,
+  send: async () => (await import('./commands/send.ts')).addSendCommand,
+  status: async () => (await import('./commands/status.ts')).addStatusCommand,
+  message: async () => (await import('./commands/message.ts')).addMessageCommand,
+  block: async () => (await import('./commands/block.ts')).addBlockCommand,
+  pool: async () => (await import('./commands/pool.ts')).addPoolCommand,
+  follow: async () => (await import('./commands/follow.ts')).addFollowCommand,
+  proof: async () => (await import('./commands/proof.ts')).addProofCommand,
+  verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
+  attest: async () => (await import('./commands/attest.ts')).addAttestCommand,
+  checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
+  keys: async () => (await import('./commands/keys.ts')).addKeysCommand,
+  genesis: async () => (await import('./commands/genesis.ts')).addGenesisCommand,
+  init: async () => (await import('./commands/init.ts')).addInitCommand,
+  validators: async () => (await import('./commands/validators.ts')).addValidatorsCommand,
+  testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
+  start: async () => (await import('./commands/start.ts')).addStartCommand,
+  check: async () => (await import('./commands/check.ts')).addCheckCommand,
+  inspect: async () => (await import('./commands/inspect.ts')).addInspectCommand,
+  signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
+  move: async () => (await import('./commands/move.ts')).addMoveCommand,
+  signing: async () => (await import('./commands/signing.ts')).addSigningCommand,
+  fork: async () => (await import('./commands/fork.ts')).addForkCommand,
+  debug: async () => (await import('./commands/debug.ts')).addDebugCommand,
+  bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
+  simulate: async () => (await import('./commands/simulate.ts')).addSimulateCommand,
+  completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+}
 
 /** Runs `diseq` with these arguments and resolves with its exit code. Never throws. */
 export async function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
@@ -73,7 +46,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
   const context: Context = { terminal: { ...terminal, print, note }, exitCode: exitCodes.done }
   let call: Call | undefined
   try {
-    const program = makeProgram(context)
+    const program = await makeProgram(context, args[0])
     call = callOf(args, program)
     await program.parseAsync([...call.names, ...call.words], { from: 'user' })
     return context.exitCode
@@ -89,8 +62,8 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
   }
 }
 
-/** All commands, for `runCli` and for the reference. */
-export function makeProgram(context: Context): Command {
+/** The command that is called, or else all of them, as for the help and the reference. */
+export async function makeProgram(context: Context, called?: string): Promise<Command> {
   const { terminal } = context
   const program = new Command('diseq')
   program.description(
@@ -111,7 +84,11 @@ export function makeProgram(context: Context): Command {
   program.hook('preAction', (_, command) => {
     if (!['start', 'signer'].includes(command.name())) terminal.endWithReader?.()
   })
-  for (const add of commands) add(program, context)
+  const all = Object.entries(commands)
+  // A shell's completion names the others.
+  const own = all.filter(([name]) => name === called && name !== 'completion')
+  const loaded = await Promise.all((own.length > 0 ? own : all).map(([, load]) => load()))
+  for (const add of loaded) add(program, context)
   return program
 }
 

@@ -241,13 +241,15 @@ function exportsOf(path: string): string[] {
 function namesUsed(folders: readonly string[]): Map<string, Set<string>> {
   const used = new Map<string, Set<string>>()
   const root = dirname(source)
+  const oneName = /\(await import\(('[^']+')\)\)\.(\w+)/g
   const lists =
     /(?:^(?:import|export)(?: type)?|\bconst|let)\s+\{([^}]*)\}\s*(?:from|= (?:\(?await )?import\()\s*'(\.[^']+)'/gm
   for (const folder of folders)
     for (const entry of readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })) {
       if (!/\.(tsx?|mjs)$/.test(entry) || entry.includes('node_modules')) continue
       const path = join(root, folder, entry)
-      for (const [, names = '', specifier = ''] of readFileSync(path, 'utf8').matchAll(lists)) {
+      const text = readFileSync(path, 'utf8').replace(oneName, 'const { $2 } = await import($1)')
+      for (const [, names = '', specifier = ''] of text.matchAll(lists)) {
         const target = relative(source, join(dirname(path), specifier)).replaceAll('\\', '/')
         const known = used.get(target) ?? new Set()
         for (const name of names.split(',')) known.add(/^\s*(?:type )?(\w*)/.exec(name)?.[1] ?? '')

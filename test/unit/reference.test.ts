@@ -10,8 +10,8 @@ import { callsTo } from '../support/api-calls.ts'
 
 const page = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8')
 
-test('docs/cli.md is that of the commands', () => {
-  assert.equal(page('cli.md'), commandReference())
+test('docs/cli.md is that of the commands', async () => {
+  assert.equal(page('cli.md'), await commandReference())
 })
 
 test('docs/configuration.md is that of the options', () => {

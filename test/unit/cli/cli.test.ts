@@ -91,14 +91,23 @@ test('the help of start has the default of every option, and devnet has those th
   )
 })
 
-test('every command takes --json', () => {
+test('every command takes --json', async () => {
   const ends = (command: Command): Command[] =>
     command.commands.length === 0 ? [command] : command.commands.flatMap(ends)
   const terminal = {} as Terminal
-  const without = ends(makeProgram({ terminal, exitCode: 0 }))
+  const without = ends(await makeProgram({ terminal, exitCode: 0 }))
     .filter((command) => !command.options.some(({ long }) => long === '--json'))
     .map((command) => command.name())
   assert.deepEqual(without, [])
+})
+
+test('a call loads its own command alone', async () => {
+  const namesFor = async (called?: string) => {
+    const { commands } = await makeProgram({ terminal: {} as Terminal, exitCode: 0 }, called)
+    return commands.map((command) => command.name())
+  }
+  const all = await namesFor()
+  for (const name of all) assert.deepEqual(await namesFor(name), name === 'completion' ? all : [name])
 })
 
 test('the version is that of the package', async () => {
