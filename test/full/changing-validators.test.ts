@@ -115,7 +115,7 @@ test('a dead newcomer is refused, and so is the removal of a live validator whil
   await network.start([3])
   const { code, err } = await unsafe
   assert.equal(code, 0, err)
-  assert.match(err, /could not take the request yet/)
+  assert.match(err, /could not take the request yet: the new validators are too few without node3\./)
   await network.until('the network goes on', async () => {
     const { status } = await network.node(1).post('/v1/messages?wait=final', { data: 'dHdv' })
     return status === 200

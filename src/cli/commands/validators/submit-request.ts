@@ -211,28 +211,49 @@ async function untilTaken(options: {
   const { path, file, change, own, terminal } = options
   const data = encodeChange(change)
   let timestamp = Math.floor(Date.now() / 1000)
-  for (;;) {
+  const deadline = performance.now() + takenMaxMs
+  for (let told = ''; ; ) {
     const [state] = await own.client.send([{ data, namespace: validatorsNamespace, timestamp }], {
       isFinalAwaited: true,
       waitTimeoutMs: takenMaxMs,
     })
     if (state?.state === 'final' && state.height !== undefined) return state.height
-    terminal.note(`The last block could not take the request yet: ${state?.reason ?? 'it does not say why'}.`)
     demandPossible(path, file, await askOwnNode(own.address))
+    const why = await whoIsMissing(file, own)
+    if (performance.now() > deadline)
+      throw new Failure(`${path}: no block took it in ten minutes: ${why}; submit it again when they run`)
+    if (why !== told)
+      terminal.note(`The last block could not take the request yet: ${why}. Tries for ten minutes.`)
+    told = why
     timestamp += 1
     await pause()
   }
 }
 
-async function untilFinal({ client }: OwnNode, height: number): Promise<void> {
-  for (;;) {
+/** Names those of the new validators that do not sign, as far as this node sees. */
+async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<string> {
+  const { validators = [] } = (await client.validators()) ?? {}
+  const names = validators
+    .filter(({ index, power }) => power > 0 && !isLeaver(file, index))
+    .filter(({ signing }) => signing?.isSigning === false && signing.code !== 'unknown')
+    .map(({ index, name }) => formatText(name || `validator ${index}`))
+  return names.length === 0
+    ? 'too few of the new validators were heard in time'
+    : `the new validators are too few without ${names.join(', ')}`
+}
+
+/** @throws Failure after a while */
+async function untilFinal({ client, address }: OwnNode, height: number): Promise<void> {
+  for (const deadline = performance.now() + takenMaxMs; performance.now() < deadline; await pause()) {
     try {
       if ((await client.status()).finalHeight >= height) return
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
     }
-    await pause()
   }
+  throw new Failure(
+    `${address}: block ${height} did not come in ten minutes; the change is in force after it, and "diseq status" says who is missing`,
+  )
 }
 
 function pause(): Promise<void> {
