@@ -12,6 +12,8 @@ import { type NodeBasis, nodeKeysOf, type Role } from './own-keys.ts'
 
 /** Much less than the life of a voucher, so that a signer may be away for hours. */
 const voucherEveryMs = 3_600_000
+/** A node with a new database learns from the chain that its validator has joined. */
+const placeEveryMs = 1_000
 
 /** Resolves when the signer was reached. @throws HomeError in the synchronous fault model. */
 export async function reachSigner(options: {
@@ -67,10 +69,13 @@ export async function reachSigner(options: {
           return
         network.present({ validator, ...(await signer.ask('vouch', { peer: network.peerId })) })
       }
-      const renew = () => void present().catch((error: unknown) => log.debug({ error }, 'got no voucher'))
+      let timer: NodeJS.Timeout | undefined
+      const renew = () => {
+        timer = setTimeout(renew, sets.placeOf(votingKey) === undefined ? placeEveryMs : voucherEveryMs)
+        present().catch((error: unknown) => log.debug({ error }, 'got no voucher'))
+      }
       renew()
-      const timer = setInterval(renew, voucherEveryMs)
-      return () => clearInterval(timer)
+      return () => clearTimeout(timer)
     },
   }
 }
