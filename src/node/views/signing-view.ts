@@ -32,6 +32,9 @@ const absentAfterBlocks = 16
 /** In fewer blocks even a validator that was only slow may be missing everywhere. */
 const blocksToTell = 4
 
+/** A validator that runs is connected sooner after a start. */
+const awayForLongMs = 10_000
+
 const does: SigningView = { isSigning: true, code: 'signing', reason: 'signs' }
 const standsBy: SigningView = {
   isSigning: true,
@@ -112,7 +115,8 @@ function obstacleToJoin(
 }
 
 /** The part of the record, or of the signer, that keeps a node from signing wherever it is a validator. */
-function obstacleOf({ signing, signingProblem, replica }: SigningSources): SigningView | undefined {
+function obstacleOf(sources: SigningSources): SigningView | undefined {
+  const { signing, signingProblem } = sources
   if (signing === undefined) {
     return signingProblem?.code === 'record-older'
       ? not('record-older', `its signing record is an old copy; ${remedy}`)
@@ -129,12 +133,12 @@ function obstacleOf({ signing, signingProblem, replica }: SigningSources): Signi
     const first = 'another process may have its key; see that this one alone has it'
     return not('used-elsewhere', `${first}, then ${remedy}`)
   }
-  return waitOf(replica, signing)
+  return waitOf(sources, signing)
 }
 
 /** The wait for others, whom a validator asks after each start and after the loss of its record (protocol D6 to D9). */
 function waitOf(
-  { witnesses, sets }: SigningSources['replica'],
+  { replica: { witnesses, sets }, presence }: SigningSources,
   { gap }: NonNullable<SigningSources['signing']>,
 ): SigningView | undefined {
   const awaited = witnesses?.awaited ?? []
@@ -142,7 +146,17 @@ function waitOf(
   const names = awaited.map((each) => sets.newest.set.validators[each]?.name ?? `validator ${each}`)
   const others = names.length === 0 ? 'the others' : new Intl.ListFormat('en').format(names)
   const asks = `it asks ${others} what it signed before`
-  if (witnesses?.needsDecision !== true) return not('awaits-others', asks)
+  if (gap === undefined) return not('awaits-others', asks)
+  const isAway = (each: ValidatorIndex) => (presence.awayMs(each) ?? 0) > awayForLongMs
+  // A node that reaches nobody has another problem, and must not be told to go on alone.
+  const hasAnswers = () =>
+    awaited.length + 1 < sets.newest.set.validators.filter(({ power }) => power > 0).length
+  const awaitsAbsent = !gap.isDecided && awaited.length > 0 && awaited.every(isAway) && hasAnswers()
+  if (witnesses?.needsDecision !== true && !awaitsAbsent)
+    return not(
+      'awaits-others',
+      gap.isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks,
+    )
   const why = names.length === 0 ? 'no other validator can tell' : `${others} cannot tell`
   return not(
     'awaits-others',

@@ -200,3 +200,19 @@ test('a validator says that blocks which it signed are nowhere to be had', () =>
   assert.equal(codeOf([1, 1, 1], 'notarize', 11), 'blocks-missing')
   assert.equal(codeOf([1, 1, 1], 'notarize', 11, 1), 'signing')
 })
+
+test('a validator with a lost record names the way out when only absent validators have not answered', () => {
+  const reasonOf = (awaited: number[], awayMs: number, isDecided = false) => {
+    const signing = { ...inOrder, gap: { name: 'a', isDecided } }
+    const given = sources({ signing, presence: { awayMs: () => awayMs } } as Partial<SigningSources>)
+    const validators = ['anna', 'ben', 'cleo', 'dan'].map((name) => ({ name, power: 1 }))
+    const sets = { newest: { set: { validators } } }
+    const replica = { ...given.replica, sets, witnesses: { awaited, needsDecision: false } }
+    return ownSigning({ ...given, replica } as unknown as SigningSources).reason
+  }
+  assert.match(reasonOf([3], 10_000), /it asks dan what it signed before$/)
+  assert.match(reasonOf([3], 10_001), /dan cannot tell what it signed.*resume --now/)
+  assert.match(reasonOf([0, 1, 3], 10_001), /it asks anna, ben, and dan what it signed before$/)
+  assert.match(reasonOf([3], 10_001, true), /which may take a minute$/)
+  assert.match(reasonOf([], 0), /which may take a minute$/)
+})
