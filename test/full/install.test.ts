@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { freePorts, untilReady } from '../support/local-network.ts'
+import { stepsOf } from '../support/manual/steps.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const scratch = mkdtempSync(join(tmpdir(), 'diseq-install-'))
@@ -34,6 +35,39 @@ test('a clone of a git URL is packed, installed for all users, and has the comma
   const { stdout } = run('npm', ['pack', '--silent', '--cache', join(scratch, 'pack-cache'), url])
   const bin = installed('from-git', join(scratch, stdout.trim().split('\n').at(-1) ?? ''))
   assert.match(run(join(bin, 'diseq'), ['--version']).stdout, /^\d+\.\d+\.\d+$/m)
+})
+
+/** A PATH that begins with the programs of these packages. */
+function pathWith(...names: string[]): string {
+  const folder = mkdtempSync(join(scratch, 'tool-'))
+  writeFileSync(join(folder, 'package.json'), '{"allowScripts":{"node":true}}')
+  run('npm', ['install', ...names], { cwd: folder })
+  return [join(folder, 'node_modules', '.bin'), path].join(delimiter)
+}
+
+test('npm 12 follows the page, and runs the commands of the README', { skip, timeout: 900_000 }, () => {
+  const [clone, prefix] = [join(scratch, 'clone'), join(scratch, 'by-npm-12')]
+  run('git', ['clone', '--quiet', root, clone])
+  const env = { PATH: pathWith('npm@12.2.3'), npm_config_prefix: prefix }
+  const type = (text: string) => run('bash', ['-ec', text], { cwd: clone, env }).stdout
+  assert.match(type('npm --version'), /^12\./)
+  const [step] = stepsOf('docs/install.md', 'The command')
+  assert(step?.kind === 'commands')
+  type(step.text)
+  assert.match(type(`${prefix}/bin/diseq testnet --output net`), /^Made 4 nodes/)
+  assert.match(type('npm start -- --help'), /^Usage: diseq devnet/m)
+  assert.match(type('npx diseq --help'), /^Usage: diseq/)
+})
+
+test('Node 20 is told in one sentence that it is too old for the command', { skip, timeout: 600_000 }, () => {
+  const packed = run('npm', ['pack', '--silent', '--ignore-scripts', root]).stdout.trim().split('\n').at(-1)
+  const prefix = join(scratch, 'by-node-20')
+  const env = { ...process.env, PATH: pathWith('node@20.20.2', 'npm@10.8.2') }
+  const args = ['install', '--global', '--prefix', prefix, `./${packed}`]
+  const { status, stderr } = spawnSync('npm', args, { cwd: scratch, encoding: 'utf8', env })
+  assert.match(stderr, /diseq needs Node 22\.18 or newer, and this is v20\./)
+  assert.notEqual(status, 0)
+  assert(!existsSync(join(prefix, 'bin', 'diseq')))
 })
 
 test('an installed node runs as the unit of systemd has it', { skip, timeout: 600_000 }, async () => {
@@ -67,12 +101,12 @@ test('a program gets the client and the verifier by the name of the package', {
   const packed = run('npm', ['pack', '--silent', '--ignore-scripts', root]).stdout.trim().split('\n').at(-1)
   const app = mkdtempSync(join(scratch, 'app-'))
   writeFileSync(join(app, 'package.json'), '{"name":"app","version":"1.0.0","private":true,"type":"module"}')
-  run('npm', ['install', join(scratch, packed ?? '')], app)
+  run('npm', ['install', join(scratch, packed ?? '')], { cwd: app })
   writeFileSync(
     join(app, 'main.js'),
     "import { Client, trustGenesis, verifyProof } from 'diseq'\nconsole.log(typeof Client, typeof trustGenesis, typeof verifyProof)",
   )
-  assert.equal(run(process.execPath, ['main.js'], app).stdout, 'function function function\n')
+  assert.equal(run(process.execPath, ['main.js'], { cwd: app }).stdout, 'function function function\n')
   assert.match(readFileSync(join(app, 'node_modules/diseq/examples/chat.ts'), 'utf8'), /from 'diseq\/client'/)
 })
 
@@ -84,8 +118,12 @@ test('systemd finds nothing wrong with the unit', { skip: noAnalyzer }, () => {
   assert.equal(`${stdout}${stderr}`, '')
 })
 
-function run(command: string, args: readonly string[], cwd = scratch) {
-  const result = spawnSync(command, args, { cwd, encoding: 'utf8', env: { ...process.env, PATH: path } })
+function run(command: string, args: readonly string[], { cwd = scratch, env = {} } = {}) {
+  const result = spawnSync(command, args, {
+    cwd,
+    encoding: 'utf8',
+    env: { ...process.env, PATH: path, ...env },
+  })
   assert.equal(result.status, 0, `${command} ${args.join(' ')}\n${result.stdout}\n${result.stderr}`)
   return result
 }

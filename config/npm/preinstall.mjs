@@ -1,0 +1,12 @@
+// Ends `npm install -g` under a Node that could not run the command; npm itself only warns. A clone brings its own Node, and
+// a program may want the client for browsers alone, so other installs go on.
+import { readFileSync } from 'node:fs'
+
+const { engines } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
+const needed = engines.node.replace('>=', '')
+const isOld = process.versions.node.localeCompare(needed, 'en', { numeric: true }) < 0
+
+if (isOld && process.env.npm_config_global === 'true') {
+  console.error(`diseq needs Node ${needed} or newer, and this is ${process.version}: install a current Node first.`)
+  process.exitCode = 2
+}
