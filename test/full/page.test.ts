@@ -394,3 +394,29 @@ test('the page at a node', { skip: noBrowser, timeout: 600_000 }, async (t) => {
     },
   )
 })
+
+test('the first view fits a phone with a wrong clock, a keyboard, and long namespaces', {
+  skip: noBrowser,
+  timeout: 300_000,
+}, async (t) => {
+  const { client, addresses } = await aLocalNetwork(t, { validators: 1 })
+  const browser = await aBrowser(t)
+  const namespace = `0x${'0'.repeat(50)}1234abcd`
+  for (let count = 0; count < 12; count++)
+    await client.send([{ data: bytes(`row ${count}`), namespace }], { isFinalAwaited: true })
+  const permissions = ['clipboard-read', 'clipboard-write']
+  const page = await browser.newPage({ viewport: { width: 360, height: 800 }, permissions })
+  await page.clock.setSystemTime(Date.now() + 3_600_000)
+  await page.goto(addresses[0])
+  await page.getByRole('link', { name: '0x00000000…001234abcd' }).nth(11).waitFor()
+  await page
+    .locator('.strip')
+    .getByText(/^(just now|[\d.]+ s ago)$/)
+    .first()
+    .waitFor({ state: 'attached' })
+  assert.equal(await page.locator('.strip a[tabindex="0"]').count(), 1)
+  await page.getByLabel('Message', { exact: true }).fill('a draft')
+  await page.getByRole('button', { name: 'diseq' }).click()
+  await page.getByText('Copied for').waitFor()
+  assert.match(await page.evaluate('navigator.clipboard.readText()'), /^diseq send .*'a draft'$/)
+})

@@ -2,7 +2,8 @@
 // to it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Operators } from '../support/operators.ts'
+import { freePorts } from '../support/local-network.ts'
+import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 
 interface Status {
@@ -33,7 +34,7 @@ function saysAway(sentence: string, name: string): boolean {
   return new RegExp(`\\b${name}\\b[^.]*\\b(has been|are) away`).test(sentence)
 }
 
-test('all views agree on who is away when validators are killed, come back and leave', async (t) => {
+test('all views agree on who is away when validators are killed, move and leave', async (t) => {
   const network = await TestNetwork.running(t)
   const [first, , , last] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
   const agreeOn = (names: readonly string[]) =>
@@ -48,7 +49,11 @@ test('all views agree on who is away when validators are killed, come back and l
   await agreeOn([last.name])
   await first.post('/v1/messages?wait=final', { data: 'dHdv' })
   await agreeOn([last.name])
-  await last.start()
+  await network.until('the log says it too', () => first.log.some((line) => saysAway(line, last.name)))
+  // It comes back at another place and address.
+  const moved = `${last.home}-moved`
+  assert.equal((await diseq(['move', last.home, moved])).code, 0)
+  await last.start('--home', moved, '--p2p', `/ip4/127.0.0.1/tcp/${await freePorts(1)}`)
   await agreeOn([])
 
   const operators = new Operators(t)

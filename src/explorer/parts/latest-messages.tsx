@@ -52,7 +52,7 @@ export function LatestMessages() {
         <p class="quiet">
           {live.value?.finalHeight === 0 ? (
             <>
-              None yet. Send one from this page, or by <code>npx diseq send 'hello'</code>.
+              None yet. Send one from this page, or by <code>diseq send 'hello'</code>.
             </>
           ) : (
             'Asking the node …'
