@@ -19,7 +19,7 @@ import {
   isSettled,
   sighting,
 } from '../support/chains.ts'
-import { isCommitMissing, unpackRelease } from '../support/earlier-release.ts'
+import { isCommitMissing, lastRelease, unpackRelease } from '../support/earlier-release.ts'
 import { makeEraHome } from '../support/era-home.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { startLoad } from '../support/load.ts'
@@ -27,9 +27,8 @@ import { freePorts, until } from '../support/local-network.ts'
 import { commandFile, NodeProcess } from '../support/node-process.ts'
 import { TestNetwork, type TestScope } from '../support/processes.ts'
 
-const commit = '329b430cbf8908a911f43959912aeffe10740073'
-const skip = isCommitMissing(commit) && `the history has no commit ${commit.slice(0, 7)}`
-const release = skip === false ? unpackRelease(commit) : ''
+const skip = isCommitMissing(lastRelease) && `the history has no commit ${lastRelease.slice(0, 7)}`
+const release = skip === false ? unpackRelease(lastRelease) : ''
 const earlierProgram = join(release, 'src', 'cli', 'main.ts')
 
 test('two nodes of the last release and two of this one make blocks, and upgrade one after another', {

@@ -1,7 +1,5 @@
 // People follow the manual, command by command, and get the output that it shows. The pages for operators are read in
-// the order of a network's life, by people with a machine each.
-import { rmSync } from 'node:fs'
-import { join } from 'node:path'
+// the order of a network's life, by people with a machine each. procedures/ has all other procedures.
 import { test } from 'node:test'
 import { Manual } from '../support/manual/manual.ts'
 
@@ -49,42 +47,3 @@ test('a server runs a node as a service', { timeout }, async (t) => {
   await manual.follow('docs/install.md')
   await manual.machine('server').type('diseq send --wait hello', { shown: [], place: 'afterwards' })
 })
-
-test('a validator signs through a signer, and a second node stands by', { timeout }, async (t) => {
-  const manual = await Manual.open(t, { people: ['anna', 'ben', 'cleo', 'dan', 'spare'] })
-  await manual.follow('docs/run/network.md')
-  await manual.follow('docs/run/signer.md')
-})
-
-test('a validator moves to another machine, and signs on', { timeout }, async (t) => {
-  const manual = await Manual.open(t, { people: ['anna', 'ben', 'cleo', 'dan', 'new-machine'] })
-  await manual.follow('docs/run/network.md')
-  await manual.follow('docs/run/move.md')
-})
-
-test('a validator whose disk is lost comes back from its backup', { timeout }, async (t) => {
-  const manual = await Manual.open(t, { people: ['anna', 'ben', 'cleo', 'dan'] })
-  await manual.follow('docs/run/network.md')
-  await manual.follow('docs/run/backup.md', '')
-  const dan = manual.machine('dan')
-  await dan.close()
-  rmSync(join(dan.folder, 'home'), { recursive: true })
-  await manual.follow('docs/run/backup.md', 'Restore a validator')
-})
-
-const networks = [
-  { people: ['anna'] },
-  { people: ['anna', 'ben', 'cleo'] },
-  { people: ['anna', 'ben', 'cleo', 'dan'], away: 'dan' },
-]
-for (const { people, away } of networks) {
-  const down = away === undefined ? '' : ', one of them down'
-  test(`a validator joins a busy network of ${people.length}${down}`, { timeout }, async (t) => {
-    const manual = await Manual.open(t, { people: [...people, 'dora'], isOutputCompared: false })
-    await manual.follow('docs/run/network.md')
-    manual.keepBusy(20)
-    if (away !== undefined) await manual.leave(away)
-    await manual.follow('docs/run/join.md', '')
-    await manual.follow('docs/run/validators.md', 'Add a validator')
-  })
-}

@@ -7,6 +7,8 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
+export const lastRelease = '329b430cbf8908a911f43959912aeffe10740073'
+
 /** Whether the history lacks the commit, as in a shallow clone or without git. */
 export function isCommitMissing(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0

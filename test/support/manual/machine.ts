@@ -4,13 +4,14 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { childEnvironment } from '../node-process.ts'
 import { missingLines } from './output.ts'
 import { root } from './steps.ts'
 
 /** Ports 8080 to 8083 and 9080 to 9083 of the manual, and 7070 of a signer. */
 export const portsOfMachine = 9
-const timeoutMs = 180_000
+const timeoutMs = 300_000
 /** Commands that run until Ctrl-C, and the line by which they say that they do. */
 const lasting: readonly (readonly [RegExp, RegExp])[] = [
   [/^(npm start|(npx )?diseq devnet)\b/, /^Final blocks/m],
@@ -52,20 +53,33 @@ export class Machine {
     return `http://127.0.0.1:${this.#basePort}`
   }
 
+  /** Output of the programs that run. */
+  get printed(): string {
+    return this.#programs.map((program) => program.printed).join('\n')
+  }
+
+  /** The last lines of each. */
+  get tail(): string {
+    return this.#programs.flatMap(({ printed }) => printed.split('\n').slice(-25)).join('\n')
+  }
+
+  /** Makes `diseq` the release in this folder, until somebody types `npm install -g`. */
+  installRelease(folder: string): void {
+    symlinkSync(folder, join(this.folder, '.release'))
+  }
+
   /** Address that the running node printed for its peers. */
   get peerAddress(): string | undefined {
-    const printed = this.#programs.map((program) => program.printed).join('\n')
-    return /peers at (\/\S+\/p2p\/\w+)/.exec(printed)?.[1]
+    return /peers at (\/\S+\/p2p\/\w+)/.exec(this.printed)?.[1]
   }
 
   /** Address that the running signer printed for nodes elsewhere. */
   get signerAddress(): string | undefined {
-    return /tls:\/\/[\w.:]+\/\w+/.exec(this.#programs.map((program) => program.printed).join('\n'))?.[0]
+    return /tls:\/\/[\w.:]+\/\w+/.exec(this.printed)?.[0]
   }
 
   get #rollupAddresses(): readonly string[] {
-    const printed = this.#programs.map((program) => program.printed).join('\n')
-    return /^Rollups +(.*)$/m.exec(printed)?.[1]?.split(' ') ?? []
+    return /^Rollups +(.*)$/m.exec(this.printed)?.[1]?.split(' ') ?? []
   }
 
   /** The text with this machine's ports in place of the manual's. */
@@ -91,7 +105,7 @@ export class Machine {
     }: { shown: readonly string[]; place: string; until?: number },
   ): Promise<string> {
     // Folders of the system are below that of the machine.
-    const commands = this.onOwnPorts(text).replace(/(?<= )\/(?=(var|etc)\/)/g, `${this.folder}/`)
+    const commands = this.onOwnPorts(text).replace(/(?<= )\/(?=(var|etc|mnt)\/)/g, `${this.folder}/`)
     const ready = lasting.find(([command]) => command.test(text.trim()))?.[1]
     const program = this.#spawn(ready === undefined ? commands : `exec ${commands.trim()}`)
     const lacks = () => missingLines(shown, program.printed)
@@ -99,9 +113,11 @@ export class Machine {
       `${place}: ${this.name} typed\n${commands}\nand these lines are missing:\n${lacks().join('\n')}\nIt printed:\n${program.printed}`
     if (ready === undefined) {
       await program.ended
-      // People look again when something is not there yet.
-      if (lacks().length > 0 && looking.test(text) && performance.now() < until)
+      // People look again when something is not there yet, and less often the longer it takes.
+      if (lacks().length > 0 && looking.test(text) && performance.now() < until) {
+        await pause(Math.min(3_000, (timeoutMs - (until - performance.now())) / 4))
         return this.type(text, { shown, place, until })
+      }
       // An error that the manual shows is expected.
       const isError = shown.some((line) => line.startsWith('diseq: '))
       assert.equal(program.child.exitCode === 0, !isError, report())
@@ -115,16 +131,16 @@ export class Machine {
       if (ready.test(program.printed)) end = Math.min(end, performance.now() + 5_000)
       const isOver = program.child.exitCode !== null || performance.now() > end
       assert(!isOver, report())
-      await new Promise((resolve) => setTimeout(resolve, 50))
+      await pause(50)
     }
     return program.printed
   }
 
-  /** Ctrl-C in the terminal of the program that was started last. */
-  async interrupt(): Promise<void> {
+  /** Ctrl-C in the terminal of the program that was started last, or another signal for it. */
+  async interrupt(signal: NodeJS.Signals = 'SIGINT'): Promise<void> {
     const program = this.#programs.pop()
     assert(program !== undefined, `${this.name} runs nothing`)
-    program.child.kill('SIGINT')
+    program.child.kill(signal)
     await program.ended
   }
 

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts } from '../local-network.ts'
 import type { TestScope } from '../processes.ts'
 import { Machine, portsOfMachine } from './machine.ts'
+import { reservePorts } from './ports.ts'
 import { type Step, stepsOf } from './steps.ts'
 import { installTools } from './tools.ts'
 
@@ -14,36 +14,42 @@ export interface Readers {
   /** Names of the people who are there, in the order of the addresses 192.0.2.1, 192.0.2.2 … The first one also takes
    *  the steps for which a page names nobody. Steps of others are left out. */
   readonly people: readonly string[]
-  /** Compares the output with what the page shows; true by default. Pages show it for their own number of people. */
-  readonly isOutputCompared?: boolean
+  /** A module that each `diseq` imports first. */
+  readonly preload?: URL
+}
+
+/** Differences between a page's story and that of its readers. */
+export interface Reading {
+  /** Words of the page, such as names, and what the readers take in their place. */
+  readonly words?: Readonly<Record<string, string>>
+  /** Lines of output that are not compared, because the page shows them for its own number of people. */
+  readonly otherLines?: RegExp
 }
 
 export class Manual {
   readonly #machines = new Map<string, Machine>()
-  readonly #isOutputCompared: boolean
   readonly #away = new Set<string>()
-  #load: NodeJS.Timeout | undefined
 
   /** Everything ends with the test. */
-  static async open(test: TestScope, { people, isOutputCompared = true }: Readers): Promise<Manual> {
+  static async open(test: TestScope, { people, preload }: Readers): Promise<Manual> {
     const folder = mkdtempSync(join(tmpdir(), 'diseq-manual-'))
-    const tools = installTools(folder)
-    const first = await freePorts(people.length * portsOfMachine)
-    const manual = new Manual(isOutputCompared)
+    const tools = installTools(folder, preload)
+    const { first, release } = await reservePorts(people.length * portsOfMachine)
+    const manual = new Manual()
     for (const [index, name] of people.entries()) {
       const basePort = first + index * portsOfMachine
       manual.#machines.set(name, new Machine({ name, folder: join(folder, name), basePort, tools }))
     }
     test.after(async () => {
-      clearInterval(manual.#load)
-      await Promise.all([...manual.#machines.values()].map((machine) => machine.close()))
+      await Promise.all(manual.machines.map((machine) => machine.close()))
+      release()
       rmSync(folder, { recursive: true, force: true, maxRetries: 20 })
     })
     return manual
   }
 
-  private constructor(isOutputCompared: boolean) {
-    this.#isOutputCompared = isOutputCompared
+  get machines(): readonly Machine[] {
+    return [...this.#machines.values()]
   }
 
   machine(name: string): Machine {
@@ -52,19 +58,10 @@ export class Manual {
     return machine
   }
 
-  /** Sends messages to all nodes from now on. Those that a node refuses, or that come while it is down, are lost. */
-  keepBusy(perSecond: number): void {
-    let count = 0
-    this.#load = setInterval(() => {
-      const name = this.#present[count % this.#present.length] ?? ''
-      const data = Buffer.from(`message ${count++} of many`).toString('base64')
-      const headers = { 'content-type': 'application/json' }
-      const request = { method: 'POST', headers, body: JSON.stringify({ data }) }
-      void fetch(`${this.machine(name).url}/v1/messages`, request).then(
-        (reply) => reply.arrayBuffer(),
-        () => undefined,
-      )
-    }, 1_000 / perSecond)
+  /** From now on this person works at the other machine. */
+  changeMachine(name: string, other: string): void {
+    this.#machines.set(name, this.machine(other))
+    this.#machines.delete(other)
   }
 
   /** Ends this person's programs. From then on their steps are left out, as are files with their names. */
@@ -75,10 +72,10 @@ export class Manual {
 
   /** Follows a page from top to bottom; `part`: only what stands below this heading,
    *  or before the first one if it is empty. */
-  async follow(page: string, part?: string): Promise<void> {
+  async follow(page: string, part?: string, reading: Reading = {}): Promise<void> {
     const steps = stepsOf(page, part)
     assert(steps.length > 0, `${page} has no steps`)
-    for (const step of steps) await this.#take(step)
+    for (const step of steps) await this.#take(retold(step, reading))
   }
 
   get #present(): string[] {
@@ -98,7 +95,7 @@ export class Manual {
           const inOwnName = (text: string) => text.replaceAll(new RegExp(`\\b${named}\\b`, 'g'), name)
           if (step.kind === 'file') return machine.write(step.name, step.text)
           const commands = this.#withAddresses(this.#withoutAbsent(inOwnName(step.text), machine))
-          const shown = this.#isOutputCompared ? step.output.map(inOwnName) : []
+          const shown = step.output.map(inOwnName)
           const before = machine.letters
           await machine.type(commands, { shown, place: step.place })
           this.#send(machine, before)
@@ -121,13 +118,13 @@ export class Manual {
   /** Leaves out files that nobody sent, because their makers are not there. */
   #withoutAbsent(commands: string, machine: Machine): string {
     return commands.replace(/(?<!>) (\w+)\.json\b/g, (word, name) =>
-      this.#present.includes(name) || machine.letters.has(word.trim()) ? word : '',
+      this.#present.includes(name) || (machine.letters.has(word.trim()) && !this.#away.has(name)) ? word : '',
     )
   }
 
   /** The manual's machines have addresses of 192.0.2.0/24, which are for documentation. */
   #withAddresses(commands: string): string {
-    const machines = [...this.#machines.values()]
+    const { machines } = this
     return commands
       .replace(/\/ip4\/192\.0\.2\.(\d+)\/tcp\/9080\/p2p\/[\w…]+/g, (_, number) => {
         const address = machines[Number(number) - 1]?.peerAddress
@@ -141,4 +138,13 @@ export class Manual {
       .replace(/192\.0\.2\.\d+/g, '127.0.0.1')
       .replace(/(?<=--node )[0-9a-f]{64}/g, () => this.#newestNodeKey ?? '')
   }
+}
+
+function retold(step: Step, { words = {}, otherLines }: Reading): Step {
+  const tell = (text: string) =>
+    text.replace(/[\w-]+/g, (word) => (Object.hasOwn(words, word) ? (words[word] ?? word) : word))
+  const who = [...new Set(step.who.map(tell))]
+  if (step.kind !== 'commands') return { ...step, who }
+  const output = step.output.filter((line) => otherLines?.test(line) !== true).map(tell)
+  return { ...step, who, text: tell(step.text), output }
 }

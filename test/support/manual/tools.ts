@@ -7,8 +7,9 @@ import { root } from './steps.ts'
 
 const built = join(root, 'dist', 'cli', 'main.js')
 
-/** `folder`: holds a folder for each machine. Returns the folder of the programs. */
-export function installTools(folder: string): string {
+/** `folder`: holds a folder for each machine. `preload`: a module that `diseq` imports first. Returns the folder of the
+ *  programs. */
+export function installTools(folder: string, preload?: URL): string {
   const tools = join(folder, '.tools')
   mkdirSync(tools, { recursive: true })
   const scripts = {
@@ -18,10 +19,12 @@ export function installTools(folder: string): string {
   unset DISEQ_HTTP DISEQ_P2P
   set -- "$@" --base-http-port "$MANUAL_PORT" --base-p2p-port $((MANUAL_PORT + 4))
 fi
-exec '${process.execPath}' '${existsSync(built) ? built : commandFile}' "$@"`,
+[ ! -e .release ] || exec node .release/src/cli/main.ts "$@"
+exec node ${preload === undefined ? '' : `--import '${preload.href}'`} '${existsSync(built) ? built : commandFile}' "$@"`,
     npx: 'exec "$@"',
     npm: `case "$1" in
   start) shift; [ "$1" != -- ] || shift; exec diseq devnet "$@" ;;
+  install) rm -f .release ;;
   root) echo "$PWD/node_modules" ;;
 esac`,
     // Programs for root, on the machine's own folder.

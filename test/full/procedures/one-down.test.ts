@@ -1,0 +1,6 @@
+import { describe, test } from 'node:test'
+import { followProcedures } from '../../support/manual/procedures.ts'
+
+describe('every procedure of the manual, with four validators of which one is down', () => {
+  test('under load', (t) => followProcedures(t, { validators: 4, isOneDown: true, isBusy: true }))
+})

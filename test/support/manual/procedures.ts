@@ -1,0 +1,217 @@
+// The life of one network: it begins with the last release, and its operators go through every procedure of the manual in
+// turn, with the commands of the pages. After each the network has to be well (clients.ts).
+import assert from 'node:assert/strict'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { isCommitMissing, lastRelease, unpackRelease } from '../earlier-release.ts'
+import { Clients, statusOf } from './clients.ts'
+import type { Machine } from './machine.ts'
+import { Manual } from './manual.ts'
+
+interface Setting {
+  readonly validators: 1 | 3 | 4
+  /** Dan's node is off from the first block on. */
+  readonly isOneDown?: boolean
+  readonly isBusy: boolean
+}
+
+interface Life extends Setting {
+  readonly manual: Manual
+  readonly clients: Clients
+  /** Operators of genesis whose nodes run. */
+  readonly operators: readonly string[]
+  /** The last of them, who has Dan's bad luck with disks. */
+  readonly unlucky: string
+}
+
+const backup = 'docs/run/backup.md'
+const withSigner = '--signer ./home/signer.sock'
+/** Lines that count or number the validators. */
+const counts = /\d validators|validator \d|^Power|^\d /
+const release = isCommitMissing(lastRelease) ? undefined : unpackRelease(lastRelease)
+
+const procedures: Record<string, (life: Life) => Promise<void>> = {
+  'nodes are upgraded one by one': async ({ manual, operators }) => {
+    for (const anna of operators) await manual.follow('docs/run/upgrade.md', '', { words: { anna } })
+  },
+
+  'a node joins the only validator, to keep its chain': ({ manual }) => manual.follow('docs/run/join.md', ''),
+
+  'a database is checked, put aside and repaired': async ({ manual, clients, unlucky }) => {
+    const machine = manual.machine(unlucky)
+    await manual.follow(backup, 'A damaged database', { words: { dan: unlucky } })
+    await clients.untilStatus(machine, () => !existsSync(join(machine.folder, 'home/database.damaged')))
+  },
+
+  'a database is lost': async (life) => {
+    await breakDisk(life)
+    await life.manual.follow(backup, 'A lost database', { words: { dan: life.unlucky } })
+  },
+
+  'a disk is lost, and the validator comes back from its backup': async (life) => {
+    const { manual, unlucky } = life
+    await manual.follow(backup, '', { words: { dan: unlucky } })
+    await breakDisk(life)
+    rmSync(join(manual.machine(unlucky).folder, 'home'), { recursive: true })
+    await manual.follow(backup, 'Restore a validator', { words: { dan: unlucky } })
+    await signAgain(life, unlucky)
+  },
+
+  'a signing record is lost': async (life) => {
+    const { manual } = life
+    const machine = manual.machine('anna')
+    await machine.interrupt('SIGKILL')
+    rmSync(join(machine.folder, 'home/signing-record'))
+    await manual.follow(backup, 'A lost signing record', { words: { dan: 'anna' } })
+    await signAgain(life, 'anna')
+  },
+
+  'a validator moves': ({ manual }) => move(manual, 'anna', 'new-machine'),
+
+  'two validators move at once': async ({ manual }) => {
+    await Promise.all([move(manual, 'ben', 'second-machine'), move(manual, 'cleo', 'third-machine')])
+  },
+
+  'a damaged database goes to another disk, and repairs itself there': async ({
+    manual,
+    clients,
+    unlucky,
+  }) => {
+    const machine = manual.machine(unlucky)
+    const database = join(machine.folder, 'mnt/large/diseq/database')
+    // A node reads this file only at its start.
+    writeFileSync(join(machine.folder, 'home/database/CURRENT'), 'MANIFEST-999999\n')
+    await manual.follow(backup, 'The database on another disk', { words: { dan: unlucky } })
+    await clients.untilStatus(machine, () => machine.printed.includes('the database is damaged'))
+    await clients.untilStatus(machine, () => !existsSync(`${database}.damaged`))
+  },
+
+  'a signer takes the keys, and a second node stands by': ({ manual }) => manual.follow('docs/run/signer.md'),
+
+  'the second node takes over': ({ manual }) => manual.machine('anna').interrupt('SIGKILL'),
+
+  'the first node comes back, and no accepted message is lost': async ({ manual, clients }) => {
+    const machine = manual.machine('anna')
+    await start(machine, withSigner)
+    await clients.untilStatus(machine, ({ signing }) => signing?.code === 'stands-by')
+    await clients.assertNothingLost(machine)
+    await manual.leave('spare')
+  },
+
+  'newer rules begin': async (life) => {
+    await life.manual.follow('docs/run/upgrade.md', 'Begin newer rules', { words: withoutDan(life) })
+    await life.clients.untilStatus(life.manual.machine('anna'), ({ rules }) => rules === 2)
+  },
+
+  'eras begin, and a validator forgets old ones': async (life) => {
+    const { manual, clients } = life
+    const words = { ...withoutDan(life), dora: 'dan', 100000: '64', start: `start ${withSigner}` }
+    await manual.follow('docs/run/eras.md', undefined, { words, otherLines: /^protocol/ })
+    const machine = manual.machine('anna')
+    const { finalHeight } = await statusOf(machine)
+    while (((await statusOf(machine)).firstHeight ?? 1) === 1)
+      assert((await clients.makeBlock(machine)) < finalHeight + 1_000, 'the node forgets nothing')
+    assert.equal((await fetch(`${machine.url}/v1/blocks/1`)).status, 410)
+  },
+
+  'a node joins through the one that has forgotten': ({ manual }) => manual.follow('docs/run/join.md', ''),
+
+  'a validator is added': async ({ manual, clients, validators }) => {
+    await manual.follow('docs/run/validators.md', 'Add a validator', { otherLines: counts })
+    await clients.untilStatus(manual.machine('dora'), ({ validator }) => validator === validators)
+  },
+
+  'a validator is removed': async ({ manual, clients, unlucky, isOneDown }) => {
+    const dan = isOneDown ? 'dan' : unlucky
+    clients.avoid(manual.machine(dan))
+    await manual.follow('docs/run/validators.md', 'Remove a validator', {
+      words: { dan },
+      otherLines: counts,
+    })
+    await manual.leave(dan)
+  },
+
+  'the newcomer gets a signer and a second node, which takes over': async ({ manual, validators }) => {
+    // Hers is the address after those of genesis.
+    const words = { anna: 'dora', spare: 'second-spare', 1: String(validators + 1) }
+    await manual.follow('docs/run/signer.md', undefined, { words })
+    await manual.machine('dora').interrupt('SIGKILL')
+  },
+}
+
+/** Numbers of validators, for procedures that not all networks go through. */
+const onlyWith: Record<string, readonly number[]> = {
+  'a node joins the only validator, to keep its chain': [1],
+  'a node joins through the one that has forgotten': [3, 4],
+  'two validators move at once': [3, 4],
+  // These need her vote, so the takeover shows.
+  'the newcomer gets a signer and a second node, which takes over': [3],
+}
+
+/** Ends at the first procedure that fails, because each builds on those before. */
+export async function followProcedures(test: TestContext, setting: Setting): Promise<void> {
+  const life = await begin(test, setting)
+  const { clients, isBusy, validators } = life
+  if (isBusy) test.after(clients.keepBusy())
+  for (const [name, follow] of Object.entries(procedures)) {
+    if (onlyWith[name]?.includes(validators) === false) continue
+    let isWell = false
+    await test.test(name, async () => {
+      try {
+        await follow(life)
+        await clients.assertWell()
+        isWell = true
+      } catch (error) {
+        assert.fail(`${error}\n${await clients.report()}`)
+      }
+    })
+    if (!isWell) return
+  }
+}
+
+async function begin(test: TestContext, setting: Setting): Promise<Life> {
+  const founders = ['anna', 'ben', 'cleo', 'dan'].slice(0, setting.validators)
+  const manual = await Manual.open(test, {
+    people: [...founders, 'dora', 'spare', 'second-spare', 'new-machine', 'second-machine', 'third-machine'],
+    preload: new URL('short-eras.mjs', import.meta.url),
+  })
+  if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
+  else for (const name of founders) manual.machine(name).installRelease(release)
+  await manual.follow('docs/run/network.md', undefined, { otherLines: counts })
+  if (setting.isOneDown) await manual.leave('dan')
+  const operators = setting.isOneDown ? founders.slice(0, -1) : founders
+  return { ...setting, manual, clients: new Clients(manual), operators, unlucky: operators.at(-1) ?? '' }
+}
+
+/** Kills the node whose database is about to go. Blocks that the only validator has not sent on would go with it. */
+async function breakDisk({ manual, clients, validators, unlucky }: Life): Promise<void> {
+  const machine = manual.machine(unlucky)
+  const kill = () => machine.interrupt('SIGKILL')
+  await (validators === 1 ? clients.whenSettled(kill) : kill())
+  await clients.forgive(machine)
+}
+
+/** The steps after `diseq signing resume`. */
+async function signAgain({ manual, clients, validators, isOneDown }: Life, dan: string): Promise<void> {
+  if (validators === 1 || isOneDown) {
+    const { finalHeight: last } = await statusOf(manual.machine(validators === 1 ? 'dora' : 'ben'))
+    await clients.untilStatus(manual.machine(dan), ({ finalHeight }) => finalHeight >= last)
+    await manual.follow(backup, 'When nobody can tell what it signed', { words: { dan } })
+  }
+  await manual.follow(backup, 'Wait until it signs', { words: { dan } })
+}
+
+async function move(manual: Manual, anna: string, to: string): Promise<void> {
+  await manual.follow('docs/run/move.md', '', { words: { anna, 'new-machine': to } })
+  manual.changeMachine(anna, to)
+}
+
+function start(machine: Machine, flags = ''): Promise<string> {
+  return machine.type(`diseq start --home ./home ${flags}`, { shown: [], place: 'a start' })
+}
+
+/** Everybody has to sign newer rules, but for those whom `submit` is told to leave out. */
+function withoutDan({ isOneDown }: Life): Record<string, string> {
+  return isOneDown ? { submit: 'submit --without=dan' } : {}
+}
