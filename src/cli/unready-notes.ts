@@ -38,7 +38,7 @@ export function tellUnready(
 /** End of a sentence about something that a node lacks: a node that is not ready may still get it. */
 export async function unreadyHint(node: string, statusOf = askStatus): Promise<string> {
   const { code, text } = await stateOf(node, statusOf)
-  if (text.startsWith('not ready')) return `; it is ${text}`
+  if (text.startsWith('not ready')) return `; the node is ${text}`
   return code === 'halted' ? `. ${text.replace(/\.$/, '')}` : ''
 }
 

@@ -112,7 +112,7 @@ export async function whyNotFinal(client: Client, id: string, node: string): Pro
   const message = await client.message(id)
   const hint = await unreadyHint(node)
   if (message === undefined) return `${node} does not know it${hint}`
-  if (message.state === 'pending') return `it waits for a block${hint}; a proof comes with that`
+  if (message.state === 'pending') return `it waits for a block; a proof comes with that${hint}`
   return `it will not be in the chain: ${message.reason ?? message.state}`
 }
 

@@ -94,7 +94,7 @@ test('a sentence about what a node lacks ends with why it is not ready', async (
   const notReady = { ...status, isReady: false, reason: 'catching up: 9 blocks behind' }
   assert.equal(
     await unreadyHint('a', async () => notReady),
-    '; it is not ready: catching up: 9 blocks behind',
+    '; the node is not ready: catching up: 9 blocks behind',
   )
   assert.equal(await unreadyHint('a', async () => status), '')
   const gone = () => Promise.reject(new ClientError('unreachable', 'a does not answer', { node: 'a' }))
