@@ -274,9 +274,10 @@ export class SimulatedProcess {
   #reportStrikes(signing: AnySigning): void {
     const strike = signing.strike.bind(signing)
     signing.strike = async (signature) => {
-      const struck = signing.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
+      // Only the commitment of the present height may be given up (protocol D11).
+      const height = this.#replica?.core.context.height
       await strike(signature)
-      if (struck !== undefined) this.#options.events.onStruck(struck.subject.height)
+      if (height !== undefined) this.#options.events.onStruck(height)
     }
   }
 

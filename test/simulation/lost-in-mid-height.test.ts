@@ -50,6 +50,17 @@ test('the only validator goes on after a repair, whichever write was its last', 
 test('three go on when the others have a commitment, and nobody has its batch; a follower convicts nobody', () =>
   goesOn(3, [cutOff(2_900, 300), { kind: 'flipped-byte', node: 0, atMs: 3_420, forMs: 0 }], { observers: 1 }))
 
+test('a node that stands by goes on when the first one is gone with its batch', () =>
+  goesOn(
+    3,
+    [
+      { kind: 'crash', node: 3, atMs: 1_500, forMs: 200, moment: 'now', skip: 0, losesPower: false },
+      cutOff(2_900, 600),
+      { kind: 'gone', node: 0, atMs: 3_300 },
+    ],
+    { observers: 1, standbys: [{ node: 3, validator: 0 }] },
+  ))
+
 test('a forgotten commitment counts again when its batch comes back', () =>
   goesOn(
     3,
