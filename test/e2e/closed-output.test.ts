@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { test } from 'node:test'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { childEnvironment, commandFile } from '../support/node-process.ts'
-import { runProgram } from '../support/run-program.ts'
+import { runProgram } from '../support/programs/run-program.ts'
 
 const command = `"${process.execPath}" "${commandFile}"`
 const noFullDisk = existsSync('/dev/full') ? false : 'this system has no /dev/full'

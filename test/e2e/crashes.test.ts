@@ -9,7 +9,7 @@ import {
   isSettled,
   sighting,
 } from '../support/chains.ts'
-import { crashAllInMidLoad } from '../support/crash-rounds.ts'
+import { crashAllInMidLoad } from '../support/programs/crash-rounds.ts'
 import { startLoad } from '../support/load.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { aLocalNetwork, freePorts } from '../support/local-network.ts'
-import { runProgram } from '../support/run-program.ts'
+import { runProgram } from '../support/programs/run-program.ts'
 
 const programs = fileURLToPath(new URL('./clients/', import.meta.url))
 const pauseSeconds = 75

@@ -16,7 +16,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Client } from '../../src/client/index.ts'
-import { dashboardQueries } from '../support/dashboards.ts'
+import { dashboardQueries } from '../support/programs/dashboards.ts'
 import { freePorts, until, untilReady } from '../support/local-network.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

@@ -19,7 +19,7 @@ import {
   isSettled,
   sighting,
 } from '../support/chains.ts'
-import { isCommitMissing, lastRelease, unpackRelease } from '../support/earlier-release.ts'
+import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
 import { makeEraHome } from '../support/era-home.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { startLoad } from '../support/load.ts'

@@ -8,7 +8,7 @@ import { TestNetwork } from '../support/processes.ts'
 
 /** Long, because several processes share a core here: all waits are multiples of it. */
 const deltaMs = 2_000
-const liar = fileURLToPath(new URL('../support/lying-process.ts', import.meta.url))
+const liar = fileURLToPath(new URL('../support/bad-input/lying-process.ts', import.meta.url))
 
 type Lie = 'contradicts' | 'withholds'
 

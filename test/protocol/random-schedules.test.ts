@@ -9,10 +9,10 @@ import {
   ignoresJustification,
   movesOnWithoutCertificate,
   notarizesTwice,
-} from '../support/mutants.ts'
-import { testSchedules } from '../support/schedule-tests.ts'
-import { runSchedule } from '../support/schedules.ts'
-import type { CoreStep } from '../support/voting-node.ts'
+} from '../support/voting/mutants.ts'
+import { testSchedules } from '../support/voting/schedule-tests.ts'
+import { runSchedule } from '../support/voting/schedules.ts'
+import type { CoreStep } from '../support/voting/voting-node.ts'
 
 testSchedules(300)
 

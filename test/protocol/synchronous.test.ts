@@ -14,8 +14,8 @@ import {
   timersIn,
   votesIn,
 } from '../support/consensus.ts'
-import { deltaMs, step, TimedCore } from '../support/timed-core.ts'
-import { runTimedHeight } from '../support/timed-search.ts'
+import { deltaMs, step, TimedCore } from '../support/voting/timed-core.ts'
+import { runTimedHeight } from '../support/voting/timed-search.ts'
 
 const { SCHEDULE: wanted } = process.env
 const plain = [0, 1, 2]

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { FaultModel } from '../../src/types/index.ts'
 import { Random } from '../support/random.ts'
-import { VotingWorld } from '../support/voting-world.ts'
+import { VotingWorld } from '../support/voting/voting-world.ts'
 
 function finalViews(options: {
   powers: readonly number[]

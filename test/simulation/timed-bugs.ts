@@ -2,7 +2,7 @@
 // network is too busy to meet some of them in reasonable time, so the voting cores alone are searched, with liars that plan
 // every hand-over (timed-plotters.ts): thousands of schedules a minute.
 
-import { type disturbances, runTimedHeight } from '../support/timed-search.ts'
+import { type disturbances, runTimedHeight } from '../support/voting/timed-search.ts'
 import { coreWithBug } from './plant.ts'
 import type { PlantedBug } from './planted-bugs.ts'
 

@@ -153,7 +153,11 @@ test('only the core’s step, its state, inputs and outputs name the synchronous
 
 test('no folder has more than 30 files', () => {
   const counts = new Map<string, number>()
-  for (const path of files) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1)
+  const entries = ['src', 'test', 'bench', 'scripts', 'docs'].flatMap((folder) =>
+    readdirSync(join(dirname(source), folder), { recursive: true, withFileTypes: true }),
+  )
+  for (const { parentPath } of entries.filter((entry) => entry.isFile()))
+    counts.set(parentPath, (counts.get(parentPath) ?? 0) + 1)
   assert.deepEqual(
     [...counts].filter(([, count]) => count > 30),
     [],

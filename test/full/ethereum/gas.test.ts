@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { encodeAttesters, encodeHeader, encodeRange, hexToBytes } from '../../../src/codec/index.ts'
 import { keccak256 } from '../../../src/crypto/portable/ethereum.ts'
-import { inOrder, TestAttesters, wordOf } from '../../support/attesters.ts'
+import { inOrder, TestAttesters, wordOf } from '../../support/ethereum/attesters.ts'
 import { aMessage } from '../../support/chain-builder.ts'
-import { Evm } from '../../support/evm.ts'
+import { Evm } from '../../support/ethereum/evm.ts'
 import { idsOf, provenChain, there } from '../../support/proven-chain.ts'
 
 const page = readFileSync(new URL('../../../docs/ethereum.md', import.meta.url), 'utf8')

@@ -7,10 +7,10 @@ import { keccak256 } from '../../../src/crypto/portable/ethereum.ts'
 import { encodeValues } from '../../../src/ethereum/calldata.ts'
 import { attestedBatch, attesterChanges, attesterList } from '../../../src/ethereum/index.ts'
 import { sequencePath } from '../../../src/sequencing/roots.ts'
-import { inOrder, wordOf } from '../../support/attesters.ts'
-import { AttestingWorld } from '../../support/attesting-world.ts'
+import { inOrder, wordOf } from '../../support/ethereum/attesters.ts'
+import { AttestingWorld } from '../../support/ethereum/attesting-world.ts'
 import { aMessage } from '../../support/chain-builder.ts'
-import { artifactOf, creationOf, Evm } from '../../support/evm.ts'
+import { artifactOf, creationOf, Evm } from '../../support/ethereum/evm.ts'
 import { idsOf, there } from '../../support/proven-chain.ts'
 
 test('an inbox', async (t) => {

@@ -9,7 +9,7 @@ import { attestedBlock } from '../../../src/ethereum/index.ts'
 import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
 import { createNode } from '../../../src/network/transport/libp2p.ts'
 import { sendRecord } from '../../../src/network/transport/streams.ts'
-import { aBrowser, noBrowser } from '../../support/browser.ts'
+import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
 import { aLocalNetwork, until } from '../../support/local-network.ts'
 import { there } from '../../support/proven-chain.ts'
 

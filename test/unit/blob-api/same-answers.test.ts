@@ -6,7 +6,7 @@ import { lastNamespaceOf } from '../../../src/blob-api/cut-blobs.ts'
 import { listNamespaceOf, listOfPieces, pieceNamespaceOf } from '../../../src/blob-api/large-blobs.ts'
 import { messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
-import { BlobChain, eraBlocks } from '../../support/blob-chain.ts'
+import { BlobChain, eraBlocks } from '../../support/chains/blob-chain.ts'
 import { type BlobJson, blobNamespace } from '../../support/blob-client.ts'
 
 const rollup = blobNamespace('rollup')

@@ -9,8 +9,8 @@ import type { Terminal } from '../../../src/cli/terminal.ts'
 import { writeKeys } from '../../../src/home/keys.ts'
 import { validatorRecordOf } from '../../../src/home/validator-record.ts'
 import { fetchOf } from '../../support/chain-node.ts'
-import { HeaderChain } from '../../support/header-chain.ts'
-import { HeaderNode } from '../../support/header-node.ts'
+import { HeaderChain } from '../../support/chains/header-chain.ts'
+import { HeaderNode } from '../../support/chains/header-node.ts'
 import { aValidator, keysOf } from '../../support/set-changes.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'diseq-validators-'))

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { createEthereumSigner, ethereumSignerOf, keccak256 } from '../../../src/crypto/portable/ethereum.ts'
-import { ethereumVectorsPath, makeEthereumVectors } from '../../support/ethereum-vectors.ts'
+import { ethereumVectorsPath, makeEthereumVectors } from '../../support/vectors/ethereum-vectors.ts'
 
 const signer = createEthereumSigner(new Uint8Array(32).fill(7))
 const statement = keccak256(Uint8Array.of(1))

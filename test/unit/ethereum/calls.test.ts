@@ -10,7 +10,7 @@ import {
   attesterChanges,
   attesterList,
 } from '../../../src/ethereum/index.ts'
-import { AttestingWorld, follower } from '../../support/attesting-world.ts'
+import { AttestingWorld, follower } from '../../support/ethereum/attesting-world.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { idsOf, there } from '../../support/proven-chain.ts'
 

@@ -1,7 +1,7 @@
 // Fuzzes every decoder of strangers' bytes with a small budget. test/full has a larger one.
 import { test } from 'node:test'
-import { fuzz } from '../../support/fuzz.ts'
-import { fuzzTargets } from '../../support/fuzz-targets.ts'
+import { fuzz } from '../../support/bad-input/fuzz.ts'
+import { fuzzTargets } from '../../support/bad-input/fuzz-targets.ts'
 
 const runs = 1_000
 

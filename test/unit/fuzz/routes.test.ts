@@ -1,7 +1,7 @@
 // Fuzzes the HTTP routes with a small budget. test/full has a larger one.
 import { test } from 'node:test'
-import { fuzz } from '../../support/fuzz.ts'
-import { routesTarget } from '../../support/fuzz-routes.ts'
+import { fuzz } from '../../support/bad-input/fuzz.ts'
+import { routesTarget } from '../../support/bad-input/fuzz-routes.ts'
 
 test('every request is answered as the document says, and none makes the node fail', async (t) => {
   await fuzz(routesTarget(t), { runs: 3_000, seed: 1 })

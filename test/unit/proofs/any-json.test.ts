@@ -15,7 +15,7 @@ import {
   verifyTrie,
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
-import { evidenceJson } from '../../support/evidence-json.ts'
+import { evidenceJson } from '../../support/vectors/evidence-json.ts'
 import { assertProven, chainOf, idsOf, type ProvenChain, there } from '../../support/proven-chain.ts'
 
 const chain = await chainOf([['a', 'b', undefined], ['b']])

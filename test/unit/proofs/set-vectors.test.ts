@@ -4,9 +4,14 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { verifyProof } from '../../../src/proofs/index.ts'
 import type { Genesis } from '../../../src/types/index.ts'
-import { summaryOf } from '../../support/proof-vectors.ts'
+import { summaryOf } from '../../support/vectors/proof-vectors.ts'
 import { trustOf } from '../../support/set-changes.ts'
-import { makeSetVectors, type SetVectors, setVectorsPath, trustsOf } from '../../support/set-vectors.ts'
+import {
+  makeSetVectors,
+  type SetVectors,
+  setVectorsPath,
+  trustsOf,
+} from '../../support/vectors/set-vectors.ts'
 
 const written = JSON.parse(readFileSync(setVectorsPath, 'utf8')) as SetVectors
 

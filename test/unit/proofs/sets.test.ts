@@ -16,7 +16,7 @@ import {
 } from '../../../src/proofs/index.ts'
 import { finalHeaderJson } from '../../../src/proofs/make.ts'
 import type { Hash, Header } from '../../../src/types/index.ts'
-import { HeaderChain } from '../../support/header-chain.ts'
+import { HeaderChain } from '../../support/chains/header-chain.ts'
 import { assertProven, there } from '../../support/proven-chain.ts'
 import { trustOf } from '../../support/set-changes.ts'
 

@@ -5,9 +5,9 @@ import { test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
 import type { Genesis } from '../../../src/types/index.ts'
-import { type GenesisVector, genesisVectorsPath } from '../../support/genesis-vectors.ts'
-import { type ProofVectors, summaryOf, vectorsPath } from '../../support/proof-vectors.ts'
-import { synchronousVectorsPath } from '../../support/synchronous-vectors.ts'
+import { type GenesisVector, genesisVectorsPath } from '../../support/vectors/genesis-vectors.ts'
+import { type ProofVectors, summaryOf, vectorsPath } from '../../support/vectors/proof-vectors.ts'
+import { synchronousVectorsPath } from '../../support/vectors/synchronous-vectors.ts'
 
 for (const [model, path] of [
   ['byzantine', vectorsPath],

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ChainStore, EraBase, skippedOf } from '../../../src/storage/index.ts'
 import { metaKeys } from '../../../src/storage/keys.ts'
 import type { ChainBuilder } from '../../support/chain-builder.ts'
-import { aBusyChain, copyOf, partMessages } from '../../support/copied-chain.ts'
+import { aBusyChain, copyOf, partMessages } from '../../support/chains/copied-chain.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 
 const [firstIds, firstWhole, base] = [4, 8, 10]

@@ -15,7 +15,7 @@ import { aMessage } from '../../support/chain-builder.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { childEnvironment } from '../../support/node-process.ts'
 
-const program = fileURLToPath(new URL('../../support/pruning-process.ts', import.meta.url))
+const program = fileURLToPath(new URL('../../support/programs/pruning-process.ts', import.meta.url))
 
 test('a database whose process is killed while it lets go of blocks is whole, and goes on with the next', {
   timeout: 300_000,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ChainStore, StorageError } from '../../../src/storage/index.ts'
-import { aBusyChain, contentOf, copyOf, partMessages } from '../../support/copied-chain.ts'
+import { aBusyChain, contentOf, copyOf, partMessages } from '../../support/chains/copied-chain.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 
 const kept = { whole: 9, ids: 6 }

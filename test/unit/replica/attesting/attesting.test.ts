@@ -4,7 +4,7 @@ import { type AttestReply, encodeRange, hexToBytes } from '../../../../src/codec
 import { sha256 } from '../../../../src/crypto/native/index.ts'
 import { Ranges } from '../../../../src/replica/attesting/ranges.ts'
 import { sequenceRoot } from '../../../../src/sequencing/index.ts'
-import { AttestingWorld, follower } from '../../../support/attesting-world.ts'
+import { AttestingWorld, follower } from '../../../support/ethereum/attesting-world.ts'
 import { aMessage } from '../../../support/chain-builder.ts'
 import { idsOf, there } from '../../../support/proven-chain.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Card, SignedList } from '../../../../src/codec/index.ts'
-import { AttestingWorld, follower } from '../../../support/attesting-world.ts'
+import { AttestingWorld, follower } from '../../../support/ethereum/attesting-world.ts'
 import { there } from '../../../support/proven-chain.ts'
 
 async function settled(running: readonly number[], powers?: readonly number[]) {

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { verdictLines } from '../../../../../src/cli/commands/verify/verdict.ts'
 import { trustGenesis, verifyProof } from '../../../../../src/proofs/index.ts'
-import { vectorsPath } from '../../../../support/proof-vectors.ts'
-import { synchronousVectorsPath } from '../../../../support/synchronous-vectors.ts'
+import { vectorsPath } from '../../../../support/vectors/proof-vectors.ts'
+import { synchronousVectorsPath } from '../../../../support/vectors/synchronous-vectors.ts'
 
 /** Verdict of `diseq verify` on the vector with this name. */
 function verdictOf(path: string, name: string): string {

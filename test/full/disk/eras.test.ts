@@ -1,0 +1,93 @@
+// Chains with eras between real nodes: who joins late begins at the newest one.
+import assert from 'node:assert/strict'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
+import { checkHome } from '../../../src/check/check.ts'
+import { genesisToJson } from '../../../src/codec/index.ts'
+import { attestedBatch, attesterList } from '../../../src/ethereum/index.ts'
+import type { NodeConfig } from '../../../src/home/config.ts'
+import { homePaths, makeHome } from '../../../src/home/home.ts'
+import { publicKeysOf } from '../../../src/home/keys.ts'
+import { trustGenesis } from '../../../src/proofs/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { heightOf } from '../../support/chains.ts'
+import { makeEraHome } from '../../support/era-home.ts'
+import { freePorts, until } from '../../support/local-network.ts'
+import { NodeProcess } from '../../support/node-process.ts'
+
+/** The shortest that users can have. */
+const eraBlocks = 8_192
+
+test('a node joins by the newest era, also after kill -9 at any moment of it, and then sends messages and lacks old blocks', {
+  timeout: 600_000,
+}, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'diseq-eras-'))
+  const nodes: NodeProcess[] = []
+  t.after(async () => {
+    await Promise.all(nodes.map((node) => node.stop()))
+    rmSync(folder, { recursive: true })
+  })
+  const first = join(folder, 'first')
+  // The node follows some blocks at each start, before it has heard how far others are. It stays an era behind.
+  const planAt = 2_000
+  const height = planAt + eraBlocks + 50
+  const texts = (at: number) => (at === 1 ? [aMessage('of before')] : [])
+  const { chain, firstEra = 0 } = await makeEraHome(first, { eraBlocks, height, planAt, messagesOf: texts })
+  assert.ok(firstEra < height)
+  const [old] = (await chain.batch(texts(1))).messageIds
+
+  const aNode = async (name: string, options: Partial<NodeConfig> = {}) => {
+    const home = join(folder, name)
+    const httpPort = await freePorts(2)
+    const address = `/ip4/127.0.0.1/tcp/${httpPort + 1}`
+    const places = { http: { host: '127.0.0.1', port: httpPort }, p2p: [address], statusIntervalMs: 500 }
+    const { keys } = makeHome({ home, genesis: chain.genesis, config: { ...places, ...options } })
+    const node = new NodeProcess({
+      name,
+      home,
+      httpPort,
+      p2pAddress: `${address}/p2p/${publicKeysOf(keys).peerId}`,
+    })
+    nodes.push(node)
+    return node
+  }
+  const source = await aNode('first', { attest: 'on' })
+  await source.start()
+  const joiner = await aNode('joiner', { history: 'eras', bootstrap: [source.p2pAddress] })
+  const { joiningDatabase } = homePaths(joiner.home)
+  const hasJoined = async () => (await heightOf(joiner).catch(() => 0)) >= height
+  // From the beginning of its second database until it runs on that.
+  for (const delayMs of [0, 100, 500, 2_000]) {
+    await joiner.start()
+    await until(async () => existsSync(joiningDatabase) || (await hasJoined()))
+    await pause(delayMs)
+    await joiner.kill()
+  }
+  await joiner.start()
+  await until(hasJoined)
+
+  const firstHeight = firstEra - 64
+  assert.equal((await joiner.json<{ firstHeight: number }>('/v1/status')).firstHeight, firstHeight)
+  const gone = await joiner.get('/v1/blocks/1')
+  assert.equal(gone.status, 410)
+  assert.equal(JSON.parse(gone.text).firstHeight, firstHeight)
+  assert.match((await joiner.get(`/v1/messages/${old}`)).text, new RegExp(`since block ${firstHeight}`))
+  const { status, text } = await joiner.post('/v1/messages?wait=final', { data: 'bmV3' })
+  assert.equal(status, 200, text)
+  assert.equal((await joiner.get(`/v1/blocks/${height + 1}`)).status, 200)
+
+  // Contracts on Ethereum get the lists from it, and signatures of the blocks that it has.
+  for (const path of ['/v1/attestations/1', `/v1/attestations?namespace=a&from=${firstHeight - 1}`])
+    assert.equal((await joiner.get(path)).status, 410)
+  const range = await attestedBatch({ nodes: [joiner.url], namespace: 'a', from: firstHeight })
+  assert.deepEqual([range?.to, range?.power], [height + 1, 1])
+  const trust = trustGenesis(genesisToJson(chain.genesis))
+  assert(trust.ok)
+  await until(async () => (await attesterList({ nodes: [joiner.url], trust: trust.value }))?.power === 1)
+
+  await Promise.all(nodes.map((node) => node.stop()))
+  assert.deepEqual((await checkHome({ home: joiner.home })).problems, [])
+})

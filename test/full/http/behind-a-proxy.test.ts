@@ -1,0 +1,127 @@
+// Runs the nginx files of the documentation in Debian's nginx, before real nodes.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { connect, createServer } from 'node:net'
+import { test } from 'node:test'
+import { BlobClient, type BlobJson, blobNamespace, FrameSocket } from '../../support/blob-client.ts'
+import { aLocalNetwork, freePorts, until } from '../../support/local-network.ts'
+import { nginxFileOf, startNginx, withoutNginx } from '../../support/programs/nginx.ts'
+
+interface Asked {
+  /** The client's address. nginx learns it by the PROXY protocol, as from a load balancer before it. */
+  readonly from?: string
+  readonly headers?: Record<string, string>
+  readonly body?: string
+}
+
+test('clients reach a node through the nginx file of the documentation', {
+  skip: withoutNginx,
+  timeout: 180_000,
+}, async (t) => {
+  const network = await aLocalNetwork(t, { validators: 1 })
+  await network.stop(0)
+  const rate = { rateLimitPerSecond: '1', rateLimitBurst: '3' }
+  await network.start(0, { trustedProxies: '127.0.0.1', ...rate })
+  const port = await freePorts(1)
+  const site = nginxFileOf('behind-a-proxy')
+    .replace('server 127.0.0.1:8080;', `server ${new URL(network.addresses[0] ?? '').host};`)
+    .replace('listen 80;', `listen 127.0.0.1:${port} proxy_protocol;`)
+  const clients = 'set_real_ip_from 127.0.0.1; real_ip_header proxy_protocol;'
+  startNginx(t, { folder: network.folder, http: `${clients}\n${site}` })
+
+  const ask = async (path: string, { from = '127.0.0.1', headers = {}, body }: Asked = {}) => {
+    const method = body === undefined ? 'GET' : 'POST'
+    const createConnection = () => {
+      const socket = connect(port, '127.0.0.1')
+      socket.write(`PROXY TCP4 ${from} 127.0.0.1 1024 80\r\n`)
+      return socket
+    }
+    const call = request({ path, method, headers, createConnection })
+    call.end(body)
+    const [reply] = await once(call, 'response')
+    const chunks: Buffer[] = []
+    // A stream has no end, so the test reads only its beginning.
+    for await (const chunk of reply) {
+      chunks.push(chunk)
+      if (String(reply.headers['content-type']).startsWith('text/event-stream')) break
+    }
+    return { status: reply.statusCode, headers: reply.headers, text: Buffer.concat(chunks).toString() }
+  }
+  await until(async () => (await ask('/health/ready').catch(() => undefined))?.status === 200)
+
+  await t.test('messages are sent and awaited', async () => {
+    const headers = { 'content-type': 'application/json' }
+    const sent = await ask('/v1/messages?wait=final', { headers, body: '{"data":"YQ=="}' })
+    assert.equal(sent.status, 200, sent.text)
+    assert.equal((await ask('/metrics')).status, 403)
+  })
+
+  await t.test('each client has its own rate, whatever address it claims', async () => {
+    const statuses = []
+    for (let times = 0; times < 8; times += 1) {
+      const headers = { 'x-forwarded-for': `198.51.100.${times}` }
+      statuses.push((await ask('/v1/status', { from: '192.0.2.1', headers })).status)
+    }
+    assert.deepEqual([statuses[0], statuses.includes(429)], [200, true])
+    assert.equal((await ask('/v1/status', { from: '192.0.2.2' })).status, 200)
+  })
+
+  await t.test('events come at once, and a node that is away is no reason to give up', async () => {
+    const stream = await ask('/v1/stream?from=1')
+    assert.match(stream.text, /^retry: \d+\n/)
+    await network.stop(0)
+    assert.equal((await ask('/v1/status')).status, 502)
+    const later = await ask('/v1/stream')
+    assert.deepEqual([later.status, later.text], [200, 'retry: 2000\n\n'])
+    assert.match(String(later.headers['content-type']), /^text\/event-stream/)
+  })
+})
+
+test('a rollup gets its blocks through the nginx file for rollups while one node fails', {
+  skip: withoutNginx,
+  timeout: 180_000,
+}, async (t) => {
+  const network = await aLocalNetwork(t, { validators: 1 })
+  const port = await freePorts(3)
+  await network.stop(0)
+  const flags = { blobApi: `127.0.0.1:${port + 2}` }
+  await network.start(0, flags)
+  // A node that ends before it answers.
+  const ending = createServer((socket) => socket.once('data', () => socket.destroy()))
+  ending.listen(port + 1, '127.0.0.1')
+  t.after(() => ending.close())
+  const site = nginxFileOf('rollups')
+    .replace(':26650;', `:${port};`)
+    .replaceAll(':26658', `:${port + 1}`)
+    .replaceAll(':26659', `:${port + 2}`)
+    .replace(/server \S+:266\d\d.*;/g, '')
+  startNginx(t, { folder: network.folder, http: site })
+  const address = `http://127.0.0.1:${port}`
+  // No request, because nginx leaves out a node that has failed one.
+  await until(async () => {
+    const socket = connect(port, '127.0.0.1')
+    const isOpen = await once(socket, 'connect').then(Boolean, () => false)
+    socket.destroy()
+    return isOpen
+  })
+
+  const rollup = blobNamespace('rollup')
+  const namespace = `0x${Buffer.from(rollup, 'base64').toString('hex')}`
+  const data = new TextEncoder().encode('a=1')
+  const [state] = await network.client.send([{ data, namespace }], { isFinalAwaited: true })
+  const read = async (): Promise<string[]> => {
+    const blobs = await new BlobClient(address).call<BlobJson[]>('blob.GetAll', state?.height, [rollup])
+    return blobs.map((blob) => atob(blob.data))
+  }
+  assert.deepEqual(await read(), ['a=1'])
+
+  // A node that is back has requests at once, even after nginx met none that answered.
+  await network.stop(0)
+  await assert.rejects(read())
+  await network.start(0, flags)
+  assert.deepEqual(await read(), ['a=1'])
+
+  // ev-node loses blocks when a WebSocket ends. Without one it sends single requests, which nginx can repeat.
+  await assert.rejects(FrameSocket.open(address), /no WebSocket/)
+})

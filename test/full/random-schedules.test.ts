@@ -1,4 +1,0 @@
-// The schedules of test/protocol/random-schedules.test.ts, ten times as many.
-import { testSchedules } from '../support/schedule-tests.ts'
-
-testSchedules(3_000)

@@ -1,9 +1,0 @@
-import { encodeEvidence } from '../../src/codec/index.ts'
-import { proofTypes } from '../../src/proofs/formats.ts'
-import { toBase64 } from '../../src/proofs/json.ts'
-
-/** The proof that `/v1/evidence` gives. */
-export const evidenceJson = (evidence) => ({
-  type: proofTypes.evidence,
-  evidence: toBase64(encodeEvidence(evidence)),
-})

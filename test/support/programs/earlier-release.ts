@@ -1,0 +1,40 @@
+// The sources of an earlier release, taken from the repository's history.
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+
+export const lastRelease = '329b430cbf8908a911f43959912aeffe10740073'
+
+/** Whether the history lacks the commit, as in a shallow clone or without git. */
+export function isCommitMissing(commit: string): boolean {
+  return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0
+}
+
+/** Unpacks the release that a commit was, with its dependencies, and returns its folder. It is removed with the process. */
+export function unpackRelease(commit: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'diseq-release-'))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  const archive = join(folder, 'release.tar')
+  execFileSync('git', ['archive', '--output', archive, commit, 'src', 'package.json', 'package-lock.json'], {
+    cwd: root,
+  })
+  const release = join(folder, 'release')
+  mkdirSync(release)
+  execFileSync('tar', ['-xf', archive, '-C', release])
+  // Most releases have the dependencies of the one before.
+  if (hasDependenciesOf(release)) symlinkSync(join(root, 'node_modules'), join(release, 'node_modules'))
+  else execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts'], { cwd: release, stdio: 'inherit' })
+  return release
+}
+
+/** Whether this checkout has installed every dependency of a release, in the same version. */
+function hasDependenciesOf(release: string): boolean {
+  const read = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const { dependencies, devDependencies } = read(root)
+  const installed = { ...dependencies, ...devDependencies }
+  return Object.entries(read(release).dependencies).every(([name, version]) => installed[name] === version)
+}
