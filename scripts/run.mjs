@@ -34,11 +34,12 @@ switch (task) {
     process.exitCode = await runTests('unit')
     break
   case 'test:full':
+  case 'test:long':
     await installWhatIsMissing()
-    process.exitCode = await runTests('full')
+    process.exitCode = await runTests(task.slice('test:'.length))
     break
   default:
-    console.error(`Unknown task ${task ?? ''}: start, test, unit or test:full is needed.`)
+    console.error(`Unknown task ${task ?? ''}: start, test, unit, test:full or test:long is needed.`)
     process.exitCode = 2
 }
 

@@ -36,9 +36,11 @@ const extents = {
   quick: { stages: checks, suites: quickSuites },
   unit: { stages: [], suites: quickSuites.slice(0, 2) },
   full: { stages: builds, suites: fullSuites },
+  // Tests read the name of their suite: test/support/extent.ts.
+  long: { stages: builds, suites: fullSuites.map((suite) => ({ ...suite, name: 'long' })) },
 }
 
-/** Runs the stages of `npm test` ('quick'), of `npm run unit` or the remaining ones ('full'). Returns the exit code. */
+/** Runs the stages of `npm test` ('quick'), of `npm run unit` or the remaining ones ('full', 'long'). Returns the exit code. */
 export async function runTests(extent) {
   const total = { passed: 0, failed: 0, skipped: [] }
   const { stages, suites } = extents[extent]

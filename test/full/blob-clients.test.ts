@@ -31,6 +31,10 @@ name = "rollup"
 version = "0.0.0"
 edition = "2024"
 
+[profile.dev]
+debug = false
+incremental = false
+
 [dependencies]
 celestia-rpc = { version = "=1.3.0", default-features = false }
 celestia-types = "=1.3.0"

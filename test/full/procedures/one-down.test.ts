@@ -1,6 +1,7 @@
 import { describe, test } from 'node:test'
+import { isLong } from '../../support/extent.ts'
 import { followProcedures } from '../../support/manual/procedures.ts'
 
 describe('every procedure of the manual, with four validators of which one is down', () => {
-  test('under load', (t) => followProcedures(t, { validators: 4, isOneDown: true, isBusy: true }))
+  if (isLong) test('under load', (t) => followProcedures(t, { validators: 4, isOneDown: true, isBusy: true }))
 })

@@ -2,6 +2,7 @@
 // seed pass without it. Longer runs that once failed follow.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isLong } from '../../support/extent.ts'
 import { run, scenarioOf } from '../../../src/simulation/index.ts'
 import { withBug } from '../../simulation/plant.ts'
 import { everything, searchedIn } from '../../simulation/planted-changes.ts'
@@ -74,7 +75,7 @@ const longRuns: readonly { readonly why: string; readonly seed: number; readonly
   },
 ]
 
-for (const { why, ...options } of longRuns) {
+for (const { why, ...options } of longRuns.filter(({ longer }) => isLong || longer < 3)) {
   test(`seed ${options.seed} passes: ${why}`, async () => {
     const { violation } = await run(scenarioOf({ ...options, ...everything }))
     assert.equal(violation, undefined, violation?.text)
