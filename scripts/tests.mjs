@@ -1,13 +1,15 @@
 // The test runner of `npm test`, `npm run unit` and `npm run test:full`. Fast stages run first, the first failure ends
 // the run, and the last line counts all tests.
 import { spawn } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { currentNode, root, toolPath } from './paths.mjs'
+import { inGroups } from './test-groups.mjs'
+import { filesOf, fullSuites, quickSuites } from './test-suites.mjs'
 
-const minuteMs = 60_000
+const concurrency = 2
 const slowestShown = 5
 const reporter = pathToFileURL(join(root, 'scripts', 'reporter.mjs')).href
 const testProcess = pathToFileURL(join(root, 'scripts', 'test-process.mjs')).href
@@ -23,21 +25,12 @@ const checks = [
   { name: 'page types', args: [tsc, '--noEmit', '-p', 'src/explorer/tsconfig.json'] },
   { name: 'build', args: [join(root, 'scripts', 'build.mjs')] },
 ]
-const quickSuites = [
-  { name: 'unit', folder: 'test/unit', concurrency: 2, timeoutMs: 2 * minuteMs },
-  { name: 'protocol', folder: 'test/protocol', concurrency: 2, timeoutMs: 2 * minuteMs },
-  { name: 'contract', folder: 'test/contract', concurrency: 2, timeoutMs: 2 * minuteMs },
-  { name: 'simulation', folder: 'test/simulation', concurrency: 2, timeoutMs: 5 * minuteMs },
-  { name: 'e2e', folder: 'test/e2e', concurrency: 2, timeoutMs: 5 * minuteMs },
-]
-const fullSuites = [{ name: 'full', folder: 'test/full', concurrency: 2, timeoutMs: 30 * minuteMs }]
 const builds = checks.filter(({ name }) => name === 'build')
 const extents = {
   quick: { stages: checks, suites: quickSuites },
   unit: { stages: [], suites: quickSuites.slice(0, 2) },
   full: { stages: builds, suites: fullSuites },
-  // Tests read the name of their suite: test/support/extent.ts.
-  long: { stages: builds, suites: fullSuites.map((suite) => ({ ...suite, name: 'long' })) },
+  long: { stages: builds, suites: fullSuites },
 }
 
 /** Runs the stages of `npm test` ('quick'), of `npm run unit` or the remaining ones ('full', 'long'). Returns the exit code. */
@@ -47,7 +40,7 @@ export async function runTests(extent) {
   let isSound = await runChecks(stages)
   for (const suite of suites) {
     if (!isSound) break
-    isSound = await runSuite(suite, total)
+    isSound = await runSuite(suite, extent, total)
   }
   if (isSound && total.passed === 0) {
     console.log('No test passed: there is nothing to go by.')
@@ -72,17 +65,18 @@ async function runChecks(stages) {
   return true
 }
 
-async function runSuite({ name, folder, concurrency, timeoutMs }, total) {
-  const files = testFilesIn(folder)
-  if (files.length === 0) return true
+async function runSuite({ name, paths, isGrouped, timeoutMs }, extent, total) {
+  const found = filesOf({ paths })
+  if (found.length === 0) return true
   const startedAt = performance.now()
   const scratch = mkdtempSync(join(tmpdir(), 'diseq-test-'))
+  const files = isGrouped ? inGroups(found, scratch) : found
   const summaryPath = join(scratch, 'summary.json')
   const args = ['--test', `--import=${testProcess}`]
   args.push(`--test-concurrency=${concurrency}`, `--test-timeout=${timeoutMs}`)
   args.push(`--test-reporter=${reporter}`, '--test-reporter-destination=stdout', ...files)
   const env = { TEST_SUITE: name, TEST_FILES: files.length, TEST_SUMMARY_FILE: summaryPath }
-  const { code } = await run(args, { env: { ...env, NODE_COMPILE_CACHE: compiled } })
+  const { code } = await run(args, { env: { ...env, TEST_EXTENT: extent, NODE_COMPILE_CACHE: compiled } })
   const summary = existsSync(summaryPath)
     ? JSON.parse(readFileSync(summaryPath, 'utf8'))
     : { passed: 0, failed: 1, failures: [], skipped: [], seconds: {} }
@@ -100,16 +94,6 @@ async function runSuite({ name, folder, concurrency, timeoutMs }, total) {
   // Their errors may be many screens further up.
   for (const title of summary.failures) console.log(`  failed: ${title}`)
   return summary.failed === 0
-}
-
-function testFilesIn(folder) {
-  const path = join(root, folder)
-  if (!existsSync(path)) return []
-  const entries = readdirSync(path, { recursive: true, withFileTypes: true })
-  return entries
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.test.ts'))
-    .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
-    .sort()
 }
 
 /** Runs Node with these arguments in the checkout, without input. */
