@@ -22,12 +22,13 @@ const once: readonly { readonly bug: string; readonly seed: number; readonly bre
 ]
 
 for (const { bug, seed, breaks } of once) {
-  test(`seed ${seed} shows the bug "${bug}", or another that passes without it`, async () => {
+  test(`seed ${seed} shows the bug "${bug}", or another that passes without it`, async (t) => {
     const planted = await withBug(bug)
     for (const tried of [seed, ...Array.from({ length: seedsMax }, (_, at) => at + 1)]) {
       const options = { seed: tried, ...searchedIn(bug) }
       const before = await planted.run({ ...planted.scenarioOf(options), settleMs })
       if (before.violation?.check !== breaks) continue
+      t.diagnostic(`found at seed ${tried}`)
       const after = await run(scenarioOf(options))
       assert.equal(after.violation, undefined, after.violation?.text)
       return
