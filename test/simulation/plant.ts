@@ -25,10 +25,11 @@ export function withBug(name: string): Promise<typeof Simulation> {
 export function stageOf(name: string): Stage {
   const own = plantedBugs.find((bug) => bug.name === name)?.stage
   // Shorter than in other runs: a bug that stops the chain shows sooner.
-  const { settleMs = 60_000, ...among } = searchedIn(name)
+  const among = searchedIn(name)
   return (
     own ??
-    (async ({ run, scenarioOf }, seed) => textOf(await run({ ...scenarioOf({ seed, ...among }), settleMs })))
+    (async ({ run, scenarioOf }, seed) =>
+      textOf(await run({ ...scenarioOf({ seed, ...among }), settleMs: 60_000 })))
   )
 }
 

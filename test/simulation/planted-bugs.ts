@@ -3,7 +3,7 @@
 
 import { seamBugs } from './seam-bugs.ts'
 import { setBugs } from './set-bugs.ts'
-import type { Stage } from './stages.ts'
+import { filledLine, type Stage } from './stages.ts'
 
 export interface PlantedBug {
   readonly name: string
@@ -111,6 +111,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'line-without-share-for-the-rest',
     wrong: 'the line may take all places of a commitment',
     breaks: 'no honest batch is shut out while a liar fills the line (3.1)',
+    stage: filledLine,
   },
   {
     name: 'order-by-clamped-time',

@@ -332,8 +332,6 @@ interface Search {
   readonly faults: readonly FaultGroup[]
   readonly lies?: readonly string[]
   readonly validators?: number
-  /** Virtual time that accepted messages have to become final after the network heals. */
-  readonly settleMs?: number
 }
 
 /** Without changes of the validators, so that runs stay as they were when they found something. */
@@ -366,12 +364,9 @@ const searches: Readonly<Record<string, Search>> = {
   'restart-with-old-record': { faults: ['disk'] },
   'key-in-use-not-heeded': { faults: ['liars'], lies: ['copied-home'] },
   'timer-not-growing': { faults: ['network'] },
-  // Messages have to become final while the liar still fills the line.
-  'line-without-share-for-the-rest': { faults: ['liars'], lies: ['line-filler'], settleMs: 30_000 },
   'sync-not-verifying': { faults: ['liars', 'crash'], lies: ['sync-liar'] },
   'order-by-clamped-time': { faults: ['clock', 'liars'] },
   'checkpoint-before-its-pages': { faults: ['crash'] },
-  'leaver-off-too-early': { faults: ['crash', 'validators'] },
   'newcomers-alone-are-alive': { faults: ['disk', 'crash', 'validators'] },
   'set-of-a-notarized-block': { faults: [...everything.faults, 'validators'], lies: ['quorum-chooser'] },
 }

@@ -1,6 +1,7 @@
 // Bugs of changing validators that are planted on purpose: a rule taken away at a time.
 import type { PlantedBug } from './planted-bugs.ts'
 import type { Change } from './planted-changes.ts'
+import { handingOver } from './stages.ts'
 
 const sets = 'replica/sets.ts'
 const change = 'sequencing/set-change.ts'
@@ -131,6 +132,7 @@ export const setBugs: readonly (PlantedBug & { readonly changes: readonly Change
     name: 'leaver-off-too-early',
     wrong: 'a validator that left is told to stop as soon as it has the last block of its time',
     breaks: 'liveness (6.6): nobody else may have the votes that made this block final',
+    stage: handingOver,
     changes: [{ file: 'replica/peers/leaving.ts', from: 'isNeeded = power < needed || ', to: 'isNeeded = ' }],
   },
   {

@@ -103,3 +103,33 @@ export const floodOfNamespaces: Stage = async (simulation, seed) => {
   const isFair = waited <= 4 && heights.final < report.heights
   return textOf(report) ?? (isFair ? undefined : `shares: a quiet namespace waited for ${waited} blocks`)
 }
+
+/** The only validator hands the chain to a newcomer that is cut off just then, and goes as soon as its node allows (S12). */
+export const handingOver: Stage = async ({ run, scenarioOf }, seed) =>
+  textOf(
+    await run({
+      ...scenarioOf({ seed, validators: 1, faults: [], faultModel: 'byzantine' }),
+      ...{ powers: [1], observers: 0, newcomers: 1, leaversGo: true, healMs: 8_000, settleMs: 30_000 },
+      setWishes: [{ atMs: 3_000, powers: [0, 1] }],
+      faults: [{ kind: 'partition', groups: [[], [1]], atMs: 2_900, forMs: 4_000 }],
+      submissions: [0, 1].map((node) => ({
+        ...{ node, atMs: 500 + 7_000 * node },
+        messages: [{ data: Buffer.from('message'), timestamp: node }],
+      })),
+    }),
+  )
+
+/** A liar fills the line faster than slow blocks with short commitments empty it. An honest message has to pass (K2). */
+export const filledLine: Stage = async (simulation, seed) => {
+  const base = ofFour(simulation, seed)
+  return textOf(
+    await simulation.run({
+      ...{ ...base, healMs: 2_000, settleMs: 30_000 },
+      distance: { kind: 'uniform', minMs: 100, maxMs: 120 },
+      liars: [{ node: 3, lies: ['line-filler'] }],
+      limits: { ...base.limits, maxCommitmentEntries: 2, maxBlockBatches: 1 },
+      settings: { ...base.settings, viewTimeoutMs: 1_500, proposalGraceMs: 200, batchMaxBytes: 512 },
+      submissions: [{ node: 0, atMs: 1_900, messages: [{ data: Buffer.from('honest'), timestamp: 0 }] }],
+    }),
+  )
+}

@@ -51,6 +51,8 @@ const foundAt: Readonly<Record<string, number>> = {
   'absent-for-ever': 2,
   'shares-by-namespace-alone': 1,
   'skipped-list-unchecked': 1,
+  'leaver-off-too-early': 1,
+  'line-without-share-for-the-rest': 1,
 }
 
 const seedsMax = 60
