@@ -14,9 +14,9 @@ const settleMs = 60_000
 const seedsMax = 60
 
 const once: readonly { readonly bug: string; readonly seed: number; readonly breaks: string }[] = [
-  { bug: 'once: listed batch dropped', seed: 7, breaks: 'liveness' },
-  { bug: 'once: commitment made ahead forgotten', seed: 13, breaks: 'liveness' },
-  { bug: 'once: sync believed claims', seed: 1, breaks: 'liveness' },
+  { bug: 'once: listed batch dropped', seed: 40, breaks: 'liveness' },
+  { bug: 'once: commitment made ahead forgotten', seed: 9, breaks: 'liveness' },
+  { bug: 'once: sync believed claims', seed: 3, breaks: 'liveness' },
   { bug: 'once: sync took batches in any order', seed: 102, breaks: 'agreement' },
   { bug: 'once: signing number shared the next write', seed: 1, breaks: 'durability' },
 ]
