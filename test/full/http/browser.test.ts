@@ -17,7 +17,7 @@ declare const diseqVerify: typeof Verifier
 declare const diseqClients: typeof Clients & typeof Light
 
 async function bundleOf(globalName: string, ...rooms: readonly string[]): Promise<string> {
-  const contents = rooms.map((room) => `export * from '../${room}/index.ts'`).join('\n')
+  const contents = rooms.map((room) => `export * from './${room}/index.ts'`).join('\n')
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: fileURLToPath(new URL('../../../src', import.meta.url)) },
     bundle: true,
