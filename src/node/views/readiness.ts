@@ -8,7 +8,7 @@ import type { Height, ValidatorIndex } from '../../types/index.ts'
 
 interface ReadinessSources {
   /** `sets`: the newest one counts, since a node that is behind may know only validators that have left. */
-  readonly replica: Pick<Replica, 'sets' | 'bestKnownHeight' | 'head' | 'synchrony'>
+  readonly replica: Pick<Replica, 'sets' | 'bestKnownHeight' | 'head' | 'synchrony' | 'statusOf'>
   readonly network: Pick<Network, 'peers'>
   readonly validator: ValidatorIndex | undefined
 }
@@ -20,16 +20,21 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   const outdated = releaseProblem(replica.sets)
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
   const behind = blocksBehind(replica)
-  if (behind > 0) return notReady('catching-up', `catching up: ${behind} blocks behind`)
+  if (behind > 0) return catchingUp(behind)
   // Counts only peers that have reported their heights: without these nobody knows whether this node is behind.
-  const connected = network
-    .peers()
-    .flatMap(({ greeted, validator: index }) => (greeted && index !== undefined ? [index] : []))
+  const peers = network.peers().filter(({ greeted, validator: index }) => greeted && index !== undefined)
+  const connected = peers.flatMap(({ validator: index }) => index ?? [])
   const { powers, thresholds } = replica.sets.newest
   const power = powerOf(powers, validator === undefined ? connected : [...connected, validator])
   const { powerTotal, quorum } = thresholds
-  // A node without a vote has to know the chain, not to make it. One validator that tells its height is enough.
-  if (isQuorum(thresholds, power) || (validator === undefined && power > 0)) return { isReady: true }
+  if (isQuorum(thresholds, power)) return { isReady: true }
+  // A node without a vote has to know the chain, not to make it, so one validator is enough. But so few may be too few
+  // to make a height credible, and then the node goes by the highest that any of them tells.
+  if (validator === undefined && power > 0) {
+    const told = Math.max(...peers.map(({ peer }) => replica.statusOf(peer)?.finalHeight ?? 0))
+    const behindTold = blocksBehind({ head: replica.head, bestKnownHeight: told })
+    return behindTold > 0 ? catchingUp(behindTold) : { isReady: true }
+  }
   const [others, included] = validator === undefined ? ['', ''] : ['other ', ', itself included']
   if (connected.length === 0)
     return notReady(
@@ -57,6 +62,10 @@ export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules
 export function blocksBehind(replica: Pick<Replica, 'bestKnownHeight' | 'head'>): number {
   const behind = replica.bestKnownHeight - replica.head.state.height
   return behind > behindMax ? behind : 0
+}
+
+function catchingUp(behind: number): Readiness {
+  return notReady('catching-up', `catching up: ${behind} blocks behind`)
 }
 
 function notReady(code: NotReadyCode, reason: string): Readiness {
