@@ -77,7 +77,9 @@ export async function openOldDatabase(options: {
   if (!existsSync(path)) return undefined
   const old = await OldDatabase.open(path, basis.genesis)
   // The number may be lost with the damaged part. A node without a signing record would then look new, and sign at once.
-  await store.noteSigningNumber(Math.max(1, old?.signingNumber ?? 1))
+  // But each signature writes the number again. So if the blocks are there and the number is not, the node never signed.
+  const hasBlocks = old !== undefined && old.tipHeight > 0
+  await store.noteSigningNumber(Math.max(hasBlocks ? 0 : 1, old?.signingNumber ?? 0))
   if (old === undefined) {
     log.warn({ path }, 'nothing of the damaged database can be read; peers send the chain')
     await rm(path, { recursive: true, force: true })

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { homePaths } from '../../../../src/home/home.ts'
 import { openDatabase } from '../../../../src/node/history/open-database.ts'
 import { openOldDatabase, prepareRepair } from '../../../../src/node/history/repair.ts'
-import { ChainStore } from '../../../../src/storage/index.ts'
+import { ChainStore, LevelStore } from '../../../../src/storage/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 
@@ -21,6 +21,20 @@ test('a node that lost its database may have signed, whether or not genesis has 
   const old = await openOldDatabase({ home, basis: { genesis, keys: {} }, store, log })
   await old?.close()
   assert.equal(store.signingNumber, 1)
+})
+
+test('a node whose damaged database has blocks and no signature has never signed', async (t) => {
+  const home = mkdtempSync(join(tmpdir(), 'diseq-never-'))
+  t.after(() => rmSync(home, { recursive: true }))
+  const level = await LevelStore.open(homePaths(home).damagedDatabase)
+  const chain = await ChainBuilder.create({ store: level })
+  await chain.addBlocksUpTo(1)
+  await level.close()
+  const { genesis } = chain
+  const store = await ChainStore.open({ store: new MemoryStore(), genesis })
+  const old = await openOldDatabase({ home, basis: { genesis, keys: {} }, store, log })
+  await old?.close()
+  assert.equal(store.signingNumber, 0)
 })
 
 test('a database behind a link is repaired on its own disk, which has to be there', async (t) => {
