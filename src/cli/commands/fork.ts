@@ -47,6 +47,10 @@ async function settle({ home, follow, json }: Options, { terminal }: Context): P
       terminal.note(
         `It had the other one, so it fetches the chain again. Its old database, with messages that were not final, is in ${aside}.`,
       )
+      if (known.finalizedTo > height)
+        terminal.note(
+          `Its validator voted to finalize up to height ${known.finalizedTo} there, so it signs only once this side has that block. If this side ends below it and needs this validator, start no node: put that folder back, and follow the other block everywhere.`,
+        )
     }
     return
   }

@@ -6,8 +6,15 @@ import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
 import { homePaths, makeHome } from '../../../src/home/home.ts'
 import { writeKeys } from '../../../src/home/keys.ts'
-import { ChainStore, ForkFile, LevelStore } from '../../../src/storage/index.ts'
+import {
+  ChainStore,
+  ForkFile,
+  LevelStore,
+  NodeRecordFile,
+  SigningRecord,
+} from '../../../src/storage/index.ts'
 import { aFullStore } from '../replica/full-store.ts'
+import { aVote } from '../storage/signing/signing-fixture.ts'
 
 async function run(...args: string[]) {
   const [out, err]: [string[], string[]] = [[], []]
@@ -36,7 +43,7 @@ async function aForkedHome(context: TestContext) {
   const file = new ForkFile(homePaths(home).forks)
   const other = { ...own, view: 3, blockId: otherId, signatures: own.signatures.slice(1) }
   await file.save([{ height: 2, finalizations: [own, other] }])
-  return { home, ownId: own.blockId, file }
+  return { home, ownId: own.blockId, file, genesis: chain.genesis }
 }
 
 test('says which blocks are final and who signed both, and changes nothing', async (context) => {
@@ -69,6 +76,19 @@ test('puts the database aside to go on with the other block', async (context) =>
     readdirSync(home).filter((name) => name.startsWith('database')),
     ['database-left-at-2'],
   )
+})
+
+test('warns an operator whose validator went further on the side that it leaves', async (context) => {
+  const { home, genesis } = await aForkedHome(context)
+  const { hash: genesisHash, faultModel, validators } = genesis
+  const record = await SigningRecord.open({
+    ...{ genesisHash, faultModel, votingKey: validators[0].votingKey },
+    ...{ file: new NodeRecordFile(homePaths(home).signingRecord), sign: () => new Uint8Array(64) },
+  })
+  await record.signAll([aVote('finalize', 3, 0)])
+  await record.close()
+  const { err } = await run('fork', '--home', home, '--follow', otherId)
+  assert.match(err, /up to height 3 there, so it signs only once this side has that block/)
 })
 
 test('refuses any other block, too few digits, and a home without a fork', async (context) => {
