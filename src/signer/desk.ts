@@ -107,8 +107,7 @@ export class SignerDesk {
       throw new Error(
         `the signer signs for the network with genesis hash ${genesisHash}, which is not this node's`,
       )
-    if (hello.databaseNumber > record.number && record.gap !== undefined)
-      await record.openGap(hello.databaseNumber, record.gap.isDecided)
+    await record.coverInGap(hello.databaseNumber)
     if (hello.databaseNumber > record.number && !this.#isRecordOld) {
       this.#isRecordOld = true
       const about = { node: client.name, record: record.number, database: hello.databaseNumber }

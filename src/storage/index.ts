@@ -42,6 +42,8 @@ export {
 } from './signing/signing-record.ts'
 export {
   type Gap,
+  heightsKept,
+  isDecidedAt,
   type RecordedSignature,
   type RefusalCode,
   type SigningHalt,

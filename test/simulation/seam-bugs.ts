@@ -51,7 +51,7 @@ export const seamBugs: readonly (PlantedBug & { readonly changes: readonly Chang
     wrong: 'a record that moved counts as one that may lack signatures',
     breaks: 'a validator that moves signs on at once',
     stage: signing('one moves', [1]),
-    changes: [{ file: record, from: '(isWhole ? undefined : newGap(false))', to: 'newGap(false)' }],
+    changes: [{ file: record, from: '(isWhole ? undefined : newGap(undecided))', to: 'newGap(undecided)' }],
   },
   {
     name: 'needed-one-awaits-a-quorum',

@@ -13,6 +13,7 @@ interface Options extends CommonOptions {
   readonly home: string
   readonly now?: true
   readonly yes?: true
+  readonly from?: number
 }
 
 type Change = (opened: OpenedRecord) => Promise<void>
@@ -37,13 +38,13 @@ export function addSigningCommand(program: Command, context: Context): void {
   newCommand(signing, 'start-over', 'as resume', old)
     .addOption(homeOption())
     .addOption(fromOption())
-    .action((options: Options) => change(options, context, openGap))
+    .action((options: Options) => change(options, context, (opened) => openGap(opened, options)))
 }
 
-/** Scripts give it. The others tell the height. */
+/** Scripts of earlier releases give it, above all where nobody else can tell the height (`Gap.unsignedFrom`). */
 function fromOption(): Option {
   const read = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
-  return new Option('--from <height>', 'not needed').argParser(read).hideHelp()
+  return new Option('--from <height>', 'the key never signed from this height on').argParser(read).hideHelp()
 }
 
 async function exportRecord({ home }: Options, { terminal }: Context): Promise<void> {
@@ -64,18 +65,20 @@ async function exportRecord({ home }: Options, { terminal }: Context): Promise<v
 async function importRecord(file: string, options: Options, context: Context): Promise<void> {
   if (!isThere(file)) throw new UsageError(`${file}: there is no such file`)
   const text = readSentFile(file, 'signing-record')
-  await change(options, context, async ({ record, databaseNumber }) => {
+  await change(options, context, async (opened) => {
+    const { record, databaseNumber } = opened
     try {
       await record.importRecord(text, databaseNumber)
     } catch (error) {
       const { code, message } = error as { code?: unknown; message?: string }
       throw code === 'record-unreadable' ? new UsageError(`${file}: ${message}`) : error
     }
+    if (record.gap !== undefined && options.from !== undefined) await openGap(opened, options)
   })
 }
 
 async function resume(options: Options, context: Context): Promise<void> {
-  const { home, now = false, yes } = options
+  const { now = false, yes } = options
   const questions = [
     'Is it sure that no other process has the key of this validator?',
     'Is it sure that validators that are not connected never come back, or have no later block?',
@@ -87,17 +90,13 @@ async function resume(options: Options, context: Context): Promise<void> {
     // Nobody else has signed with an exported record that its own home takes back.
     if (record.halted === 'exported' && problem === undefined && !now)
       return record.importRecord(record.exportRecord())
-    const isFree = record.halted === undefined && record.gap === undefined && problem === undefined
-    if (isFree && !record.isMissing)
-      throw new UsageError(
-        `${home}: nothing keeps this validator's record from signing, so nothing was changed`,
-      )
-    return openGap(opened, now)
+    // Also if the record looks whole: so does an old copy, and one whose first height the chain cannot reach.
+    return openGap(opened, options)
   })
 }
 
-function openGap({ record, databaseNumber }: OpenedRecord, isDecided = false): Promise<void> {
-  return record.openGap(databaseNumber, isDecided)
+function openGap({ record, databaseNumber }: OpenedRecord, { now, from }: Options): Promise<void> {
+  return record.openGap(databaseNumber, { isDecided: now === true, unsignedFrom: from })
 }
 
 async function change({ home, json }: Options, { terminal }: Context, action: Change): Promise<void> {

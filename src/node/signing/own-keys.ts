@@ -96,6 +96,7 @@ export async function openSigning(options: {
     sign,
   })
   if (record.halted === 'exported') throw exportedElsewhere(home)
+  await record.coverInGap(store.signingNumber)
   const problem = checkAgainstDatabase({
     recordNumber: record.isMissing ? undefined : record.number,
     databaseNumber: store.signingNumber,
@@ -108,7 +109,7 @@ export async function openSigning(options: {
   else if (record.gap !== undefined) {
     log.warn(
       { path },
-      'the signing record was imported or started over: nothing is signed until others with a quorum’s power report their heights',
+      'the signing record may lack signatures: nothing is signed until others have told what they have of this validator',
     )
   }
   return { keys: own, attestingKey, signing: new Signing({ record, votingKey, sets, log }) }

@@ -219,7 +219,8 @@ function readHead(value: unknown, owner: RecordOwner, fail: (reason: string) => 
 }
 
 function isHead({ from, lateTo, gap, halted }: Record<string, unknown>): boolean {
-  const isGap = isObject(gap) && typeof gap.name === 'string' && typeof gap.isDecided === 'boolean'
+  const { name, isDecided, unsignedFrom = 0 } = isObject(gap) ? gap : {}
+  const isGap = typeof name === 'string' && typeof isDecided === 'boolean' && isInteger(unsignedFrom)
   return isInteger(from) && isInteger(lateTo) && (gap === undefined || isGap) && isHalt(halted)
 }
 

@@ -19,6 +19,7 @@ import {
 } from './signing-lines.ts'
 import {
   type Gap,
+  type GapDecision,
   type RecordedSignature,
   SignedState,
   type SigningHalt,
@@ -35,6 +36,7 @@ export interface SigningRecordOptions extends RecordOwner {
 }
 
 const defaultCompactAboveBytes = 256 * 1024
+const undecided: GapDecision = { isDecided: false }
 
 /** End of a gap, as the others' answers allow it. */
 export interface GapEnd {
@@ -167,14 +169,21 @@ export class SigningRecord {
 
   /** Call when an operator declares that no other process signs with this key any more, and that this record may lack
    *  signatures.
-   *  @param databaseNumber the database's number, if there is one. @param isDecided `Gap.isDecided`. */
-  openGap(databaseNumber = 0, isDecided = false): Promise<void> {
+   *  @param databaseNumber the database's number, if there is one. */
+  openGap(databaseNumber = 0, decision = undecided): Promise<void> {
     return this.#inTurn(async () => {
       const { state, number } = this.#content
       const gaps = Math.floor(Math.max(number, databaseNumber) / numbersOfARecord)
-      const gap = newGap(isDecided)
+      const gap = newGap(decision)
       await this.#goOn({ state, number: (gaps + 1) * numbersOfARecord, gap })
     })
+  }
+
+  /** Call with the number of each database that this record meets. The operator who opened a gap may not have had that
+   *  database at hand, and need not say again that the record lacks its signatures. */
+  async coverInGap(databaseNumber: number): Promise<void> {
+    const { gap, number } = this.#content
+    if (gap !== undefined && databaseNumber > number) await this.openGap(databaseNumber, gap)
   }
 
   /** Signs again. Durable when it resolves. Returns false, and changes nothing, if the gap is another one. */
@@ -224,7 +233,7 @@ export class SigningRecord {
       for (const entry of own.state.entries()) state.add(entry)
       const number = Math.max(own.number, imported.number)
       const isWhole = number >= databaseNumber && own.halted !== 'used-elsewhere'
-      const gap = own.gap ?? imported.gap ?? (isWhole ? undefined : newGap(false))
+      const gap = own.gap ?? imported.gap ?? (isWhole ? undefined : newGap(undecided))
       await this.#goOn({ state, number: Math.max(number, databaseNumber), gap })
     })
   }
@@ -322,8 +331,8 @@ export class SigningRecord {
   }
 }
 
-function newGap(isDecided: boolean): Gap {
-  return { name: randomBytes(8).toString('hex'), isDecided }
+function newGap({ isDecided, unsignedFrom }: GapDecision): Gap {
+  return { name: randomBytes(8).toString('hex'), isDecided, unsignedFrom }
 }
 
 /** Reads the content of a record's file without opening it for writing, so that nothing changes on disk. Throws

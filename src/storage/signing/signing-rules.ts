@@ -40,6 +40,17 @@ export interface Gap {
   readonly name: string
   /** The operator has decided that the others whom the node reaches are enough. */
   readonly isDecided: boolean
+  /** The operator knows that the key never signed from this height on (`--from`). Counts as `isDecided` once the chain is
+   *  there. */
+  readonly unsignedFrom?: Height | undefined
+}
+
+/** The operator's word about a gap. */
+export type GapDecision = Omit<Gap, 'name'>
+
+/** Whether the operator's word lets a validator go on at the height that it works on (protocol D9). */
+export function isDecidedAt({ isDecided, unsignedFrom }: GapDecision, next: Height): boolean {
+  return isDecided || (unsignedFrom !== undefined && unsignedFrom <= next)
 }
 
 export type RefusalCode =
@@ -93,7 +104,7 @@ export class SigningRefused extends Error {
 }
 
 /** A validator signs for a height only when a quorum has signed the one before, so nobody needs signatures of a fourth. */
-const heightsKept = 3
+export const heightsKept = 3
 
 /** Signatures of the three highest heights. Mutable; use `clone` to try a change. */
 export class SignedState {

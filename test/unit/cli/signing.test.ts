@@ -7,6 +7,7 @@ import { runCli } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal.ts'
 import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home.ts'
+import { withSigningRecord } from '../../../src/home/signing-file.ts'
 import { makeTestnet } from '../../../src/home/testnet.ts'
 import { ChainStore, LevelStore } from '../../../src/storage/index.ts'
 
@@ -41,9 +42,53 @@ test('an exported home refuses to start, and names the command that takes the ex
 
   const resumed = await run('signing', 'resume', '--home', home)
   assert.equal(resumed.out, `${home}: signs again.`)
-  const twice = await run('signing', 'resume', '--home', home)
-  assert.equal(twice.code, 2)
-  assert.match(twice.err, /nothing was changed/)
+})
+
+function gapOf(home: string) {
+  return withSigningRecord(home, async ({ record }) => record.gap)
+}
+
+test('a record that looks whole gets a gap too: it may be an old copy, or wait for a height in vain', async (context) => {
+  const home = aHome(context)
+  for (const flags of [[], ['--now', '--yes']]) {
+    await withSigningRecord(home, async ({ record }) => {
+      await record.openGap()
+      await record.closeGap({ name: record.gap?.name ?? '', from: 20 })
+    })
+    assert.equal((await run('signing', 'resume', '--home', home, ...flags)).code, 0)
+    assert.equal((await gapOf(home))?.isDecided, flags.length > 0)
+  }
+})
+
+test('the last --from counts, whether it is higher or lower', async (context) => {
+  const home = aHome(context)
+  for (const [command, from] of [
+    ['start-over', 20],
+    ['start-over', 2],
+    ['resume', 5],
+  ] as const) {
+    assert.equal((await run('signing', command, '--home', home, '--from', `${from}`)).code, 0)
+    assert.equal((await gapOf(home))?.unsignedFrom, from)
+  }
+  const file = join(home, 'record.json')
+  writeFileSync(file, (await run('signing', 'export', '--home', home)).out)
+  await run('signing', 'import', file, '--home', home, '--from', '7')
+  assert.equal((await gapOf(home))?.unsignedFrom, 7)
+  await run('signing', 'resume', '--home', home)
+  assert.equal((await gapOf(home))?.unsignedFrom, undefined)
+})
+
+test('a gap covers the signatures of a database that comes into the home after it was opened', async (context) => {
+  const home = aHome(context)
+  await run('signing', 'resume', '--now', '--yes', '--home', home)
+  await withSigningRecord(home, async ({ record }) => {
+    const databaseNumber = record.number + 5
+    await record.coverInGap(databaseNumber)
+    assert.deepEqual([record.number > databaseNumber, record.gap?.isDecided], [true, true])
+    await record.closeGap({ name: record.gap?.name ?? '', from: 1 })
+    await record.coverInGap(record.number + 5)
+    assert.equal(record.gap, undefined, 'without a gap it is an old copy')
+  })
 })
 
 test('an exported record can be imported where it came from, and exported again', async (context) => {
@@ -54,7 +99,7 @@ test('an exported record can be imported where it came from, and exported again'
   writeFileSync(file, out)
   const imported = await run('signing', 'import', file, '--home', home, '--from', '7')
   assert.equal(imported.out, `${home}: signs again.`)
-  assert.equal((await run('signing', 'resume', '--home', home)).code, 2)
+  assert.equal(await gapOf(home), undefined)
 })
 
 test('a record that is older than the database has a gap, whatever command its operator knows', async (context) => {
