@@ -2,11 +2,12 @@
 // evidence. The validator's own node looks for its own, to learn that another process signs with its key.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'
-import type { Gap } from '../../storage/index.ts'
+import { type Gap, heightsKept, subjectOf } from '../../storage/index.ts'
 import type {
   Block,
   Certificate,
   Evidence,
+  Height,
   PoolCommitment,
   SignedPayload,
   ValidatorIndex,
@@ -59,26 +60,38 @@ export class OwnKeyWatch {
 /** Most signatures that are collected for one gap: those of three heights with hundreds of views. */
 const collectedMax = 4_096
 
-/** Collects signatures of the own key that others show while its record has a gap (protocol D8). */
+/** Collects signatures of the own key that others show while its record has a gap (protocol D8). It keeps the highest
+ *  heights, as a record does: a node that fetches the chain meets all earlier signatures first. */
 export class CollectedSignatures {
   #gap: string | undefined
-  readonly #signed = new Map<string, SignedPayload>()
+  #top: Height = 0
+  readonly #signed = new Map<string, { readonly height: Height; readonly payload: SignedPayload }>()
 
   /** Returns whether the record has a gap, so that the signatures tell nothing about other processes. */
   collect(gap: Gap | undefined, signed: readonly SignedPayload[]): boolean {
     if (gap === undefined) return false
-    if (gap.name !== this.#gap) this.#signed.clear()
-    this.#gap = gap.name
-    for (const each of signed) {
-      const key = Buffer.from(each.signature).toString('hex')
-      if (this.#signed.size < collectedMax) this.#signed.set(key, each)
+    if (gap.name !== this.#gap) {
+      this.#gap = gap.name
+      this.#top = 0
+      this.#signed.clear()
     }
+    for (const payload of signed) this.#add(payload)
     return true
   }
 
   /** Returns the signatures of this gap. */
   of(gap: string): readonly SignedPayload[] {
-    return gap === this.#gap ? [...this.#signed.values()] : []
+    return gap === this.#gap ? [...this.#signed.values()].map(({ payload }) => payload) : []
+  }
+
+  #add(payload: SignedPayload): void {
+    const { height = 0 } = subjectOf(payload) ?? {}
+    if (height > this.#top) {
+      this.#top = height
+      for (const [key, old] of this.#signed) if (old.height <= height - heightsKept) this.#signed.delete(key)
+    }
+    if (height > this.#top - heightsKept && this.#signed.size < collectedMax)
+      this.#signed.set(Buffer.from(payload.signature).toString('hex'), { height, payload })
   }
 }
 

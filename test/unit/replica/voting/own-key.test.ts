@@ -217,6 +217,18 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     assert.equal(signing.halted, 'used-elsewhere')
   })
 
+  it('when it fetched a long chain in a gap, and others then told its last signatures', async () => {
+    const { record, signing } = await aValidator()
+    await record.openGap()
+    const tell = (height: number) =>
+      signing.notice({ kind: 'pool-commitment', commitment: commitment(height) })
+    for (let height = 1; height <= 5_000; height += 1) tell(height)
+    tell(7)
+    await signing.closeGap({ name: record.gap?.name ?? '', from: 4_999, isSure: false })
+    for (const height of [4_999, 5_000])
+      await assert.rejects(record.signAll([aPoolCommitment(height, 6)]), { code: 'second-commitment' })
+  })
+
   it('when the power went with the last line of its record, which had not been sent', async () => {
     const { file, record } = await aValidator()
     await record.signAll([aPoolCommitment(7)])
