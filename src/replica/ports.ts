@@ -114,3 +114,6 @@ export function trusted<T extends object>(value: T): Verified<T> {
 export function trustedFrame<T extends { readonly kind: string }>(frame: T): WithVerified<T> {
   return frame as WithVerified<T>
 }
+
+/** The reason why a signer signs nothing for this node, or serves another one first. */
+export type SignerStateCode = 'signer-away' | 'record-older' | 'stands-by' | undefined

@@ -22,11 +22,15 @@ export interface GapSituation {
   readonly told: ReadonlyMap<ValidatorIndex, Told>
   /** Validators to which this node is connected. */
   readonly reached: ReadonlySet<ValidatorIndex>
+  /** It reached no other validator, and a node that passes their frames on has answered and was not ahead. */
+  readonly hasRelay?: boolean
   /** The height that this node works on. */
   readonly next: Height
   /** Time since this node started or learned of the gap. */
   readonly sinceMs: number
   readonly nowMs: number
+  /** The last time that this node got a block, if it got one since. */
+  readonly grewMs?: number | undefined
   /** An operator has decided that the reached ones are enough. */
   readonly isDecided: boolean
   /** Distance to the highest height that others work on, above which this validator has signed nothing. */
@@ -46,7 +50,8 @@ const quietAloneMs = 5_000
 
 /** Whether others with whom this validator makes a quorum have answered (D6). Without them no block would come anyway, unless
  *  others pass on what they say: after a quiet time all that this node reaches are enough. */
-export function hasAsked({ rules, self, told, reached, next, sinceMs, nowMs }: GapSituation): boolean {
+export function hasAsked(situation: GapSituation): boolean {
+  const { rules, self, told, reached, hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...told]
     .filter(([, { final, toldFrom = 0 }]) => final <= next && toldFrom <= next)
     .map(([validator]) => validator)
@@ -54,7 +59,7 @@ export function hasAsked({ rules, self, told, reached, next, sinceMs, nowMs }: G
     isQuorum(thresholds, powerOf(powers, [...answered, self])),
   )
   const others = [...reached].filter((each) => each !== self)
-  const areAllReached = others.length > 0 && others.every((each) => answered.includes(each))
+  const areAllReached = (others.length > 0 || hasRelay) && others.every((each) => answered.includes(each))
   return isQuorumOfAll || (areAllReached && nowMs - sinceMs > quietMs)
 }
 
@@ -75,14 +80,18 @@ export function gapEndOf(situation: GapSituation): GapEnd | undefined {
   }
   const isNeeded = rules.every((each) => needsAll(each, self))
   const areWitnesses = [...others].every((each) => hasAnswered(each) && told.get(each)?.isWitness)
-  const isEnough = isDecided && [...others].every((each) => !reached.has(each) || hasAnswered(each))
+  const isEnough =
+    isDecided &&
+    !isUninformed(situation) &&
+    [...others].every((each) => !reached.has(each) || hasAnswered(each))
   return (isNeeded && areWitnesses) || isEnough ? { from: next, isSure: false } : undefined
 }
 
 /** Whether only an operator can end the gap: too many have lost their records or stay away, or this validator is a quorum
  *  alone, or it is needed where others may lie. */
-export function needsDecision({ rules, self, told, sinceMs, nowMs, isDecided }: GapSituation): boolean {
-  if (isDecided) return false
+export function needsDecision(situation: GapSituation): boolean {
+  const { rules, self, told, sinceMs, nowMs, isDecided } = situation
+  if (isDecided || isUninformed(situation)) return false
   const isLost = (validator: ValidatorIndex) =>
     nowMs - sinceMs > 2 * quietMs && told.get(validator)?.isWitness !== true
   return !rules.every((each) => {
@@ -93,8 +102,19 @@ export function needsDecision({ rules, self, told, sinceMs, nowMs, isDecided }: 
   })
 }
 
+/** Whether this node may lack blocks that are to be had, so that it is too early for an operator's decision. A validator that
+ *  is a quorum alone signed every block that comes, and more may follow. Any other one has to reach somebody. */
+function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: GapSituation): boolean {
+  const isAlone = rules.every(({ powers, thresholds }) => isQuorum(thresholds, powers[self] ?? 0))
+  if (isAlone) return grewMs !== undefined && nowMs - grewMs < quietAloneMs
+  return hasRelay !== true && [...reached].every((each) => each === self)
+}
+
 /** Whether no block comes without this validator, others cannot lie, and it is no quorum alone. */
-function needsAll({ powers, thresholds }: GapSituation['rules'][number], self: ValidatorIndex): boolean {
+export function needsAll(
+  { powers, thresholds }: GapSituation['rules'][number],
+  self: ValidatorIndex,
+): boolean {
   const others = powerOf(powers, othersOf(powers, self))
   const isAlone = isQuorum(thresholds, powers[self] ?? 0)
   return thresholds.lyingMax === 0 && !isAlone && !isQuorum(thresholds, others)

@@ -2,16 +2,19 @@
 
 import { rulesOf } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
-import type { Gap, RecordedSignature } from '../../storage/index.ts'
+import type { Gap, RecordedSignature, SigningHalt } from '../../storage/index.ts'
 import type { FaultModel, Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
+import type { SignerStateCode } from '../ports.ts'
 
 export interface StandingOptions {
   readonly genesis: { readonly faultModel: FaultModel }
-  /** Undefined if the node only follows. */
+  /** Undefined if the node's record is missing or an old copy. */
   readonly signing:
     | {
         readonly gap: Gap | undefined
+        readonly halted: SigningHalt | undefined
+        readonly signerState?: SignerStateCode
         readonly firstHeight: Height
         entries(): readonly Pick<RecordedSignature, 'subject'>[]
       }
@@ -41,8 +44,9 @@ export class Standing {
   ) {
     const { genesis, signing } = this.#options
     const next = state.height + 1
-    if (signing === undefined) return context.height
-    if (!this.maySign) return 0
+    if (signing === undefined || !this.maySign) return 0
+    // These records lack signatures too, before an operator has opened their gaps.
+    if (signing.halted !== undefined || signing.signerState === 'record-older') return 0
     if (signing.firstHeight > next) return signing.firstHeight
     // After a loss of its database it may work far below what it signed with a validator that asks.
     const { thresholds } = rulesOf({ ...state.set, faultModel: genesis.faultModel })

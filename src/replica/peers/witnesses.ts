@@ -2,12 +2,20 @@
 // D6). This file asks them and judges their answers. standing.ts says what a validator tells about itself.
 import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
 import { mark } from '../../quorum/index.ts'
-import type { Gap } from '../../storage/index.ts'
-import type { Genesis, PeerId, ValidatorIndex } from '../../types/index.ts'
+import { type Gap, isDecidedAt } from '../../storage/index.ts'
+import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
-import type { Clock, ConnectedPeer, Keys, Log, Transport } from '../ports.ts'
+import type { Clock, ConnectedPeer, Keys, Log, SignerStateCode, Transport } from '../ports.ts'
 import type { Sets } from '../sets.ts'
-import { type GapEnd, type GapSituation, gapEndOf, hasAsked, needsDecision, type Told } from './gap-end.ts'
+import {
+  type GapEnd,
+  type GapSituation,
+  gapEndOf,
+  hasAsked,
+  needsDecision,
+  quietMs,
+  type Told,
+} from './gap-end.ts'
 import type { PeerAnswers } from './peer-answers.ts'
 import type { Standing } from './standing.ts'
 
@@ -18,6 +26,7 @@ export interface WitnessesOptions {
   readonly standing: Standing
   readonly signing: {
     readonly gap: Gap | undefined
+    readonly signerState?: SignerStateCode
     /** Ends the gap of this name. Durable when it resolves. */
     closeGap(end: GapEnd & { readonly name: string }): Promise<void>
   }
@@ -35,6 +44,8 @@ export interface WitnessesOptions {
 }
 
 const askEveryMs = 500
+/** Most nodes that are asked in place of validators. */
+const relaysMax = 16
 
 /** Distance to the highest height that others work on, from which on this validator has signed nothing. In the synchronous
  *  model a liar can lead this validator 32 blocks beyond the others (V8t). */
@@ -49,6 +60,11 @@ export class Witnesses {
   #gap: string | undefined
   /** Start of this process, or the moment when it learned of the gap. */
   #sinceMs: number
+  /** The last block that this node has, and when it came. */
+  #grown: { readonly height: Height; readonly atMs?: number }
+  #hasRelay = false
+  /** The signer has refused requests because its record was an old copy, and the core does not ask twice. */
+  #wasRefused = false
   #isClosing = false
   #cancel = () => {}
 
@@ -56,13 +72,12 @@ export class Witnesses {
     this.#options = options
     this.#gap = options.signing.gap?.name
     this.#sinceMs = options.clock.elapsedMs()
+    this.#grown = { height: options.head.state.height }
   }
 
   start(): void {
-    const { standing, transport } = this.#options
     this.#look()
-    if (!standing.maySign)
-      for (const peer of transport.peers()) if (peer.validator !== null) void this.#ask(peer)
+    if (!this.#options.standing.maySign) for (const peer of this.#peersToAsk) void this.#ask(peer)
     this.#cancel = this.#options.clock.schedule(askEveryMs, () => this.start())
   }
 
@@ -84,17 +99,44 @@ export class Witnesses {
 
   /** Whether only an operator can let this validator sign again (`diseq signing resume --now`). */
   get needsDecision(): boolean {
-    return this.#gap !== undefined && needsDecision(this.#situation)
+    return this.#gap !== undefined && !this.#isBehind && needsDecision(this.#situation)
+  }
+
+  /** Other validators. A validator that has met none for a quiet time may be behind nodes that pass frames on. */
+  get #peersToAsk(): readonly ConnectedPeer[] {
+    const { transport, clock } = this.#options
+    const validators = transport.peers().filter((peer) => this.#otherValidatorOf(peer) !== undefined)
+    const isEarly = clock.elapsedMs() - this.#sinceMs <= quietMs
+    return validators.length > 0 || isEarly || this.#hasRelay
+      ? validators
+      : transport.peers().slice(0, relaysMax)
+  }
+
+  #otherValidatorOf({ validator }: ConnectedPeer): ValidatorIndex | undefined {
+    const { sets, keys } = this.#options
+    return validator === null || validator === sets.placeOf(keys.votingKey) ? undefined : validator
+  }
+
+  get #isBehind(): boolean {
+    return this.#options.heights.believable > this.#options.head.state.height
   }
 
   #look(): void {
-    const { signing, standing, clock, onChange, log } = this.#options
+    const { signing, standing, head, clock, onChange, log } = this.#options
     const { gap } = signing
+    const { height } = head.state
+    if (height !== this.#grown.height) this.#grown = { height, atMs: clock.elapsedMs() }
     if (gap?.name !== this.#gap) {
       // The record of a signer was lost, or another node has closed the gap.
       this.#gap = gap?.name
       this.#sinceMs = clock.elapsedMs()
       this.#told.clear()
+      this.#hasRelay = false
+      onChange()
+    }
+    if (signing.signerState === 'record-older') this.#wasRefused = true
+    else if (this.#wasRefused && signing.signerState !== 'signer-away') {
+      this.#wasRefused = false
       onChange()
     }
     if (!standing.hasAsked && hasAsked(this.#situation)) {
@@ -106,10 +148,10 @@ export class Witnesses {
   }
 
   async #ask(peer: ConnectedPeer): Promise<void> {
-    const { genesis, transport, answers, head, clock, sets, keys, log } = this.#options
+    const { genesis, transport, answers, head, clock, log } = this.#options
     const { onFrame, onStatus, onFatal } = this.#options
-    const { peerId, validator } = peer
-    if (this.#asking.has(peerId) || validator === null || validator === sets.placeOf(keys.votingKey)) return
+    const [{ peerId }, validator] = [peer, this.#otherValidatorOf(peer)]
+    if (this.#asking.has(peerId)) return
     this.#asking.add(peerId)
     const [gap, askedMs, height] = [this.#gap, clock.elapsedMs(), head.state.height + 1]
     try {
@@ -120,6 +162,10 @@ export class Witnesses {
       onStatus(peerId, status)
       if (gap !== this.#gap) return
       const { finalHeight: final, holding: told } = status
+      if (validator === undefined) {
+        this.#hasRelay ||= final <= height
+        return
+      }
       const isWitness = told.height > 0 && told.height <= final + 1
       // A peer that is further ahead tells no signatures: they are of heights that this node could not take yet.
       const { toldFrom: before = Number.POSITIVE_INFINITY } = this.#told.get(validator) ?? {}
@@ -145,18 +191,20 @@ export class Witnesses {
       self: sets.placeOf(keys.votingKey) ?? -1,
       told: this.#told,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
+      hasRelay: this.#hasRelay,
       next: height + 1,
       sinceMs: this.#sinceMs,
       nowMs: clock.elapsedMs(),
-      isDecided: signing.gap?.isDecided === true,
+      grewMs: this.#grown.atMs,
+      isDecided: signing.gap !== undefined && isDecidedAt(signing.gap, height + 1),
       above: signsAbove(genesis),
     }
   }
 
   #close({ name }: Gap): void {
-    const { signing, heights, head, log, onChange, onFatal } = this.#options
+    const { signing, log, onChange, onFatal } = this.#options
     // Behind a change of the validators a quorum of those who have left may have stood still for long.
-    if (this.#isClosing || heights.believable > head.state.height) return
+    if (this.#isClosing || this.#isBehind) return
     const end = gapEndOf(this.#situation)
     if (end === undefined) return
     this.#isClosing = true
@@ -168,7 +216,8 @@ export class Witnesses {
     log.info({ height: end.from }, 'others told what this validator signed before: signs from this height on')
     signing.closeGap({ name, ...end }).then(() => {
       this.#isClosing = false
-      this.#gap = signing.gap?.name
+      // The signer may have a new gap by now, for which no answer counts yet (D10). The next look finds that one.
+      if (signing.gap === undefined) this.#gap = undefined
       onChange()
     }, onFatal)
   }

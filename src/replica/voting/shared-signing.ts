@@ -13,11 +13,11 @@ import {
 } from '../../storage/index.ts'
 import type { Height, PublicKey, SignedPayload, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { FinalEvent } from '../blocks/chain-head.ts'
-import type { Log } from '../ports.ts'
+import type { Log, SignerStateCode } from '../ports.ts'
 import type { Sets } from '../sets.ts'
 import { CollectedSignatures, OwnKeyWatch } from './own-signatures.ts'
 import { complete, heightOfUnsigned, requestOf, statementOf, type Unsigned } from './own-statements.ts'
-import type { AnySigning, GapClosing, SignerStateCode } from './signing.ts'
+import type { AnySigning, GapClosing } from './signing.ts'
 
 /** The signer, as a node sees it. */
 export interface SharedSigner {

@@ -22,12 +22,10 @@ import type {
   ValidatorIndex,
 } from '../../types/index.ts'
 import type { FinalEvent } from '../blocks/chain-head.ts'
-import type { Log } from '../ports.ts'
+import type { Log, SignerStateCode } from '../ports.ts'
 import type { Sets } from '../sets.ts'
 import { CollectedSignatures, OwnKeyWatch } from './own-signatures.ts'
 import { complete, heightOfUnsigned, requestOf, type Unsigned } from './own-statements.ts'
-
-export type SignerStateCode = 'signer-away' | 'record-older' | 'stands-by' | undefined
 
 /** A validator's right to sign, by the record of its home or by a signer that other nodes may ask too. */
 export interface AnySigning

@@ -122,3 +122,17 @@ test('an operator who decides still has those asked whom the node reaches', () =
     isSure: false,
   })
 })
+
+test('a validator that reaches nobody asks for no decision, and heeds none yet', () => {
+  const cutOff = aSituation([1, 1, 1, 1], {}, { nowMs: 3 * quietMs })
+  assert.equal(needsDecision(cutOff), false)
+  assert.equal(gapEndOf({ ...cutOff, isDecided: true }), undefined)
+})
+
+test('the only validator asks for no decision, and heeds none, while it fetches blocks', () => {
+  const after = (ms: number, isDecided: boolean) =>
+    aSituation([1], {}, { grewMs: quietMs, nowMs: quietMs + ms, isDecided })
+  assert.deepEqual([needsDecision(after(4_999, false)), needsDecision(after(5_000, false))], [false, true])
+  assert.equal(gapEndOf(after(4_999, true)), undefined)
+  assert.deepEqual(gapEndOf(after(5_000, true)), { from: 10, isSure: false })
+})

@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { Standing } from '../../../../src/replica/peers/standing.ts'
+import { Witnesses } from '../../../../src/replica/peers/witnesses.ts'
+import type { Gap } from '../../../../src/storage/index.ts'
+import { setOfGenesis } from '../../../../src/codec/index.ts'
+import { genesisOf } from '../../../support/set-changes.ts'
+
+const nothing = () => undefined
+
+/** Validator 0 has block 9. Its peers are witnesses at that height, and its record answers when the test says. */
+function aValidator(powers: number[], gap?: Gap) {
+  const genesis = genesisOf(powers)
+  const set = setOfGenesis(genesis)
+  const closings: { readonly name: string; readonly from: number; readonly end: () => void }[] = []
+  const signing = {
+    gap,
+    signerState: undefined as string | undefined,
+    closeGap: ({ name, from }: { name: string; from: number }) =>
+      new Promise<void>((end) => closings.push({ name, from, end })),
+  }
+  const world = {
+    nowMs: 0,
+    changes: 0,
+    peers: powers.map((_, validator) => ({ peerId: `peer ${validator}`, validator })).slice(1),
+    state: { height: 9, set, nextSet: set },
+  }
+  const status = { finalHeight: 9, holding: { height: 10 } }
+  const standing = new Standing({ genesis, signing })
+  const witnesses = new Witnesses({
+    ...{ genesis, signing, head: world, keys: {}, sets: { placeOf: () => 0 }, heights: { believable: 0 } },
+    standing,
+    transport: {
+      peers: () => world.peers,
+      ask: async (_: string, kind: string) => (kind === 'view' ? [] : status),
+    },
+    answers: { status: nothing },
+    clock: { elapsedMs: () => world.nowMs, schedule: () => nothing },
+    log: { info: nothing, debug: nothing },
+    ...{ onFrame: nothing, onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
+  })
+  const look = async (afterMs = 500) => {
+    world.nowMs += afterMs
+    witnesses.start()
+    await turn()
+  }
+  return { witnesses, standing, status, signing, closings, world, look }
+}
+
+test('answers about one gap do not close the next, which a signer opened while the first was being closed', async () => {
+  const { signing, closings, world, look } = aValidator([1, 1, 1, 1], { name: 'first', isDecided: false })
+  const names = () => closings.map(({ name }) => name)
+  await look()
+  const peers = world.peers.splice(0)
+  signing.gap = { name: 'second', isDecided: false }
+  closings[0]?.end()
+  await turn()
+  await look()
+  assert.deepEqual(names(), ['first'])
+  world.peers.push(...peers)
+  await look()
+  assert.deepEqual(names(), ['first', 'second'])
+})
+
+test('a height from which the key never signed is a decision once the chain is there, and no block comes any more', async () => {
+  const { witnesses, closings, world, look } = aValidator([1], {
+    name: 'a',
+    isDecided: false,
+    unsignedFrom: 11,
+  })
+  await look(10_000)
+  assert.deepEqual([witnesses.needsDecision, closings.length], [true, 0])
+  world.state.height = 10
+  await look()
+  assert.deepEqual([witnesses.needsDecision, closings.length], [false, 0])
+  await look(5_000)
+  assert.equal(closings[0]?.from, 11)
+})
+
+test('a validator whose record is known to lack signatures is no witness, also before its gap is opened', () => {
+  const genesis = genesisOf([1, 1, 1, 1])
+  const toldBy = (signing: object | undefined) => {
+    const standing = new Standing({ genesis, signing })
+    standing.hasAsked = true
+    return standing.toldHeight(
+      { context: { height: 10 } },
+      { state: { height: 9, set: setOfGenesis(genesis) } },
+    )
+  }
+  const whole = { firstHeight: 8, entries: () => [] }
+  assert.equal(toldBy(whole), 10)
+  for (const signing of [
+    undefined,
+    { ...whole, halted: 'used-elsewhere' },
+    { ...whole, signerState: 'record-older' },
+  ])
+    assert.equal(toldBy(signing), 0)
+})
+
+test('a validator that reaches only followers signs after a minute, once one of them is not ahead', async () => {
+  const { standing, status, world, look } = aValidator([1, 1])
+  const maySignAfter = async (ms: number) => {
+    await look(ms)
+    await look(0)
+    return standing.maySign
+  }
+  Object.assign(world, { peers: [{ peerId: 'follower', validator: null }] })
+  assert.equal(await maySignAfter(60_000), false)
+  status.finalHeight = 11
+  assert.equal(await maySignAfter(1), false)
+  status.finalHeight = 10
+  assert.equal(await maySignAfter(1), true)
+})
+
+test('the height begins again when a signer that refused everything is back with its right record', async () => {
+  const { signing, world, look } = aValidator([1])
+  await look()
+  const before = world.changes
+  const changes = []
+  for (const signerState of ['record-older', 'signer-away', undefined, undefined]) {
+    signing.signerState = signerState
+    await look()
+    changes.push(world.changes - before)
+  }
+  assert.deepEqual(changes, [0, 0, 1, 1])
+})
