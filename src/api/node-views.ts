@@ -22,7 +22,7 @@ export const signingCodes = [
   'record-older',
   /** Its node saw a signature of its key that it did not make, and stopped. */
   'used-elsewhere',
-  /** Its record was imported or started over, and too few others have told how far they are. */
+  /** It asks other validators what it signed before, and too few have told. */
   'awaits-others',
   /** Its record lets it sign from a later height on. */
   'awaits-height',

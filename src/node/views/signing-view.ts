@@ -2,8 +2,9 @@
 // tells, for others the last blocks.
 import type { SigningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
-import { isQuorum } from '../../quorum/index.ts'
-import type { AnySigning, Replica } from '../../replica/index.ts'
+import { isQuorum, powerOf } from '../../quorum/index.ts'
+import { type AnySigning, needsAll, type Replica } from '../../replica/index.ts'
+import { isDecidedAt } from '../../storage/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
 import type { Attendance } from './attendance.ts'
@@ -75,7 +76,7 @@ export function ownSigning(sources: SigningSources): SigningView {
   if (height + 1 < signing.firstHeight)
     return not(
       'awaits-height',
-      `it begins at block ${signing.firstHeight}, and the others make those before it, for which a quorum of them has to run`,
+      `it begins at block ${signing.firstHeight}, and ${wayToFirst(sources, validator)}`,
     )
   if (replica.lacksOwnBatches)
     return not(
@@ -88,8 +89,19 @@ export function ownSigning(sources: SigningSources): SigningView {
   return signing.signerState === 'stands-by' ? standsBy : does
 }
 
-/** The highest block that the signing record shows to be final. A validator votes only above a final block, and one that is
- *  a quorum alone makes a block final by its own vote. */
+/** How the chain reaches the first height of a record. It never may: an earlier release set that height whether or not the
+ *  validator was needed, and others can fail or leave while it waits. */
+function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
+  const { powers, thresholds } = replica.sets.newest
+  const running = [...powers.keys()].filter((each) => each !== self && !isAway(presence, each))
+  if (isQuorum(thresholds, powerOf(powers, running)))
+    return 'the others make those before it, for which a quorum of them has to run'
+  const remedy = remedyOf(signing, needsAll({ powers, thresholds }, self) ? '' : ' --now')
+  return `too few others run to make those before it; if no more will, and no other process has its key, ${remedy}`
+}
+
+/** The highest block that the signing record shows to be final. A validator votes only above a final block, and after the vote
+ *  of one that is a quorum alone no other block of the height can become final. */
 function finalByRecord(
   { sets }: SigningSources['replica'],
   signing: NonNullable<SigningSources['signing']>,
@@ -98,10 +110,10 @@ function finalByRecord(
   const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
   const voted = Math.max(0, ...votes.map(({ subject }) => subject.height))
   // A vote of this run does not count: its block is on its way to the disk.
-  const hasFinalized = signing.earlier(voted).some(({ subject }) => subject.kind === 'finalize')
-  return hasFinalized && isQuorum(sets.newest.thresholds, sets.newest.powers[validator] ?? 0)
-    ? voted
-    : voted - 1
+  const hasChosen = signing
+    .earlier(voted)
+    .some(({ subject: { kind } }) => kind === 'notarize' || kind === 'finalize')
+  return hasChosen && isQuorum(sets.newest.thresholds, sets.newest.powers[validator] ?? 0) ? voted : voted - 1
 }
 
 /** Reason why a newcomer would not sign when its turn comes, three heights above its last block at the latest
@@ -117,6 +129,7 @@ function obstacleToJoin(
 /** The part of the record, or of the signer, that keeps a node from signing wherever it is a validator. */
 function obstacleOf(sources: SigningSources): SigningView | undefined {
   const { signing, signingProblem } = sources
+  const remedy = remedyOf(signing)
   if (signing === undefined) {
     return signingProblem?.code === 'record-older'
       ? not('record-older', `its signing record is an old copy; ${remedy}`)
@@ -125,10 +138,7 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
   if (signing.signerState === 'signer-away')
     return not('signer-away', 'its signer cannot be reached; see that "diseq signer" runs, and the log')
   if (signing.signerState === 'record-older')
-    return not(
-      'record-older',
-      'the record of its signer is missing or an old copy; stop the signer, run "diseq signing resume" with its home, and start it',
-    )
+    return not('record-older', `the record of its signer is missing or an old copy; ${remedy}`)
   if (signing.halted !== undefined) {
     const first = 'another process may have its key; see that this one alone has it'
     return not('used-elsewhere', `${first}, then ${remedy}`)
@@ -138,29 +148,32 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
 
 /** The wait for others, whom a validator asks after each start and after the loss of its record (protocol D6 to D9). */
 function waitOf(
-  { replica: { witnesses, sets }, presence }: SigningSources,
-  { gap }: NonNullable<SigningSources['signing']>,
+  { replica: { witnesses, sets, head }, presence }: SigningSources,
+  signing: NonNullable<SigningSources['signing']>,
 ): SigningView | undefined {
+  const { gap } = signing
   const awaited = witnesses?.awaited ?? []
   if (gap === undefined && awaited.length === 0) return undefined
   const names = awaited.map((each) => sets.newest.set.validators[each]?.name ?? `validator ${each}`)
   const others = names.length === 0 ? 'the others' : new Intl.ListFormat('en').format(names)
   const asks = `it asks ${others} what it signed before`
   if (gap === undefined) return not('awaits-others', asks)
-  const isAway = (each: ValidatorIndex) => (presence.awayMs(each) ?? 0) > awayForLongMs
   // A node that reaches nobody has another problem, and must not be told to go on alone.
   const hasAnswers = () =>
     awaited.length + 1 < sets.newest.set.validators.filter(({ power }) => power > 0).length
-  const awaitsAbsent = !gap.isDecided && awaited.length > 0 && awaited.every(isAway) && hasAnswers()
+  const isDecided = isDecidedAt(gap, head.state.height + 1)
+  const awaitsAbsent =
+    !isDecided && awaited.length > 0 && awaited.every((each) => isAway(presence, each)) && hasAnswers()
   if (witnesses?.needsDecision !== true && !awaitsAbsent)
-    return not(
-      'awaits-others',
-      gap.isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks,
-    )
-  const why = names.length === 0 ? 'no other validator can tell' : `${others} cannot tell`
+    return not('awaits-others', isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks)
+  const why =
+    names.length === 0
+      ? 'no other validator can tell what it signed; if'
+      : `${others} cannot tell what it signed; if they never will,`
+  const known = `no node has a block after ${head.state.height} and no other process has its key`
   return not(
     'awaits-others',
-    `its signing record was lost, and ${why} what it signed. If they never will, and no other process has its key, stop this node, run "diseq signing resume --now" with its home, and start it`,
+    `its signing record was lost, and ${why} ${known}, ${remedyOf(signing, ' --now')}`,
   )
 }
 
@@ -186,4 +199,12 @@ function not(code: SigningView['code'], why: string): SigningView {
   return { isSigning: false, code, reason: `signs nothing: ${why}` }
 }
 
-const remedy = 'stop this node, run "diseq signing resume" with its home, and start it'
+function isAway(presence: SigningSources['presence'], validator: ValidatorIndex): boolean {
+  return (presence.awayMs(validator) ?? 0) > awayForLongMs
+}
+
+/** The command belongs to the home that has the record, which is the signer's if there is one. */
+function remedyOf(signing: SigningSources['signing'], flags = ''): string {
+  const keeper = signing !== undefined && 'signerState' in signing ? 'the signer' : 'this node'
+  return `stop ${keeper}, run "diseq signing resume${flags}" with its home, and start it`
+}

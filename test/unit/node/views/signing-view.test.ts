@@ -7,6 +7,10 @@ import type { Block, Finalization } from '../../../../src/types/index.ts'
 
 const inOrder = { halted: undefined, gap: undefined, firstHeight: 10, entries: () => [], earlier: () => [] }
 
+function setOf(powers: number[]) {
+  return { powers, thresholds: thresholdsOf(powers, 'byzantine'), set: { validators: [] } }
+}
+
 function sources(
   changes: Partial<SigningSources> & { height?: number; behind?: number; convicted?: number[] } = {},
 ) {
@@ -15,7 +19,7 @@ function sources(
     replica: {
       bestKnownHeight: height + behind,
       head: { state: { height, convicted: new Set(convicted) } },
-      sets: {},
+      sets: { newest: setOf([1, 1, 1, 1]) },
     },
     validator: 2,
     signing: inOrder,
@@ -178,7 +182,10 @@ test('a validator names those whom it waits for, and the command where only its 
     waiting([2], true, { ...inOrder, gap }).reason,
     /three cannot tell what it signed.*resume --now/,
   )
-  assert.match(waiting([], true, { ...inOrder, gap }).reason, /no other validator can tell/)
+  assert.match(
+    waiting([], true, { ...inOrder, gap }).reason,
+    /no other validator can tell what it signed; if no node has a block after 9 and no other process has its key, stop this node/,
+  )
 })
 
 test('a validator says that blocks which it signed are nowhere to be had', () => {
@@ -189,11 +196,12 @@ test('a validator says that blocks which it signed are nowhere to be had', () =>
       validator: 0,
       signing: { ...inOrder, entries, earlier: entries } as never,
     })
-    Object.assign(given.replica.sets, { newest: { powers, thresholds: thresholdsOf(powers, 'byzantine') } })
+    Object.assign(given.replica.sets, { newest: setOf(powers) })
     return ownSigning(given).code
   }
   assert.equal(codeOf([1], 'finalize', 9), 'signing')
-  assert.equal(codeOf([1], 'notarize', 10), 'signing')
+  assert.equal(codeOf([1], 'proposal', 10), 'signing')
+  assert.equal(codeOf([1], 'notarize', 10), 'blocks-missing')
   assert.equal(codeOf([1], 'finalize', 10), 'blocks-missing')
   assert.equal(codeOf([1, 1, 1], 'finalize', 10), 'signing')
   assert.equal(codeOf([1, 1, 1], 'pool-commitment', 11), 'signing')
@@ -215,4 +223,24 @@ test('a validator with a lost record names the way out when only absent validato
   assert.match(reasonOf([0, 1, 3], 10_001), /it asks anna, ben, and dan what it signed before$/)
   assert.match(reasonOf([3], 10_001, true), /which may take a minute$/)
   assert.match(reasonOf([], 0), /which may take a minute$/)
+})
+
+test('a validator names the way out when the others cannot make the blocks before its first one', () => {
+  const reasonOf = (powers: number[], away?: number) => {
+    const presence = { awayMs: (each: number) => (each === away ? 10_001 : undefined) }
+    const given = sources({ validator: 0, signing: { ...inOrder, firstHeight: 13 }, presence })
+    Object.assign(given.replica.sets, { newest: setOf(powers) })
+    return ownSigning(given).reason
+  }
+  assert.match(reasonOf([1, 1, 1, 1]), /the others make those before it/)
+  assert.match(reasonOf([1, 1, 1, 1], 3), /too few others run.*"diseq signing resume --now"/)
+  assert.match(reasonOf([1, 1, 1]), /too few others run.*"diseq signing resume"/)
+  assert.match(reasonOf([1]), /too few others run.*"diseq signing resume --now"/)
+})
+
+test('a node with a signer sends its operator to the signer’s home', () => {
+  const reasonOf = (signing: object) => ownSigning(sources({ signing } as Partial<SigningSources>)).reason
+  const halted = { ...inOrder, halted: 'used-elsewhere' }
+  assert.match(reasonOf(halted), /stop this node, run/)
+  assert.match(reasonOf({ ...halted, signerState: undefined }), /stop the signer, run/)
 })
