@@ -1,6 +1,8 @@
 // Allows only one process to sign with a record: a node with its own keys, a signer, or a command that changes the record.
 // The home's lock does not do that, because a node and the signer of its home run at the same time. As there, the lock is
 // that of a LevelDB (home-lock.ts), here an empty one in a folder of its own.
+import { existsSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { Level } from 'level'
 import { StorageError } from '../errors.ts'
 import { lockFailure } from '../home-lock.ts'
@@ -9,6 +11,12 @@ import type { SigningRecord } from './signing-record.ts'
 /** Takes the lock of a signing record, and resolves with the function that gives it back.
  *  @param path of the record. @throws StorageError `home-locked` while another process signs with it; `open-failed`. */
 export async function lockRecord(path: string): Promise<() => Promise<void>> {
+  // LevelDB would make the folder, and a record behind a link would then count as lost, or begin again on the disk below.
+  if (!existsSync(dirname(path)))
+    throw new StorageError(
+      'open-failed',
+      `${path}: the folder of this signing record is not there; mount its disk`,
+    )
   const directory = `${path}.lock`
   const lock = new Level(directory)
   try {

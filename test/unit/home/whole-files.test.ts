@@ -20,6 +20,7 @@ import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths, makeHome } from '../../../src/home/home.ts'
 import { hasKeys, randomKeys, readKeys, writeKeys } from '../../../src/home/keys.ts'
 import { makeTestnet, readTestnet } from '../../../src/home/testnet.ts'
+import { lockRecord } from '../../../src/storage/signing/record-lock.ts'
 import { replaceFile, replaceFileSync } from '../../../src/storage/whole-file.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'diseq-whole-'))
@@ -83,6 +84,16 @@ test('keys on a disk that is not mounted yet are awaited, not made anew', () => 
   rmSync(disk, { recursive: true })
   renameSync(`${disk}.away`, disk)
   assert.deepEqual(readKeys(home), keys)
+})
+
+test('a signing record on a disk that is not mounted yet is awaited too', async () => {
+  const [home, disk] = [join(scratch, 'record-apart'), join(scratch, 'record-disk')]
+  mkdirSync(home)
+  symlinkSync(join(disk, 'record'), join(home, 'signing-record'))
+  const lock = () => lockRecord(homePaths(home).signingRecord)
+  await assert.rejects(lock(), { code: 'open-failed', message: /mount its disk/ })
+  mkdirSync(disk)
+  await (await lock())()
 })
 
 test('the file behind a link is replaced, not the link', async () => {
