@@ -27,6 +27,7 @@ export interface WitnessesOptions {
   readonly signing: {
     readonly gap: Gap | undefined
     readonly signerState?: SignerStateCode
+    readonly firstHeight: Height
     /** Ends the gap of this name. Durable when it resolves. */
     closeGap(end: GapEnd & { readonly name: string }): Promise<void>
   }
@@ -76,8 +77,11 @@ export class Witnesses {
   }
 
   start(): void {
+    const { standing, signing, head } = this.#options
     this.#look()
-    if (!this.#options.standing.maySign) for (const peer of this.#peersToAsk) void this.#ask(peer)
+    // A question also tells the height that this validator waits for. Until that is reached, no other one may fail (D7).
+    if (!standing.maySign || signing.firstHeight > head.state.height + 1)
+      for (const peer of this.#peersToAsk) void this.#ask(peer)
     this.#cancel = this.#options.clock.schedule(askEveryMs, () => this.start())
   }
 

@@ -16,6 +16,7 @@ function aValidator(powers: number[], gap?: Gap) {
   const closings: { readonly name: string; readonly from: number; readonly end: () => void }[] = []
   const signing = {
     gap,
+    firstHeight: 0,
     signerState: undefined as string | undefined,
     closeGap: ({ name, from }: { name: string; from: number }) =>
       new Promise<void>((end) => closings.push({ name, from, end })),
@@ -23,6 +24,7 @@ function aValidator(powers: number[], gap?: Gap) {
   const world = {
     nowMs: 0,
     changes: 0,
+    told: 0,
     peers: powers.map((_, validator) => ({ peerId: `peer ${validator}`, validator })).slice(1),
     state: { height: 9, set, nextSet: set },
   }
@@ -35,7 +37,7 @@ function aValidator(powers: number[], gap?: Gap) {
       peers: () => world.peers,
       ask: async (_: string, kind: string) => (kind === 'view' ? [] : status),
     },
-    answers: { status: nothing },
+    answers: { status: () => world.told++ },
     clock: { elapsedMs: () => world.nowMs, schedule: () => nothing },
     log: { info: nothing, debug: nothing },
     ...{ onFrame: nothing, onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
@@ -124,4 +126,16 @@ test('the height begins again when a signer that refused everything is back with
     changes.push(world.changes - before)
   }
   assert.deepEqual(changes, [0, 0, 1, 1])
+})
+
+test('a validator tells the others its status as long as it waits for its first height', async () => {
+  const { signing, world, look } = aValidator([1, 1, 1, 1])
+  await look()
+  const toldWith = async (firstHeight: number) => {
+    signing.firstHeight = firstHeight
+    world.told = 0
+    await look()
+    return world.told
+  }
+  assert.deepEqual([await toldWith(11), await toldWith(10)], [3, 0])
 })
