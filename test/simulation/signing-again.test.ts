@@ -75,3 +75,16 @@ test('a validator that is no longer needed signs again without traffic', async (
   // Three messages, and the empty blocks up to the height from which it signs.
   assert.ok(heights >= 5, `${heights}`)
 })
+
+test('an operator ends the wait for a height that nobody reaches, because another validator has failed meanwhile', async () => {
+  const lines: string[] = []
+  const early = scenario(1, [1, 1, 1, 1], [loses(0), { kind: 'gone', node: 1, atMs: atMs + 1_200 }])
+  const settings = { ...early.settings, emptyBlockIntervalMs: 0 }
+  const distance = { kind: 'uniform', minMs: 50, maxMs: 60 } as const
+  const report = await run(
+    { ...early, settings, distance, operators: { mayDecide: true } },
+    { trace: (line) => lines.push(line) },
+  )
+  assert.equal(report.violation, undefined, report.violation?.text)
+  assert.match(lines.join('\n'), /signs from this height on.*resume --now/s)
+})

@@ -14,10 +14,14 @@ interface ResumingOptions {
   readonly trace: (text: string) => void
 }
 
+/** Ticks after which operators no longer expect the blocks for which a validator waits: others make them within a minute. */
+const patienceTicks = 900
+
 export class Resuming {
   readonly #options: ResumingOptions
   #isBusy = false
   #hasSent = false
+  #waitedTicks = 0
 
   constructor(options: ResumingOptions) {
     this.#options = options
@@ -55,7 +59,11 @@ export class Resuming {
       if (!isCopy) violate('operators', `node ${stopped.number} has stopped signing, and its home is no copy`)
       return this.#resume(stopped, { isDecided: false })
     }
-    const undecided = nodes.find((node) => node.replica?.witnesses?.needsDecision === true)
+    const waiting = nodes.find(awaitsHeight)
+    this.#waitedTicks = waiting === undefined ? 0 : this.#waitedTicks + 1
+    const undecided =
+      nodes.find((node) => node.replica?.witnesses?.needsDecision === true) ??
+      (this.#waitedTicks > patienceTicks ? waiting : undefined)
     // One operator decides, and the gaps of the others may then close by themselves.
     if (
       undecided !== undefined &&
@@ -78,6 +86,12 @@ export class Resuming {
     await (node.signer ?? node).resume(how)
     node.start()
   }
+}
+
+/** Whether a validator has closed its gap, and the chain has not reached its first height. */
+function awaitsHeight({ replica, signing }: SimulatedNode): boolean {
+  if (replica?.validator === undefined || signing === undefined || signing.gap !== undefined) return false
+  return signing.entries().length === 0 && signing.firstHeight > replica.head.state.height + 1
 }
 
 /** Whether a node would sign at its next height, or is no validator there. */

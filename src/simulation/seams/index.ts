@@ -223,14 +223,21 @@ const withLostRecord: Seam = (scenario, random) => {
   return { ...honest(scenario), setWishes: [], lateUpgrades: [], faults: [lost] }
 }
 
-/** One of four validators loses its record while nobody sends anything. It has to be back when another one fails for good. */
+/** One of four validators loses its record while nobody sends anything. It has to be back when another one fails for good.
+ *  In some runs that one fails while the first still waits, and then an operator may have to decide. */
 const withLossInTurn: Seam = (scenario, random) => {
-  const [lossMs, failureMs, healMs] = [1_500, 6_000, 8_000]
+  const isEarly = random.chance(0.3)
+  // Each of three heights may lose a view that the waiting validator leads.
+  const [lossMs, failureMs] = [1_500, isEarly ? random.between(2_000, 5_000) : 20_000]
+  const healMs = failureMs + 2_000
   const [node = 0, gone = 1, ...others] = random.shuffle([0, 1, 2, 3])
-  const sent = scenario.submissions.filter(({ atMs }) => atMs < lossMs - 500 || atMs > failureMs)
+  const sent = scenario.submissions.filter(
+    ({ atMs }) => atMs < lossMs - 500 || (atMs > failureMs && atMs < healMs),
+  )
   return {
     ...honest(scenario),
     ...{ powers: [1, 1, 1, 1], observers: 0, newcomers: 0, setWishes: [], lateUpgrades: [], healMs },
+    ...(isEarly ? { operators: { mayDecide: true } } : {}),
     clockOffsetsMs: [0, 0, 0, 0],
     settings: { ...scenario.settings, emptyBlockIntervalMs: 0 },
     faults: [
@@ -265,6 +272,7 @@ const named = {
   fork: withFork,
   'era borders': withEraBorders,
   'flipped bits': withFlippedBits,
+  'loss in turn': withLossInTurn,
   'standby and repair': withStandbyRepair,
 }
 

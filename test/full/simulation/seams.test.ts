@@ -10,6 +10,7 @@ const reaches: Readonly<Record<simulation.SeamName, readonly Mark[]>> = {
   fork: ['a node met two final blocks of one height'],
   'era borders': ['a node joined at an era', 'a node reached the block of its checkpoint'],
   'flipped bits': ['a running node asked peers for a damaged block'],
+  'loss in turn': ['an empty block was made for a validator that waited for its height'],
   'standby and repair': ['a repair read a block from the damaged database'],
 }
 /** Changes of the code move what a seed reaches, so the test tries others too. */
