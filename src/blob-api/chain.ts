@@ -45,7 +45,8 @@ export class BlobChain {
   /** @throws RpcError where there is no such block yet, or this node has let it go. */
   async block(height: number): Promise<BlockView> {
     const kept = this.#kept.get(height)
-    if (kept !== undefined) return kept
+    // A proof of a pruned block cannot be made, even if the block is still in memory.
+    if (kept !== undefined && height >= this.#ports.firstHeight()) return kept
     const tip = this.#ports.tipHeight()
     if (height > tip) throw fromTheFuture(tip, height)
     const view = await this.#ports.block(height)

@@ -106,8 +106,8 @@ function openLast(
   })
   if (!opened.ok) return undefined
   const { places, rest } = opened.value
-  const isInWindow = places.every(
-    (place) => place.height <= height && place.height >= height - pieceWindowBlocks,
-  )
+  // Genesis has no messages, and would pass for a pruned block on every node.
+  const oldest = Math.max(1, height - pieceWindowBlocks)
+  const isInWindow = places.every((place) => place.height >= oldest && place.height <= height)
   return isInWindow && places.length * bytesForPiece <= rest.length ? opened.value : undefined
 }

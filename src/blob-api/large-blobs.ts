@@ -54,7 +54,10 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
   let blockHeight = 0
   let view: Awaited<ReturnType<BlobPorts['block']>>
   for (const place of await ports.messagePlaces(ids, height)) {
-    if (place === undefined || place.height < oldest) return undefined
+    // Before the first era a piece may stand in any block, also in one whose ids this node has pruned.
+    const first = ports.firstHeight()
+    if (place === undefined && oldest === undefined && first > 1) throw belowTail(first - 1, first)
+    if (place === undefined || place.height < (oldest ?? 1)) return undefined
     if (blockHeight !== place.height) {
       budget.leftBytes -= blockCostBytes
       if (budget.leftBytes < 0) return undefined
@@ -72,8 +75,12 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
   return data.length > maxBlobBytes ? undefined : data
 }
 
-/** With eras some nodes do not know older messages. Those that made lists sent them right after the pieces. */
-async function oldestPiece(ports: Pick<BlobPorts, 'validatorSet'>, height: Height): Promise<Height> {
+/** With eras some nodes do not know older messages. Those that made lists sent them right after the pieces. Undefined
+ *  before the first era. */
+async function oldestPiece(
+  ports: Pick<BlobPorts, 'validatorSet'>,
+  height: Height,
+): Promise<Height | undefined> {
   const { eraBlocks, firstEra } = (await ports.validatorSet(height))?.set ?? { eraBlocks: 0, firstEra: 0 }
-  return eraBlocks === 0 || height < firstEra ? 1 : height - pieceWindowBlocks
+  return eraBlocks === 0 || height < firstEra ? undefined : height - pieceWindowBlocks
 }

@@ -101,9 +101,8 @@ export class BlobChain {
     return { full, again: others[0], pruned: others[1] }
   }
 
-  /** The last node prunes all blocks below a height, of which it still knows the ids. */
-  async prune(whole: number): Promise<void> {
-    const ids = Math.max(1, whole - eraBlocks)
+  /** The last node prunes all blocks below `whole`. It still knows the ids of those from `ids` on. */
+  async prune(whole: number, ids = Math.max(1, whole - eraBlocks)): Promise<void> {
     for await (const _ of this.#pruned.prune({ whole, ids }));
   }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { lastNamespaceOf } from '../../../src/blob-api/cut-blobs.ts'
+import { lastMessageOf, lastNamespaceOf } from '../../../src/blob-api/cut-blobs.ts'
 import { listNamespaceOf, listOfPieces, pieceNamespaceOf } from '../../../src/blob-api/large-blobs.ts'
 import { messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
@@ -159,4 +159,60 @@ test('each block shows the same blobs for ever, whatever comes later, on all nod
     }),
     { numRuns: 6, endOnFailure: true, examples: [[knownSteps]] },
   )
+})
+
+test("a stranger's last message that names places without a message hides no blob", async () => {
+  const chain = await BlobChain.create({ maxMessageBytes })
+  const [{ id } = assert.fail()] = chain.sent
+  const heights = [0, 1, chain.height + 1, chain.height + 2]
+  chain.send([
+    { namespace: name, data: Buffer.from('a=1'), timestamp: 0 },
+    ...heights.map((height) => ({
+      namespace: lastNamespaceOf(name),
+      data: lastMessageOf([{ id, height, index: 2 ** 32 - 1 }], Buffer.alloc(1_024)),
+      timestamp: 0,
+    })),
+  ])
+  await chain.addBlock()
+  const { full, again, pruned } = await chain.ask('blob.GetAll', chain.height, [rollup])
+  assert.equal((full as BlobJson[])[0]?.data, btoa('a=1'), String(full))
+  assert.deepEqual([again, pruned], [full, full])
+})
+
+test('a node that no longer knows the piece of a list from before the eras says so', async () => {
+  const piece = { namespace: pieceNamespaceOf(name), data: Buffer.from('a=1'), timestamp: 0 }
+  const others = (from: number) =>
+    Array.from({ length: 50 }, (_, at) => ({ data: Buffer.of(1), timestamp: from + at }))
+  const chain = await BlobChain.create({ maxMessageBytes })
+  for (const messages of [[piece, ...others(0)], others(100), others(200)]) {
+    chain.send(messages)
+    await chain.addBlock()
+  }
+  const list = listOfPieces([messageIdOf(piece, sha256)])
+  chain.send([{ namespace: listNamespaceOf(name), data: list, timestamp: 0 }])
+  await chain.addBlock()
+  const { height } = chain
+  await chain.prune(height, height - 1)
+  const { full, pruned } = await chain.ask('blob.GetAll', height, [rollup])
+  assert.equal((full as BlobJson[])[0]?.data, btoa('a=1'))
+  assert.equal(pruned, `requested header (${height - 1}) is below Tail (${height})`)
+})
+
+test('a block has the same proof after its message came again', async () => {
+  const chain = await BlobChain.create({ maxMessageBytes })
+  const height = await chain.call<number>('blob.Submit', [{ namespace: rollup, data: btoa('a=1') }])
+  const [blob] = await chain.call<BlobJson[]>('blob.GetAll', height, [rollup])
+  const answers = () =>
+    Promise.all([
+      chain.ask('blob.GetProof', height, rollup, blob?.commitment),
+      chain.ask('blob.Included', height, rollup, null, blob?.commitment),
+    ])
+  const first = await answers()
+  assert(Array.isArray(first[0].full), String(first[0].full))
+  const { message } = chain.sent.at(-1) ?? assert.fail()
+  for (let block = 0; block < 3 * eraBlocks; block += 1) await chain.addBlock()
+  chain.send([message])
+  await chain.addBlock()
+  assert.deepEqual(await chain.call('blob.GetAll', chain.height, [rollup]), [blob], 'it came again')
+  assert.deepEqual(await answers(), first)
 })
