@@ -1,6 +1,5 @@
 // Finds the id of a request that is too large to be kept. Clients match an answer with its request by the id, and send the
 // same again if they find none.
-import type { RequestId } from './rpc.ts'
 
 const [quote, backslash] = [0x22, 0x5c]
 const opening = new Set([0x5b, 0x7b])
@@ -26,10 +25,10 @@ export class LargeRequest {
     return this
   }
 
-  /** Undefined if there is none, as in a list of requests. */
-  get id(): RequestId | undefined {
+  /** JSON text of the id. Undefined if there is none, as in a list of requests. */
+  get id(): string | undefined {
     const text = Buffer.from(this.#outline).toString()
-    return /"id"\s*:\s*("(?:[^"\\]|\\.)*"|-?\d+)/.exec(text)?.[1]
+    return /"id"\s*:\s*("(?:[^"\\]|\\.)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)/.exec(text)?.[1]
   }
 
   #read(byte: number): void {

@@ -1,6 +1,7 @@
 // The methods of the blob API, by name. Each takes its parameters by place, as the API has them. Those in `channels` give a
 // stream of values, for which a client needs a WebSocket.
 
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Height } from '../types/index.ts'
 import { type Blob, BlobChain } from './chain.ts'
 import {
@@ -32,6 +33,7 @@ type Channel = (call: Call) => AsyncIterable<unknown>
 
 const maxNamespaces = 100
 const maxHeaders = 500
+const readinessPollMs = 100
 
 export class Methods {
   readonly #ports: BlobPorts
@@ -101,7 +103,7 @@ export class Methods {
       'blob.Submit': (call) => this.#submissions.submit(call.params[0], call),
       'blob.Get': async ({ params }) => blobJson(await find(params)),
       'blob.GetAll': async ({ params: [height, namespaces] }) => {
-        const wanted = listOf(namespaces, 'namespaces', maxNamespaces).map((each, at) =>
+        const wanted = listOf(namespaces ?? [], 'namespaces', maxNamespaces).map((each, at) =>
           namespaceOf(each, `namespace ${at}`),
         )
         return blobsJson(await chain.blobs(heightOf(height), wanted))
@@ -137,11 +139,18 @@ export class Methods {
       'header.NetworkHead': head,
       'header.Tail': () => this.#header(this.#ports.firstHeight()),
       'header.SyncState': () => this.#syncState(),
-      'header.SyncWait': async ({ signal }) => {
-        for await (const _ of this.#tips(signal)) if (this.#ports.readiness().isReady) break
-        return null
-      },
+      'header.SyncWait': ({ signal }) => this.#untilReady(signal),
     }
+  }
+
+  /** Looks again and again, because on an idle chain a node becomes ready without a new block. */
+  async #untilReady(signal: AbortSignal): Promise<null> {
+    while (!this.#ports.readiness().isReady) {
+      await pause(readinessPollMs, undefined, { signal }).catch(() => {
+        throw new RpcError('the wait ended before the node had all blocks')
+      })
+    }
+    return null
   }
 
   async #header(height: number): Promise<unknown> {

@@ -20,7 +20,9 @@ export function byPlace(method: string, params: unknown): readonly unknown[] {
   if (params === undefined || params === null) return []
   if (Array.isArray(params)) return params
   if (typeof params !== 'object') throw wrongParams('params: a list or an object is needed')
-  const known = names[method] ?? []
+  // Other methods take no parameters, or are answered by the reason why there is no such method.
+  const known = Object.hasOwn(names, method) ? names[method] : undefined
+  if (known === undefined) return []
   const other = Object.keys(params).find((name) => !known.includes(name))
   if (other !== undefined) throw wrongParams(`params: ${method} has no "${other}", but ${known.join(', ')}`)
   return known.map((name) => (params as Record<string, unknown>)[name])

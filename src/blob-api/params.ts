@@ -9,6 +9,8 @@ export function bytesOf(value: unknown, at: string): Uint8Array {
 }
 
 export function heightOf(value: unknown, at = 'height'): number {
+  // Heights have 64 bits in Celestia, and no chain is that high yet.
+  if (typeof value === 'bigint' && value > 0n && value < 2n ** 64n) return Number(value)
   // Clients of header.* write some heights as text.
   const height = typeof value === 'string' && /^\d{1,16}$/.test(value) ? Number(value) : value
   if (typeof height === 'number' && Number.isSafeInteger(height) && height >= 0) return height

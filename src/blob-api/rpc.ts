@@ -1,6 +1,7 @@
 // JSON-RPC 2.0 requests: reads them, calls their methods, and writes the responses as text.
 import { weighJson } from '../codec/index.ts'
-import { RpcError, rpcCodes } from './errors.ts'
+import { overSizeLimit, RpcError, rpcCodes } from './errors.ts'
+import { LargeRequest } from './large-request.ts'
 import type { Call, Methods } from './methods.ts'
 import { byPlace } from './named-params.ts'
 
@@ -24,21 +25,36 @@ const maxBatchedRequests = 100
 /** Id in the response to a request that could not be read. */
 export const noId = 'null'
 
-/** @throws RpcError */
-export function parseRequests(text: string): unknown {
-  const { excess } = weighJson(Buffer.from(text), maxParts)
-  if (excess !== undefined) throw new RpcError(`the request is too much at once: ${excess}`, rpcCodes.parse)
+/** A request or a list of them, or the response to a text that has too much in it. @throws RpcError if it is not JSON. */
+export function parseRequests(bytes: Buffer): { readonly value: unknown } | { readonly response: string } {
+  const { excess } = weighJson(bytes, maxParts)
+  if (excess !== undefined) return { response: overSizeText(bytes, excess) }
   try {
-    return JSON.parse(text, withLargeNumbers)
+    return { value: JSON.parse(bytes.toString(), withAllDigits) }
   } catch {
     throw new RpcError('the request is not JSON', rpcCodes.parse)
   }
 }
 
-/** Keeps all digits of whole numbers. */
-function withLargeNumbers(_key: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
-  const isCut = typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source)
-  return isCut ? BigInt(source) : value
+/** The response to a request that is too large to be parsed. */
+export function overSizeText(bytes: Uint8Array, reason: string): string {
+  return errorText(new LargeRequest().add(bytes).id ?? noId, new RpcError(`${overSizeLimit}: ${reason}`))
+}
+
+/** A number as the client wrote it. */
+class WrittenNumber {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
+/** Keeps all digits of ids and of whole numbers. */
+function withAllDigits(key: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
+  if (typeof value !== 'number') return value
+  if (key === 'id') return new WrittenNumber(source)
+  return !Number.isSafeInteger(value) && /^-?\d{1,40}$/.test(source) ? BigInt(source) : value
 }
 
 /** @throws RpcError */
@@ -52,6 +68,7 @@ export function requestOf(value: unknown): RpcRequest {
 
 /** Undefined unless the value can be an id. */
 export function idText(id: unknown): RequestId | undefined {
+  if (id instanceof WrittenNumber) return id.text
   if (typeof id === 'bigint') return String(id)
   return typeof id === 'string' || typeof id === 'number' || id === null ? JSON.stringify(id) : undefined
 }
@@ -68,12 +85,32 @@ export async function respondToAll(
   onFailure: OnFailure,
 ): Promise<string | undefined> {
   if (!Array.isArray(value)) return respond(methods, value, context, onFailure)
-  if (value.length === 0 || value.length > maxBatchedRequests)
+  if (!isBatch(value))
     return errorText(
       noId,
       new RpcError(`1 to ${maxBatchedRequests} requests are allowed at a time`, rpcCodes.request),
     )
-  const responses = await Promise.all(value.map((each) => respond(methods, each, context, onFailure)))
+  return listText(await Promise.all(value.map((each) => respond(methods, each, context, onFailure))))
+}
+
+/** The same error for a request, or for each of a list; undefined if no response is due. */
+export function refusalText(value: unknown, error: unknown): string | undefined {
+  return isBatch(value)
+    ? listText(value.map((each) => refusalOfOne(each, error)))
+    : refusalOfOne(value, error)
+}
+
+function refusalOfOne(request: unknown, error: unknown): string | undefined {
+  const { id, method } = fieldsOf(request)
+  const isNotification = id === undefined && typeof method === 'string'
+  return errorText(isNotification ? undefined : (idText(id) ?? noId), error)
+}
+
+function isBatch(value: unknown): value is unknown[] {
+  return Array.isArray(value) && value.length >= 1 && value.length <= maxBatchedRequests
+}
+
+function listText(responses: readonly (string | undefined)[]): string | undefined {
   const due = responses.filter((response) => response !== undefined)
   return due.length === 0 ? undefined : `[${due.join()}]`
 }
@@ -91,9 +128,7 @@ async function respond(
     return resultText(request.id, result)
   } catch (error) {
     if (!(error instanceof RpcError)) onFailure(error, request?.method ?? '')
-    const { id, method } = fieldsOf(value)
-    const isNotification = id === undefined && typeof method === 'string'
-    return errorText(isNotification ? undefined : (idText(id) ?? noId), error)
+    return refusalOfOne(value, error)
   }
 }
 

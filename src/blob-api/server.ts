@@ -145,7 +145,9 @@ export class BlobServer {
       const signal = AbortSignal.any([gone.signal, this.#closing.signal])
       const context = { address: request.socket.remoteAddress ?? '', signal }
       const { onFailure } = this.#options
-      const text = await respondToAll(this.#methods, parseRequests(body.text), context, onFailure)
+      const parsed = parseRequests(body.bytes)
+      if ('response' in parsed) return void send(200, parsed.response)
+      const text = await respondToAll(this.#methods, parsed.value, context, onFailure)
       if (text === undefined) response.writeHead(204).end()
       else send(200, text)
     } catch (error) {
@@ -155,7 +157,7 @@ export class BlobServer {
   }
 
   /** Reads a body to its end even if it is refused, because clients read the reply only then. */
-  async #readBody(request: IncomingMessage): Promise<{ text: string } | { refusal: RpcError; id: string }> {
+  async #readBody(request: IncomingMessage): Promise<{ bytes: Buffer } | { refusal: RpcError; id: string }> {
     const { maxBodyBytes } = this.#options
     const refused = new LargeRequest()
     const parts: Buffer[] = []
@@ -178,9 +180,7 @@ export class BlobServer {
         for (const kept of parts.splice(0)) refused.add(kept)
         refused.add(part)
       }
-      return refusal === undefined
-        ? { text: Buffer.concat(parts).toString() }
-        : { refusal, id: refused.id ?? noId }
+      return refusal === undefined ? { bytes: Buffer.concat(parts) } : { refusal, id: refused.id ?? noId }
     } finally {
       this.#bodyBytes -= keptBytes
     }

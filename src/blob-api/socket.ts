@@ -1,18 +1,19 @@
 // One client's WebSocket. Calls run side by side, each answered when it is done. A subscription is a channel in the way of
-// go-jsonrpc: the response names it, `xrpc.ch.val` brings each value, and `xrpc.cancel` with the request's id ends it. The
-// next value is made when the connection has taken the one before, so a slow client costs no memory.
+// go-jsonrpc: the response names it, `xrpc.ch.val` brings each value, and `xrpc.cancel` with the request's id ends it.
+// Clients in Rust call `Unsubscribe` with the channel instead. The next value is made when the connection has taken the one
+// before, so a slow client costs no memory.
 import type { RawData, WebSocket } from 'ws'
-import { overSizeLimit, RpcError, rpcCodes } from './errors.ts'
-import { LargeRequest } from './large-request.ts'
+import { RpcError, rpcCodes } from './errors.ts'
 import type { Methods } from './methods.ts'
 import {
   errorText,
   idText,
-  noId,
   type OnFailure,
+  overSizeText,
   parseRequests,
   type RequestId,
   type RpcRequest,
+  refusalText,
   requestOf,
   respondToAll,
   resultText,
@@ -34,6 +35,8 @@ export class ClientSocket {
   readonly #socket: WebSocket
   readonly #options: SocketOptions
   readonly #running = new Map<RequestId | symbol, AbortController>()
+  /** Subscriptions by their channels' numbers. Each is also among the running calls. */
+  readonly #channels = new Map<unknown, AbortController>()
   #channelCount = 0
 
   constructor(socket: WebSocket, options: SocketOptions) {
@@ -49,24 +52,34 @@ export class ClientSocket {
 
   async #take(data: RawData): Promise<void> {
     const bytes = Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data as Buffer)
-    const { maxBodyBytes, maxCalls, methods, onFailure, address } = this.#options
-    if (bytes.length > maxBodyBytes) {
-      const reason = `${overSizeLimit}: a request has at most ${maxBodyBytes} bytes`
-      return this.#send(errorText(new LargeRequest().add(bytes).id ?? noId, new RpcError(reason)))
-    }
+    const { maxBodyBytes } = this.#options
+    if (bytes.length > maxBodyBytes)
+      return this.#send(overSizeText(bytes, `a request has at most ${maxBodyBytes} bytes`))
     let value: unknown
     let request: RpcRequest | undefined
     try {
-      value = parseRequests(bytes.toString())
+      const parsed = parseRequests(bytes)
+      if ('response' in parsed) return this.#send(parsed.response)
+      value = parsed.value
       request = Array.isArray(value) ? undefined : requestOf(value)
     } catch (error) {
-      // The answer to a request that can be read tells what is wrong with it.
-      if (value === undefined) return this.#send(errorText(noId, error))
+      return this.#send(refusalText(value, error))
     }
     if (request?.method === 'xrpc.cancel') return this.#running.get(idText(request.params[0]) ?? '')?.abort()
+    if (request !== undefined && /^(blob|header)\.Unsubscribe$/.test(request.method)) {
+      const channel = this.#channels.get(request.params[0])
+      channel?.abort()
+      return this.#send(resultText(request.id, channel !== undefined))
+    }
+    return this.#run(value, request)
+  }
+
+  /** @param request undefined for a list of requests. */
+  async #run(value: unknown, request: RpcRequest | undefined): Promise<void> {
+    const { maxCalls, methods, onFailure, address } = this.#options
     if (this.#running.size >= maxCalls) {
       const reason = `at most ${maxCalls} calls run at a time on one connection`
-      return this.#send(errorText(request?.id ?? noId, new RpcError(reason, rpcCodes.request)))
+      return this.#send(refusalText(value, new RpcError(reason, rpcCodes.request)))
     }
     const running = new AbortController()
     const id = request?.id
@@ -78,7 +91,8 @@ export class ClientSocket {
       const values = request && methods.channel({ ...request, ...call })
       if (request === undefined || values === undefined)
         await this.#send(await respondToAll(methods, value, call, onFailure))
-      else await this.#stream(request, values, running.signal)
+      // Without an id nobody would learn the channel's number, or could cancel it.
+      else if (id !== undefined) await this.#stream(request, values, running)
     } catch (error) {
       if (!(error instanceof RpcError)) onFailure(error, request?.method ?? '')
       await this.#send(errorText(id, error))
@@ -90,19 +104,21 @@ export class ClientSocket {
   async #stream(
     { id, method }: RpcRequest,
     values: AsyncIterable<unknown>,
-    signal: AbortSignal,
+    running: AbortController,
   ): Promise<void> {
     const channel = ++this.#channelCount
+    this.#channels.set(channel, running)
     await this.#send(resultText(id, channel))
     try {
       for await (const value of values) {
-        if (signal.aborted) break
+        if (running.signal.aborted) break
         await this.#notify('xrpc.ch.val', [channel, value])
       }
     } catch (error) {
       // Otherwise it reached a blob that this node has pruned.
       if (!(error instanceof RpcError)) this.#options.onFailure(error, method)
     }
+    this.#channels.delete(channel)
     await this.#notify('xrpc.ch.close', [channel])
   }
 

@@ -56,8 +56,11 @@ export class BlobSubmissions {
     blobs: unknown,
     { address, signal }: { readonly address: string; readonly signal: AbortSignal },
   ): Promise<number> {
-    const items = listOf(blobs, 'blobs', this.#ports.limits().maxBatchMessages)
+    const items = listOf(blobs ?? [], 'blobs', Number.POSITIVE_INFINITY)
     if (items.length === 0) throw new RpcError(noBlobs)
+    const { maxBatchMessages } = this.#ports.limits()
+    if (items.length > maxBatchMessages)
+      throw new RpcError(`${overSizeLimit}: a call has at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
     const wait = { address, end: AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)]) }
     const parts: Part[] = []

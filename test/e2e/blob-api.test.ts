@@ -10,9 +10,9 @@ import { BlobClient, blobNamespace, blobOf, FrameSocket, requestOf } from '../su
 
 const rollup = blobNamespace('rollup')
 
-async function aServer(test: TestContext) {
+async function aServer(test: TestContext, { maxBodyBytes = 10_000 } = {}) {
   const node = new FakeNode()
-  const options = { maxBodyBytes: 10_000, maxConnections: 10, corsOrigins: ['https://page.example'] }
+  const options = { maxBodyBytes, maxConnections: 10, corsOrigins: ['https://page.example'] }
   const server = new BlobServer(node, { ...options, onFailure: (error) => assert.fail(String(error)) })
   const { host, port } = await server.listen({ host: '127.0.0.1', port: 0 })
   test.after(() => server.close())
@@ -76,7 +76,7 @@ test('requests are answered under their own ids, if they have one', async (t) =>
   const large = '18446744073709551615'
   const ask = (id: string, method = 'header.SyncWait') => `{"jsonrpc":"2.0",${id}"method":"${method}"}`
   const answer = (id: string) => `{"jsonrpc":"2.0","id":${id},"result":null}`
-  for (const id of [large, '"a\\"1"', 'null', '0'])
+  for (const id of [large, '"a\\"1"', '""', 'null', '0', '-1', '1.0', '9007199254740993.5', '1e400'])
     assert.deepEqual(await post(ask(`"id":${id},`)), { status: 200, text: answer(id) })
   for (const method of ['header.SyncWait', 'nothing', 'blob.Get'])
     assert.deepEqual(await post(ask('', method)), { status: 204, text: '' }, `${method} without an id`)
@@ -180,4 +180,73 @@ test('text that is no JSON-RPC is refused, and the address says what it is', asy
   assert.equal(second?.error?.code, -32_601)
   const greeting = await (await fetch(address)).text()
   assert.match(greeting, /no data availability sampling: every node holds all data/)
+})
+
+/** Asks by HTTP and by WebSocket, and returns the answer that both give. */
+async function bothWays(test: TestContext, address: string) {
+  const socket = await FrameSocket.open(address)
+  test.after(() => socket.close())
+  return async (body: string) => {
+    socket.send(body)
+    const answer = await (await fetch(address, { method: 'POST', body })).json()
+    assert.deepEqual(await socket.next(), answer)
+    return answer as { id: unknown; error?: { code: number; message: string } }
+  }
+}
+
+test('too many blobs are over the size limit, so that a rollup sends fewer', async (t) => {
+  const { node, address } = await aServer(t, { maxBodyBytes: 12_000_000 })
+  const ask = await bothWays(t, address)
+  // The larger request is refused before it is parsed.
+  for (const count of [node.limits().maxBatchMessages + 1, 40_000]) {
+    const { id, error } = await ask(requestOf('blob.Submit', [Array(count).fill(blobOf(rollup, 'a'))], 7))
+    assert.equal(id, 7)
+    assert.match(String(error?.message), /^blob: over size limit/)
+  }
+})
+
+test('odd parameters get the error of their method, under the id of the request', async (t) => {
+  const ask = await bothWays(t, (await aServer(t)).address)
+  for (const [method, params, expected] of [
+    ['nothing', '{"height":1}', /^-32601 /],
+    ['constructor', '{"height":1}', /^-32601 /],
+    ['share.GetRange', '{"height":1}', /no data availability sampling/],
+    ['blob.GetCommitmentProof', '{"height":1}', /no data availability sampling/],
+    ['blob.Get', '"text"', /^-32602 /],
+    ['blob.GetAll', `[18446744073709551615,["${rollup}"]]`, /from the future/],
+    ['header.GetByHeight', '[18446744073709551616]', /^-32602 /],
+    // Go writes an empty list as null.
+    ['blob.Submit', '[null,null]', /no blobs provided/],
+  ] as const) {
+    const { id, error } = await ask(`{"jsonrpc":"2.0","id":7,"method":"${method}","params":${params}}`)
+    assert.equal(id, 7, method)
+    assert.match(`${error?.code} ${error?.message}`, expected)
+  }
+})
+
+test('a subscription ends by Unsubscribe, and none begins without an id', async (t) => {
+  const { node, address } = await aServer(t)
+  const socket = await FrameSocket.open(address)
+  t.after(() => socket.close())
+  socket.send(JSON.stringify({ jsonrpc: '2.0', method: 'blob.Subscribe', params: [rollup] }))
+  socket.send(requestOf('blob.Subscribe', [rollup], 7))
+  assert.deepEqual(await socket.next(), { jsonrpc: '2.0', id: 7, result: 1 })
+  socket.send(requestOf('blob.Unsubscribe', [1], 8))
+  assert.deepEqual(await socket.next(), { jsonrpc: '2.0', id: 8, result: true })
+  assert.deepEqual(await socket.next(), { jsonrpc: '2.0', method: 'xrpc.ch.close', params: [1] })
+  node.finalise()
+  socket.send(requestOf('header.Unsubscribe', [1], 9))
+  assert.deepEqual(await socket.next(), { jsonrpc: '2.0', id: 9, result: false })
+  assert.equal(node.listenerCount, 1)
+})
+
+test('calls beyond the limit of a connection are refused under their ids, if they have one', async (t) => {
+  const socket = await FrameSocket.open((await aServer(t)).address)
+  t.after(() => socket.close())
+  for (let id = 1; id <= 100; id += 1) socket.send(requestOf('header.WaitForHeight', [9], id))
+  const notification = '{"jsonrpc":"2.0","method":"header.LocalHead"}'
+  socket.send(notification)
+  socket.send(`[${notification},${requestOf('header.LocalHead', [], 101)}]`)
+  const error = { code: -32_600, message: 'at most 100 calls run at a time on one connection' }
+  assert.deepEqual(await socket.next(), [{ jsonrpc: '2.0', id: 101, error }])
 })

@@ -197,3 +197,13 @@ test('a call whose blobs came into two blocks, since a stranger sent one of them
     ['a=1', 'b=2'],
   )
 })
+
+test('the wait for all blocks ends when the node is ready, also without a new block, and fails if it is cut short', async (t) => {
+  const { node, call } = methodsOf(t)
+  const readiness = t.mock.method(node, 'readiness', () => ({ isReady: false }))
+  const cut = { method: 'header.SyncWait', params: [], address: '', signal: AbortSignal.abort() }
+  await assert.rejects(new Methods(node).answer(cut), /ended before the node had all blocks/)
+  const wait = call('header.SyncWait')
+  readiness.mock.restore()
+  assert.equal(await wait, null)
+})
