@@ -5,7 +5,15 @@ import { demandDuration } from './durations.ts'
 import { ClientError } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
-import { headersPath, limitText, namespacePaths, type Paths, setsPath } from './paths.ts'
+import {
+  headersPath,
+  limitText,
+  type MessageProofOptions,
+  messageProofPath,
+  namespacePaths,
+  type Paths,
+  setsPath,
+} from './paths.ts'
 import {
   type BlockJson,
   type BlockReply,
@@ -75,15 +83,32 @@ export class Client {
     return poolFromJson(await this.#get<PoolJson>(`/v1/pool?limit=${limitText(limit)}`, 'messages'))
   }
 
-  /** State of a message; undefined if no node knows it. */
-  message(id: string): Promise<MessageState | undefined> {
-    return this.#message(id, 0)
+  /** State of a message; undefined if no node knows it. With eras a message can stand in several blocks: the place is the
+   *  newest one, or that in the block at `height`; undefined if this block does not have it. */
+  async message(
+    id: string,
+    { height }: { readonly height?: number | undefined } = {},
+  ): Promise<MessageState | undefined> {
+    if (height === undefined) return this.#message(id, 0)
+    const reply = await requestJson(this.#http, {
+      path: `/v1/messages/${id}?height=${height}`,
+      isElsewhereAsked: true,
+    })
+    if (reply.status === 404) return undefined
+    const state = bodyOf<MessageState>(reply, 'state')
+    if (state.height === height) return state
+    const { node, status } = reply
+    throw new ClientError('bad-reply', `${node} is too old to look for a message in one block`, {
+      node,
+      status,
+    })
   }
 
   /** Proof of a final message's place, as the node sent it; undefined if the message is not final. With `withTrie` it
-   *  also proves that the latest trie has the message's data. `VerifiedClient` verifies such proofs. */
-  proof(id: string, { withTrie = false } = {}): Promise<unknown> {
-    return this.#getIfThere({ path: `/v1/messages/${id}/proof${withTrie ? '?trie=true' : ''}` })
+   *  also proves that the latest trie has the message's data. With `height` it proves the place in that block, and not
+   *  the newest. `VerifiedClient` verifies such proofs. */
+  proof(id: string, options: MessageProofOptions = {}): Promise<unknown> {
+    return this.#getIfThere({ path: messageProofPath(id, options) })
   }
 
   /** Proof of all messages of a namespace in consecutive blocks. It may end before `limit` blocks. Undefined if block

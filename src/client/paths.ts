@@ -15,6 +15,19 @@ export function setsPath(after: number): string {
   return `/v1/validators/sets?after=${after}`
 }
 
+export interface MessageProofOptions {
+  /** Also proves that the latest trie has the message's data. */
+  readonly withTrie?: boolean | undefined
+  /** The block that is meant. By default the newest that has the message: with eras it can stand in several. */
+  readonly height?: number | undefined
+}
+
+/** Path of the proof of a message's place. */
+export function messageProofPath(id: string, { withTrie, height }: MessageProofOptions): string {
+  const query = [...(withTrie ? ['trie=true'] : []), ...(height === undefined ? [] : [`height=${height}`])]
+  return `/v1/messages/${id}/proof${query.length === 0 ? '' : `?${query.join('&')}`}`
+}
+
 export interface Paths {
   readonly path: string
   /** The same path on nodes that do not know `path` yet. */

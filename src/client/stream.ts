@@ -44,6 +44,8 @@ export async function* followBlocks(
   let idle = 0
   /** Consecutive nodes that have pruned the next block. */
   let pruned = 0
+  /** The last failure of a node that may have it. */
+  let lastError: ClientError | undefined
   for (let turn = 0; !isAborted(signal); turn++) {
     const node = nodes[turn % nodes.length] ?? ''
     let retryMs = retryDefaultMs
@@ -88,8 +90,10 @@ export async function* followBlocks(
       if (error.code === 'refused' && (pruned === 0 || pruned >= nodes.length)) throw error
       failures += 1
       if (error.code === 'bad-reply') unreadable += 1
-      const mayPass = isPassing(error, hasAnswered) && http.now() - startedAt < http.busyTimeoutMs
-      if (!hasAnswered && failures >= nodes.length && !mayPass) throw error
+      if (pruned === 0) lastError = error
+      const reason = lastError ?? error
+      const mayPass = isPassing(reason, hasAnswered) && http.now() - startedAt < http.busyTimeoutMs
+      if (!hasAnswered && failures >= nodes.length && !mayPass) throw reason
       if (unreadable >= nodes.length) throw error
     }
     idle += 1

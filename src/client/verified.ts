@@ -23,7 +23,13 @@ import { ClientError, demandChain, isPruned } from './errors.ts'
 import { type ProvenGroup, verifyGroup } from './group.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
 import { KnownSets } from './known-sets.ts'
-import { headersPath, namespacePaths, type Paths } from './paths.ts'
+import {
+  headersPath,
+  type MessageProofOptions,
+  messageProofPath,
+  namespacePaths,
+  type Paths,
+} from './paths.ts'
 import { duplicatesOf, messageToJson, type OutgoingMessage } from './replies.ts'
 import { mayHaveArrived } from './unreachable.ts'
 import { askUntil } from './waiting.ts'
@@ -76,22 +82,36 @@ export class VerifiedClient {
     return this.#http.nodes
   }
 
-  /** The place of a final message; undefined if no node has it as final. */
-  message(id: string, { withTrie = false } = {}): Promise<Answer<ProvenMessage> | undefined> {
-    const path = `/v1/messages/${id}/proof${withTrie ? '?trie=true' : ''}`
-    return this.#ask({ path }, (proof) => verifyFinality({ trust: this.trust, proof, id }))
+  /** The place of a final message; undefined if no node has it as final. With eras a message can stand in several blocks:
+   *  `height` asks for the place in that one, and is undefined if no node proves it there. */
+  message(id: string, options: MessageProofOptions = {}): Promise<Answer<ProvenMessage> | undefined> {
+    const { height } = options
+    return this.#ask<ProvenMessage>({ path: messageProofPath(id, options) }, (proof) => {
+      const verdict = verifyFinality({ trust: this.trust, proof, id })
+      if (!verdict.ok || height === undefined || verdict.block.header.height === height) return verdict
+      return { ok: false, reason: 'other-block', detail: `it is of block ${verdict.block.header.height}` }
+    })
   }
 
   /** Messages that one final block holds next to each other, in the order of `ids`, as those of a group are; undefined if
-   *  no node has all of them as final.
+   *  no node has all of them as final. With `height` only that block counts; it is needed once all of them were sent again
+   *  in later eras.
    *  @throws ClientError if they are final in other places. */
-  async group(ids: readonly string[]): Promise<ProvenGroup | undefined> {
-    const proofs: unknown[] = []
+  async group(
+    ids: readonly string[],
+    { height }: { readonly height?: number | undefined } = {},
+  ): Promise<ProvenGroup | undefined> {
+    const places: Answer<ProvenMessage>[] = []
     for (const id of ids) {
-      const proven = await this.message(id)
+      const proven = await this.message(id, { height })
       if (proven === undefined) return undefined
-      proofs.push(proven.proof)
+      places.push(proven)
     }
+    // Somebody may have sent some of them again in a later era.
+    const oldest = Math.min(...places.map(({ block }) => block.header.height))
+    const proofs: unknown[] = []
+    for (const { id, block, proof } of places)
+      proofs.push(block.header.height === oldest ? proof : ((await this.#proofAt(id, oldest)) ?? proof))
     const verdict = verifyGroup({ trust: this.trust, proofs, ids })
     if (verdict.ok) return verdict
     throw new ClientError('bad-proof', `these messages do not stand together: ${verdict.detail}`, {
@@ -168,6 +188,16 @@ export class VerifiedClient {
       }
     }
     throw failure
+  }
+
+  /** Undefined too if the nodes are too old to be asked by height. */
+  async #proofAt(id: string, height: number): Promise<unknown> {
+    try {
+      return (await this.message(id, { height }))?.proof
+    } catch (error) {
+      if (error instanceof ClientError && error.status === 400) return undefined
+      throw error
+    }
   }
 
   /** A stored position of another chain would be awaited in vain, or joined to this one. */

@@ -6,14 +6,15 @@ import type { MessageId } from '../../types/index.ts'
 import { jsonType, linesType } from '../body-type.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
-import { sinceKept } from './pruned.ts'
+import { demandKept, sinceKept } from './pruned.ts'
 import { type MessageInput, messageOfInput } from '../message-input.ts'
 import type { Accepted, MessageState } from '../ports.ts'
+import { patterns } from '../schemas/patterns.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
 import { hexHash, listOf, objectOf, ref } from '../schemas/shared.ts'
 import { submitLines } from '../streamed-messages.ts'
 import { registerMessageStates } from './message-states.ts'
-import { sendJson } from './replies.ts'
+import { heightOf, sendJson } from './replies.ts'
 
 export function registerMessageRoutes(scope: FastifyInstance, context: ApiContext): void {
   readJsonBodies(scope, context)
@@ -145,13 +146,33 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
     summary: 'Where a message is',
     tags: ['messages'],
     params: objectOf({ id: hexHash }),
+    querystring: {
+      type: 'object',
+      properties: {
+        height: {
+          type: 'string',
+          pattern: patterns.positive,
+          description:
+            'Its place in this block. By default the newest: in a chain with eras a message may come again after an era.',
+        },
+      },
+    },
     response: {
-      ...problems(['invalid-parameter', 'not-found']),
+      ...problems(['invalid-parameter', 'not-found', 'pruned']),
       200: json('Its state; with its place once it is final.', ref('MessageState')),
     },
   }
-  scope.get<{ Params: { id: string } }>('/v1/messages/:id', { schema }, async (request, reply) => {
+  type Route = { Params: { id: string }; Querystring: { height?: string } }
+  scope.get<Route>('/v1/messages/:id', { schema }, async (request, reply) => {
     const id = request.params.id as MessageId
+    if (request.query.height !== undefined) {
+      const height = heightOf(request.query.height)
+      demandKept(ports, height)
+      const [place] = height > ports.tipHeight() ? [] : await ports.messagePlaces([id], height)
+      if (place?.height !== height)
+        throw new ApiError('not-found', `This node knows no final message with this id in block ${height}.`)
+      return sendJson(reply, JSON.stringify({ id, state: 'final', ...place }))
+    }
     const [state] = await ports.messageStates([id])
     if (state === undefined || state.state === 'unknown') {
       throw new ApiError('not-found', `This node knows no message with this id${sinceKept(ports)}.`)

@@ -89,7 +89,8 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     demandChain(genesisHash, ports.status().genesisHash)
     const last = request.headers['last-event-id'] || lastEventId
     const start = startOf(last, from) ?? ports.tipHeight() + 1
-    demandKept(ports, start)
+    // Every node has genesis, but a stream from there needs block 1 too.
+    demandKept(ports, Math.max(1, start))
     if (!readers.hasRoom()) {
       const sentence = 'Too many clients follow this node already; try another, or again later.'
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })

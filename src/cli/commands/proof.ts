@@ -29,10 +29,7 @@ const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addProofCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" checks without any node')
-  noteIdleOptions(command, context, {
-    height: ['namespace', 'headers', 'sets', 'key'],
-    blocks: ['namespace', 'headers'],
-  })
+  noteIdleOptions(command, context, { blocks: ['namespace', 'headers'] })
   command
     .argument('[id]', 'id of a final message: proves its place')
     .addOption(nodeOption())
@@ -48,7 +45,7 @@ export function addProofCommand(program: Command, context: Context): void {
     .option('--sets', 'every change of the validators, which "diseq verify --sets" takes for later proofs')
     .option(
       '--height <height>',
-      'with --namespace, --headers and --sets: the first block; with --key: of which block the state is meant',
+      'with an id: the block that has it, by default the newest; with --namespace, --headers and --sets: the first block; with --key: of which block the state is meant',
       heightOption,
     )
     .option(
@@ -63,6 +60,8 @@ export function addProofCommand(program: Command, context: Context): void {
 async function printProof(id: string | undefined, options: Options, { terminal }: Context): Promise<void> {
   if (id === undefined && options.trie === true)
     terminal.note('--trie does nothing without the id of a message.')
+  if (options.evidence !== undefined && options.height !== undefined)
+    terminal.note('--height does nothing with --evidence.')
   const proof = await fetchProof(id, options)
   terminal.print(JSON.stringify(proof))
 }
@@ -79,7 +78,9 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     )
   }
   if (id !== undefined) {
-    const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true })
+    const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true, height })
+    if (height !== undefined)
+      return found ?? fail(`message ${id}: ${node} does not have it in block ${height}`)
     return found ?? fail(`message ${id}: ${await whyNotFinal(client, hashOf(id, 'id'), node)}`)
   }
   if (key !== undefined) {

@@ -24,6 +24,9 @@ test('410 with the first height that there is, for everything that is older', as
     '/v1/namespaces/a/blocks/3',
     '/v1/namespaces/a/blocks?from=3',
     '/v1/stream?from=3',
+    '/v1/stream?from=0&namespace=a',
+    `/v1/messages/${'ab'.repeat(32)}?height=3`,
+    `/v1/messages/${'ab'.repeat(32)}/proof?height=3`,
   ]) {
     const reply = await get(path)
     assert.equal(reply.statusCode, 410, path)

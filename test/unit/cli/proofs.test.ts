@@ -56,6 +56,13 @@ test('a proof is fetched, and verified offline in words', async () => {
   assert.match(out, /^trie +its data is in it after block 3$/m)
 })
 
+test('the proof of a message can be asked of one block', async () => {
+  assert.equal(await proofOf(id, '--height', '1'), await proofOf(id))
+  const { code, err } = await run(['proof', '--node', 'http://a', id, '--height', '3'])
+  assert.equal(code, 1)
+  assert.match(err, /^[^\n]*http:\/\/a does not have it in block 3$/)
+})
+
 test('an id may be in capitals and begin with 0x, and an address have quotes', async () => {
   const plain = await proofOf(id)
   assert.equal(await proofOf(`0X${id.toUpperCase()} `), plain)

@@ -7,8 +7,10 @@ const block = (height: number) => {
   return `id: ${height}\nevent: block\ndata: ${JSON.stringify(data)}\n\n`
 }
 
+type Script = string | number | Error | Response
+
 /** Nodes that answer each request for the stream with the next of their scripts, in small pieces. */
-function aClient(scripts: Record<string, (string | number | Error | Response)[]>) {
+function aClient(scripts: Record<string, Script[]>) {
   const asked: string[] = []
   const slept: number[] = []
   let nowMs = 0
@@ -230,4 +232,16 @@ test('goes to a node that has the old blocks, and ends where none has them', asy
   assert.deepEqual(await heightsOf(both.client, { from: 1 }, 2), [1, 2])
   const none = aClient({ 'http://a': [410], 'http://b': [410] })
   await assert.rejects(heightsOf(none.client, { from: 1 }, 1), { code: 'refused', status: 410 })
+})
+
+test('waits for a node behind a proxy that may have the old blocks, wherever it stands in the list', async () => {
+  for (const names of [
+    ['http://a', 'http://b'],
+    ['http://b', 'http://a'],
+  ]) {
+    const inOrder = (a: Script[], b: Script[]) =>
+      aClient(Object.fromEntries(names.map((name) => [name, name === 'http://a' ? a : b]))).client
+    assert.deepEqual(await heightsOf(inOrder([410, 410], [502, block(1)]), { from: 1 }, 1), [1])
+    await assert.rejects(heightsOf(inOrder([410], []), { from: 1 }, 1), { code: 'unreachable' })
+  }
 })
