@@ -7,6 +7,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { BlobClient, type BlobJson, blobNamespace, blobOf } from '../support/blob-client.ts'
 import { aLocalNetwork, freePorts } from '../support/local-network.ts'
 import { runProgram } from '../support/programs/run-program.ts'
 
@@ -89,6 +90,21 @@ test('clients of a Celestia node write and read blobs', { timeout: 3_600_000 }, 
       for (const answer of answers) assert.deepEqual(JSON.parse(answer), { all: 1, ...isRight })
     })
   }
+})
+
+test('a node takes a blob of 8 MiB, and one byte more is over the size limit', async (t) => {
+  const network = await aLocalNetwork(t, { validators: 1 })
+  const port = await freePorts(1)
+  await network.stop(0)
+  await network.start(0, { blobApi: `127.0.0.1:${port}` })
+  const client = new BlobClient(`http://127.0.0.1:${port}`)
+  const namespace = blobNamespace('large')
+  const blob = blobOf(namespace, 'x'.repeat(8 * 1024 * 1024))
+  const height = await client.call<number>('blob.Submit', [blob])
+  const [found] = await client.call<BlobJson[]>('blob.GetAll', height, [namespace])
+  assert(found?.data === blob.data)
+  const larger = blobOf(namespace, 'x'.repeat(8 * 1024 * 1024 + 1))
+  await assert.rejects(client.call('blob.Submit', [larger]), /blob: over size limit/)
 })
 
 async function run(t: TestContext, cwd: string, command: string, args: readonly string[]): Promise<string> {

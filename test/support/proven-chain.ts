@@ -63,6 +63,7 @@ export async function withLaggingState(chain: ProvenChain, lag: number): Promise
   }
   const reader: ConstructorParameters<typeof ProofMaker>[0]['store'] = Object.create(store, {
     tip: { value: store.tip },
+    firstHeight: { value: store.firstHeight },
     readHeaders: { value: async (from: number, count: number) => headers.slice(from - 1, from - 1 + count) },
     readFinalization: { value: (height: number) => headers[height - 1]?.finalization },
     messagePlaces: { value: (ids: MessageId[]) => store.messagePlaces(ids) },

@@ -43,7 +43,8 @@ export interface ReceiptSigner {
 }
 
 interface ProofMakerOptions {
-  readonly store: ProofStore & Pick<ChainStore, 'tip' | 'messagePlaces' | 'readMessages' | 'readSetLinks'>
+  readonly store: ProofStore &
+    Pick<ChainStore, 'tip' | 'firstHeight' | 'messagePlaces' | 'readMessages' | 'readSetLinks'>
   readonly trie: Pick<StateTrie, 'path'>
   readonly sha256: Sha256
   readonly receiptSigner: ReceiptSigner
@@ -117,6 +118,7 @@ export class ProofMaker {
    *  Undefined: there is no such block, or it is genesis. `too-old`: that trie is no longer kept. */
   async trie(key: Uint8Array, height?: Height): Promise<TrieProofJson | 'too-old' | undefined> {
     const { store, trie, sha256 } = this.#options
+    if (height !== undefined && height >= 1 && height < store.firstHeight) return 'too-old'
     const block = await this.#header(height ?? store.tip.height)
     if (block === undefined) return undefined
     if (block.header.stateHeight < store.tip.height - provableRoots) return 'too-old'
@@ -158,7 +160,7 @@ export class ProofMaker {
   async #headers({ from, count }: BlockRange): Promise<Header[]> {
     const { store } = this.#options
     const available = Math.min(count, store.tip.height - from + 1, maxHeadersPerReply)
-    return from < 1 || available < 1 ? [] : headersAt(store, { from, count: available })
+    return from < store.firstHeight || available < 1 ? [] : headersAt(store, { from, count: available })
   }
 
   async #finalizationOf(headers: readonly Header[]): Promise<Finalization | undefined> {

@@ -6,6 +6,7 @@ import { lastMessageOf, lastNamespaceOf } from '../../../src/blob-api/cut-blobs.
 import { listNamespaceOf, listOfPieces, pieceNamespaceOf } from '../../../src/blob-api/large-blobs.ts'
 import { messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
+import type { Message } from '../../../src/types/index.ts'
 import { BlobChain, eraBlocks } from '../../support/chains/blob-chain.ts'
 import { type BlobJson, blobNamespace } from '../../support/blob-client.ts'
 
@@ -215,4 +216,26 @@ test('a block has the same proof after its message came again', async () => {
   await chain.addBlock()
   assert.deepEqual(await chain.call('blob.GetAll', chain.height, [rollup]), [blob], 'it came again')
   assert.deepEqual(await answers(), first)
+})
+
+test("a stranger's lists of many small pieces take no room from a large blob", async (t) => {
+  const chain = await BlobChain.create({ maxMessageBytes })
+  // Each in a block of its own, so that one list of them uses up all that readers put together of the old form.
+  for (let timestamp = 0; timestamp < eraBlocks; timestamp += 1) {
+    chain.send([{ namespace: pieceNamespaceOf(name), data: Buffer.of(1), timestamp }])
+    await chain.addBlock()
+  }
+  const ids = chain.sent.slice(-eraBlocks).map(({ id }) => id)
+  const data = listOfPieces(Array.from({ length: 64 }, (_, at) => ids[at % ids.length] ?? assert.fail()))
+  const send = chain.send.bind(chain)
+  t.mock.method(chain, 'send', (messages: readonly Message[]) =>
+    send([{ namespace: listNamespaceOf(name), data, timestamp: chain.height }, ...messages]),
+  )
+  const blob = Buffer.alloc(3 * maxMessageBytes, 'large').toString('base64')
+  const height = await chain.call<number>('blob.Submit', [{ namespace: rollup, data: blob }])
+  const blobs = await chain.call<BlobJson[]>('blob.GetAll', height, [rollup])
+  assert.deepEqual(
+    blobs.map((each) => each.data),
+    [blob],
+  )
 })
