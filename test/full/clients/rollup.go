@@ -64,7 +64,8 @@ func main() {
 	address := os.Args[1]
 	defer must(jsonrpc.NewClient(ctx, address, "blob", &api, nil))()
 	defer must(jsonrpc.NewClient(ctx, address, "header", &headers, nil))()
-	namespace := append(make([]byte, 25), "go!!"...)
+	// The runs by HTTP and WebSocket may share a block, so each has its own namespace.
+	namespace := append(make([]byte, 25), "go"+address[:2]...)
 	submit := func(data []byte) (uint64, error) {
 		return api.Submit(ctx, []blob{{Namespace: namespace, Data: data}}, map[string]any{"gas_price": -1})
 	}

@@ -12,7 +12,8 @@ use serde_json::json;
 async fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     let pause = Duration::from_secs(arguments[2].parse().unwrap());
-    let namespace = Namespace::new_v0(b"rust").unwrap();
+    // The runs by HTTP and WebSocket may share a block, so each has its own namespace.
+    let namespace = Namespace::new_v0(format!("rust{}", &arguments[1][..2]).as_bytes()).unwrap();
     let client = Client::new(&arguments[1], None, None, None).await.unwrap();
     let submit = async |data: Vec<u8>| {
         let blob = Blob::new(namespace, data, None).unwrap();
@@ -32,13 +33,20 @@ async fn main() {
 
     tokio::time::sleep(pause).await;
     let next = if arguments[1].starts_with("ws") {
+        // Subscriptions that the client drops must not use up the calls of its connection.
+        for _ in 0..150 {
+            let _ = tokio::time::timeout(Duration::from_millis(20), client.blob_subscribe(namespace).next()).await;
+        }
         let mut blocks = client.blob_subscribe(namespace);
         let (block, sent) = tokio::join!(blocks.next(), async {
             // The subscription has to be there first.
             tokio::time::sleep(Duration::from_millis(500)).await;
             submit(b"small".to_vec()).await.unwrap()
         });
-        let block = block.unwrap().unwrap();
+        let mut block = block.unwrap().unwrap();
+        while block.height < sent.0 {
+            block = blocks.next().await.unwrap().unwrap();
+        }
         block.height == sent.0 && block.blobs.unwrap()[0].data == sent.1.data
     } else {
         let (height, small) = submit(b"small".to_vec()).await.unwrap();
