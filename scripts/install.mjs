@@ -3,30 +3,49 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
+import { constants } from 'node:os'
 import { join } from 'node:path'
 import { root } from './paths.mjs'
 import { Progress } from './progress.mjs'
 
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP']
+
 /** Runs `npm ci` unless every locked package is installed in its version. Exits with npm's code if that fails. */
 export async function installWhatIsMissing() {
   if (isInstalled()) return
-  const wanted = Object.entries(packagesOf(join(root, 'package-lock.json')) ?? {}).flatMap(
-    ([path, { optional }]) => (path === '' || optional === true ? [] : join(root, path, 'package.json')),
-  )
+  const wanted = neededFiles()
   console.error(`Installing ${wanted.length} packages with npm ci, once: a minute or two …`)
   // Errors only. npm would otherwise warn that the machine's Node is older than the one it is about to install.
   const args = ['ci', '--loglevel=error', '--no-audit', '--no-fund', '--no-progress']
   const npmScript = process.env.npm_execpath
+  const stdio = ['ignore', 'pipe', 'pipe']
   const npm = npmScript?.endsWith('.js')
-    ? spawn(process.execPath, [npmScript, ...args], { cwd: root, stdio: ['ignore', 2, 2] })
-    : spawn('npm', args, { cwd: root, stdio: ['ignore', 2, 2], shell: process.platform === 'win32' })
+    ? spawn(process.execPath, [npmScript, ...args], { cwd: root, stdio })
+    : spawn('npm', args, { cwd: root, stdio, shell: process.platform === 'win32' })
   const progress = new Progress(process.stderr)
+  for (const output of [npm.stdout, npm.stderr])
+    output.on('data', (text) => {
+      progress.clear()
+      process.stderr.write(text)
+    })
+  // Left to itself, npm goes on for minutes after a signal, and then deletes what the next start has installed.
+  const stop = (signal) => {
+    npm.once('exit', () => {
+      progress.end()
+      console.error('Stopped. The next start installs anew.')
+      process.exit(128 + constants.signals[signal])
+    })
+    npm.kill('SIGKILL')
+  }
+  for (const signal of signals) process.on(signal, stop)
   const count = setInterval(() => {
     const there = wanted.filter((path) => existsSync(path)).length
-    progress.show(`${there} of ${wanted.length} packages are there`)
+    const next = there === wanted.length ? '; npm fetches Node and builds DISEQ' : ''
+    progress.show(`${there} of ${wanted.length} packages are there${next}`)
   }, 500)
   const [status] = await once(npm, 'close').catch(({ message }) => [message])
   clearInterval(count)
+  for (const signal of signals) process.off(signal, stop)
   progress.end()
   if (status !== 0) {
     console.error(`npm ci failed (${status}; see above); run it by hand once the cause is mended.`)
@@ -34,7 +53,8 @@ export async function installWhatIsMissing() {
   }
 }
 
-/** Compares npm's record of its last install with the lock file. Dates would mislead after a checkout. */
+/** Compares npm's record of its last install with the lock file, and looks whether the packages are still there. Dates
+ *  would mislead after a checkout. */
 function isInstalled() {
   const wanted = packagesOf(join(root, 'package-lock.json'))
   const installed = packagesOf(join(root, 'node_modules', '.package-lock.json'))
@@ -45,7 +65,14 @@ function isInstalled() {
     // Missing optional packages are for other platforms. The one for this platform is installed with the rest.
     if (found === undefined ? optional !== true : found.version !== version) return false
   }
-  return existsSync(join(root, 'node_modules', '.bin'))
+  return existsSync(join(root, 'node_modules', '.bin')) && neededFiles().every((path) => existsSync(path))
+}
+
+/** A file of each package that every platform needs. */
+function neededFiles() {
+  return Object.entries(packagesOf(join(root, 'package-lock.json')) ?? {}).flatMap(([path, { optional }]) =>
+    path === '' || optional === true ? [] : join(root, path, 'package.json'),
+  )
 }
 
 function packagesOf(path) {
