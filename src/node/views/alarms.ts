@@ -12,20 +12,22 @@ export interface Alarm {
 
 export const remedies = {
   DiseqChainStalled:
-    'find the validators that are missing (`/v1/peers` of several nodes); a quorum of the power must be connected',
-  DiseqNodeBehind: 'disk and CPU; peers that answer (`diseq_network_requests_total`)',
+    'start the validators that `diseq validators list` finds away or not signing; a quorum of the power must be connected',
+  DiseqNodeBehind:
+    'wait. If it comes no closer, check disk and processor, and that peers answer (`diseq_network_requests_total`)',
   DiseqNoQuorum: 'check the network of this machine; if other nodes see the same, the validators are down',
-  DiseqNotSigning: '`diseq status` names the reason and the remedy',
+  DiseqNotSigning:
+    'follow the reason, which `diseq status` names. A validator that asks others goes on by itself when they run',
   DiseqKeyUsedElsewhere: 'see "A key that is in use twice" in docs/run/move.md',
   DiseqClockOff:
-    "set it by NTP; `diseq status` says how far it is off. Block times, and the order of messages, follow the validators' clocks",
-  DiseqGenesisTime: '`diseq status` says which; check the clock, then the genesis',
+    "set the clock by NTP. Block times, and the order of messages, follow the validators' clocks",
+  DiseqGenesisTime: 'check the clock, then the genesis',
   DiseqOutdated: 'install the current release and start the node again',
   DiseqForked: 'see "Two final blocks of one height" in docs/run/models.md',
   DiseqDelaysNearBound:
-    '`diseq status` names the validators; relieve their machines and the network between, before the bound is broken',
+    'relieve the machines of the late validators and the network between, before the bound is broken',
   DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/models.md',
-  DiseqValidatorCaught: '`/v1/evidence`; tell its operator. It no longer leads',
+  DiseqValidatorCaught: 'tell its operator; `/v1/evidence` has the proof. It no longer leads',
   DiseqPoolNearlyFull:
     'does the chain make blocks? Else clients send more than it carries; raise `poolMaxBytes`',
   DiseqDiskNearlyFull: 'make room or move the home to a larger disk; a node stops when a write fails',

@@ -10,7 +10,7 @@ import type { Presence } from './presence.ts'
 
 export interface HealthSources {
   readonly replica: Replica
-  readonly presence: Pick<Presence, 'awayMs'>
+  readonly presence: Pick<Presence, 'awayMs' | 'contactOf'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
@@ -32,8 +32,11 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
   const validators = [...set.validators.entries()].flatMap(([index, { power }]) => {
     if (power === 0) return []
     const { isSigning, code } = findings.signingOf(index)
-    const awayMs = index === replica.validator ? undefined : presence.awayMs(index)
-    return { name: nameIn(replica, index), power, awayMs, isSilent: !isSigning && code !== 'unknown' }
+    const isOwn = index === replica.validator
+    const awayMs = isOwn ? undefined : presence.awayMs(index)
+    const contact = isOwn ? 'connected' : presence.contactOf(index).kind
+    const isSilent = !isSigning && code !== 'unknown'
+    return { name: nameIn(replica, index), power, awayMs, isSilent, contact }
   })
   const [oldest] = replica.mempool.oldest(1)
   const now = Date.now()

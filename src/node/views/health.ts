@@ -3,6 +3,7 @@
 import type { HealthView, Readiness, WarningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import type { Height } from '../../types/index.ts'
+import type { Contact } from './presence.ts'
 
 export interface HealthFacts {
   readonly readiness: Readiness
@@ -16,6 +17,8 @@ export interface HealthFacts {
     readonly awayMs?: number | undefined
     /** Whether it is here and does not sign. */
     readonly isSilent?: boolean
+    /** For one that is not away; `connected` by default. */
+    readonly contact?: Contact['kind']
   }[]
   readonly quorum: number
   /** Milliseconds from the first commitment to the block on disk, for recent blocks. */
@@ -58,6 +61,14 @@ export function healthOf(facts: HealthFacts): HealthView {
       'But validators answer later than this network allows: do not rely on new blocks until that has passed.'
     return { state: 'weak', sentence: `${pace} ${late}` }
   }
+  const unseen = validators.filter(
+    ({ awayMs, isSilent, contact }) => awayMs === undefined && isSilent !== true && contact === 'unseen',
+  )
+  // A node that only follows need not reach every validator, so it cannot count them.
+  if (unseen.length > 0) {
+    const sentence = [pace, ...missing, `This node has not heard from ${namesOf(unseen)}.`].join(' ')
+    return { state: missing.length === 0 ? 'well' : 'weak', sentence }
+  }
   if (missing.length === 0) {
     const spare = present === quorum && validators.length > 1 ? ', and none may fail' : ''
     return { state: 'well', sentence: `${pace} All validators are here${spare}.` }
@@ -83,6 +94,8 @@ function absenceOf(away: HealthFacts['validators']): string {
 }
 
 function silenceOf(silent: HealthFacts['validators']): string {
+  if (silent.some(({ contact = 'connected' }) => contact !== 'connected'))
+    return `The signatures of ${namesOf(silent)} are missing.`
   const [are, their] = silent.length === 1 ? ['is', 'its'] : ['are', 'their']
   return `${namesOf(silent)} ${are} connected, but ${their} signatures are missing.`
 }

@@ -35,12 +35,14 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
   const presence = new Presence({
     connected: () => new Set(network.peers().flatMap((peer) => peer.validator ?? [])),
     isValidator: () => replica.validator !== undefined,
+    finalHeight: () => replica.head.state.height,
     elapsedMs: () => performance.now(),
   })
+  const startedAt = Date.now()
   presence.start()
   parts.add(() => presence.stop())
   replica.onFinal(({ height, final: { finalization } }) => {
-    if (height >= replica.bestKnownHeight)
+    if (height >= replica.bestKnownHeight && replica.head.state.time >= startedAt)
       presence.noteVoters(finalization.signatures.map(({ validator }) => validator))
   })
   const disk = Disks.of([home.home, home.paths.database])
@@ -75,7 +77,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
         handover: replica.attesting.lists.handover,
       }),
     version: softwareVersion(),
-    startedAt: Date.now(),
+    startedAt,
     proofs: new ProofMaker({
       store,
       trie: replica.trie,
@@ -95,9 +97,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
     ownSigning: () => ports.status().signing,
     streamFigures: () => totalOf(servers),
   })
-  const readiness = () => ports.readiness()
-  const health = () => ports.status().health
-  return { ports, watch: (httpAddress) => watchForOperator({ ...view, readiness, health, log, httpAddress }) }
+  return { ports, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
 }
 
 function warningsOf(

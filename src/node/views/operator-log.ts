@@ -1,8 +1,8 @@
 // Messages to the operator of a running node, at level info or above: connections to validators, readiness and its
-// reasons, a wrong clock, heights without progress and the missing validators, and a summary of final messages each
+// reasons, alarms, a wrong clock, heights without progress and the missing validators, and a summary of final messages each
 // minute. It checks once a second, changes nothing, and logs nothing while nothing changes.
 
-import type { HealthView } from '../../api/index.ts'
+import type { AlarmView, HealthView } from '../../api/index.ts'
 import type { Clock, Log } from '../../replica/ports.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 
@@ -10,6 +10,9 @@ import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 export interface NodeGlance {
   readonly readiness: { readonly isReady: true } | { readonly isReady: false; readonly reason: string }
   readonly health: HealthView
+  readonly alarms: readonly AlarmView[]
+  /** Other validators that are away or sign nothing. */
+  readonly absent: readonly ValidatorIndex[]
   /** Other validators to which it is connected. */
   readonly connected: readonly ValidatorIndex[]
   readonly finalHeight: Height
@@ -46,8 +49,11 @@ export class OperatorLog {
   #cancel: (() => void) | undefined
   #isReady: boolean | undefined
   #differsFor = 0
-  #health: HealthView['state'] = 'well'
+  /** The state that was told last, with the absent validators. */
+  #health = 'well'
   #healthDiffersFor = 0
+  /** Glances for which each alarm has held, by its name. */
+  #alarms: ReadonlyMap<string, number> = new Map()
   #connected: ReadonlySet<ValidatorIndex> = new Set()
   /** Codes of warnings that were told and hold. */
   #warned: ReadonlySet<string> = new Set()
@@ -89,6 +95,7 @@ export class OperatorLog {
     this.#tellReadiness(now)
     this.#tellHealth(now)
     this.#tellWarnings(now)
+    this.#tellAlarms(now)
     this.#tellMembership(now)
     this.#tellProgress(now, nowMs)
     if (nowMs >= this.#summaryAtMs) {
@@ -123,14 +130,28 @@ export class OperatorLog {
   }
 
   /** A node that is not ready has said so already. */
-  #tellHealth({ health, finalHeight }: NodeGlance): void {
+  #tellHealth({ health, absent, finalHeight }: NodeGlance): void {
     const { state, sentence } = health
-    this.#healthDiffersFor = state === this.#health || state === 'behind' ? 0 : this.#healthDiffersFor + 1
+    const news = [state, ...absent].join()
+    this.#healthDiffersFor = news === this.#health || state === 'behind' ? 0 : this.#healthDiffersFor + 1
     if (this.#healthDiffersFor < unreadyAfterGlances) return
-    this.#health = state
+    this.#health = news
     this.#healthDiffersFor = 0
     if (state === 'well') this.#options.log.info({ height: finalHeight }, sentence)
     else this.#options.log.warn({ height: finalHeight }, sentence)
+  }
+
+  /** Tells an alarm once, in the words of the status, when it lasts. */
+  #tellAlarms({ alarms }: NodeGlance): void {
+    const { log } = this.#options
+    const before = this.#alarms
+    this.#alarms = new Map(alarms.map(({ name }) => [name, (before.get(name) ?? 0) + 1]))
+    for (const { name, problem, remedy } of alarms)
+      if (this.#alarms.get(name) === unreadyAfterGlances)
+        log.warn({ alarm: name }, `${name}: ${problem}. To do: ${remedy}`)
+    for (const [name, glances] of before)
+      if (glances >= unreadyAfterGlances && !this.#alarms.has(name))
+        log.info({ alarm: name }, `${name} is over`)
   }
 
   #tellWarnings({ warnings }: NodeGlance): void {

@@ -1,4 +1,5 @@
 // Feeds the operator's log with the state of a running node.
+import type { ApiPorts } from '../../api/index.ts'
 import { isBegun } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { Replica } from '../../replica/index.ts'
@@ -11,8 +12,7 @@ interface WatchedNode {
   readonly genesis: Genesis
   readonly replica: Replica
   readonly network: Network
-  readonly readiness: () => NodeGlance['readiness']
-  readonly health: () => NodeGlance['health']
+  readonly ports: Pick<ApiPorts, 'readiness' | 'status' | 'validators'>
   readonly warnings: () => NodeGlance['warnings']
   readonly membership: () => NodeGlance['membership']
   readonly version: string
@@ -43,14 +43,18 @@ export function watchForOperator(node: WatchedNode): () => void {
   }
 }
 
-function glanceAt({ replica, network, readiness, health, warnings, membership }: WatchedNode): NodeGlance {
+function glanceAt({ replica, network, ports, warnings, membership }: WatchedNode): NodeGlance {
   const { core, head, mempool } = replica
   const others = [...replica.sets.next.powers.entries()].flatMap(([index, power]) =>
     power > 0 && index !== replica.validator ? [index] : [],
   )
+  const { health, alarms } = ports.status()
+  const { validators } = ports.validators()
   return {
-    readiness: readiness(),
-    health: health(),
+    readiness: ports.readiness(),
+    health,
+    alarms,
+    absent: others.filter((index) => validators[index]?.signing.code === 'absent'),
     warnings: warnings(),
     membership: membership(),
     connected: network.peers().flatMap((peer) => peer.validator ?? []),

@@ -1,15 +1,24 @@
 // Notes since when each other validator has been away. A validator is here if this node is connected to it, or if new
 // blocks still carry its votes, because others reach it.
-import type { ValidatorIndex } from '../../types/index.ts'
+import type { Height, ValidatorIndex } from '../../types/index.ts'
 
 interface PresenceOptions {
   /** Validators to which this node is connected now. */
   readonly connected: () => ReadonlySet<ValidatorIndex>
   /** Whether this node votes. A node that only follows need not be connected to every validator. */
   readonly isValidator: () => boolean
+  readonly finalHeight: () => Height
   /** Monotonic time. */
   readonly elapsedMs: () => number
 }
+
+/** This node's link to a validator that is not away. */
+export type Contact =
+  /** @param since the final height at which the connection began. */
+  | { readonly kind: 'connected'; readonly since: Height }
+  | { readonly kind: 'through-others' }
+  /** Only at a node that follows. */
+  | { readonly kind: 'unseen' }
 
 const lookMs = 1_000
 /** Many validators are looked up at once. */
@@ -22,7 +31,8 @@ export class Presence {
   readonly #startedAt: number
   readonly #lastSeen = new Map<ValidatorIndex, number>()
   readonly #reachedByOthers = new Set<ValidatorIndex>()
-  #connected: ReadonlySet<ValidatorIndex> = new Set()
+  /** With the final height at which each connection began. */
+  #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
   #lookedAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
@@ -43,17 +53,28 @@ export class Presence {
   /** Call about once a second. */
   look(): void {
     this.#lookedAt = this.#options.elapsedMs()
-    this.#connected = this.#options.connected()
-    for (const validator of this.#connected) {
+    const since = (validator: ValidatorIndex) => this.#connected.get(validator) ?? this.#options.finalHeight()
+    this.#connected = new Map([...this.#options.connected()].map((each) => [each, since(each)]))
+    for (const validator of this.#connected.keys()) {
       this.#lastSeen.set(validator, this.#lookedAt)
       this.#reachedByOthers.delete(validator)
     }
   }
 
-  /** Call with the voters of each new block, unless block sync brought it. */
+  /** Call with the voters of each new block, unless it is older than this run or block sync brought it. */
   noteVoters(voters: Iterable<ValidatorIndex>): void {
-    for (const validator of voters)
-      if ((this.awayMs(validator) ?? 0) > lateVotesMs) this.#reachedByOthers.add(validator)
+    for (const validator of voters) {
+      const awayMs = this.awayMs(validator)
+      if (awayMs === undefined ? !this.#connected.has(validator) : awayMs > lateVotesMs)
+        this.#reachedByOthers.add(validator)
+    }
+  }
+
+  /** Call after `awayMs`, for a validator that is not away. */
+  contactOf(validator: ValidatorIndex): Contact {
+    const since = this.#connected.get(validator)
+    if (since !== undefined) return { kind: 'connected', since }
+    return { kind: this.#reachedByOthers.has(validator) ? 'through-others' : 'unseen' }
   }
 
   /** Undefined if the validator is here, or if this node cannot know. Counts from this node's start if it never saw the

@@ -23,7 +23,7 @@ export interface SigningSources {
   /** The reason why a validator has no `signing`. */
   readonly signingProblem: SigningProblem | undefined
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
-  readonly presence: Pick<Presence, 'awayMs'>
+  readonly presence: Pick<Presence, 'awayMs' | 'contactOf'>
 }
 
 /** Number of consecutive blocks without a validator's signature after which it counts as absent. After so many it also
@@ -181,18 +181,26 @@ function waitOf(
 export function signingOf(validator: ValidatorIndex, sources: SigningSources): SigningView {
   if (validator === sources.validator) return ownSigning(sources)
   const { replica, attendance, presence } = sources
+  if (replica.sets.next.powers[validator] === 0) return not('follows', 'it is no validator any more')
   const awayMs = presence.awayMs(validator)
   if (awayMs !== undefined)
     return { isSigning: false, code: 'absent', reason: `away for ${durationOf(awayMs)}` }
   const missed = attendance.missedInARow(validator)
   const isNew = attendance.lastSignedBy(validator) === undefined
-  if (isNew && missed < blocksToTell) {
-    const reason = 'there are too few blocks yet to tell whether it signs'
-    return { isSigning: false, code: 'unknown', reason }
-  }
-  if (isNew || missed >= absentAfterBlocks)
+  const contact = presence.contactOf(validator)
+  // Blocks that it missed while it was away say nothing about a validator that is back.
+  const chances = contact.kind === 'connected' ? replica.head.state.height - contact.since : missed
+  const isMissing = isNew || missed >= absentAfterBlocks
+  if (isMissing && Math.min(missed, chances) >= blocksToTell)
     return not('absent', `none of the last ${missed} blocks has a signature of it`)
+  if (contact.kind === 'unseen')
+    return unknown('this node has no connection to it, and has seen no new vote of it')
+  if (isMissing) return unknown('is here; there are too few blocks yet to tell whether it signs')
   return replica.head.state.convicted.has(validator) ? leadsNoMore : does
+}
+
+function unknown(reason: string): SigningView {
+  return { isSigning: false, code: 'unknown', reason }
 }
 
 function not(code: SigningView['code'], why: string): SigningView {

@@ -111,3 +111,13 @@ test('tells an idle network, a young one and one that is behind apart', () => {
     sentence: 'This node is not ready: catching up: 7 blocks behind.',
   })
 })
+
+test('calls nobody here or connected of whom this node has not heard', () => {
+  const sentenceOf = (d: object) => healthOf(facts({ validators: here('abcd', { d }) })).sentence
+  assert.match(sentenceOf({ contact: 'unseen' }), /ms\. This node has not heard from d\.$/)
+  for (const contact of ['unseen', 'through-others'])
+    assert.match(
+      sentenceOf({ contact, isSilent: true }),
+      /ms\. The signatures of d are missing\. No other may fail\.$/,
+    )
+})

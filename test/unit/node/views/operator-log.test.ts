@@ -14,6 +14,8 @@ function anObservedNode() {
     readiness: notReady as NodeGlance['readiness'],
     health: { state: 'well', sentence: 'All validators are here.' } as NodeGlance['health'],
     warnings: [] as NodeGlance['warnings'],
+    alarms: [] as NodeGlance['alarms'],
+    absent: [] as number[],
     connected: [] as number[],
     finalHeight: 0,
     view: 0,
@@ -166,4 +168,29 @@ test('tells once when a validator joins, leaves or may be switched off', () => {
     lines.filter((line) => line.includes('this node')).map((line) => line.replace(/ {.*/, '')),
     ['info this node becomes a validator at height 9', 'info this node may be switched off'],
   )
+})
+
+test('says the sentence again when others are away than before', () => {
+  const { node, lines, pass } = anObservedNode()
+  node.readiness = { isReady: true }
+  for (const absent of [1, 3]) {
+    Object.assign(node, { absent: [absent], health: { state: 'weak', sentence: `${absent} is away.` } })
+    pass(30)
+  }
+  assert.deepEqual(lines.slice(1), ['warn 1 is away. {"height":0}', 'warn 3 is away. {"height":0}'])
+})
+
+test('tells an alarm that lasts with its remedy, once, and its end', () => {
+  const { node, lines, pass } = anObservedNode()
+  node.readiness = { isReady: true }
+  for (const seconds of [9, 60]) {
+    node.alarms = [{ name: 'Full', problem: 'no room', remedy: 'make room' }]
+    pass(seconds)
+    node.alarms = []
+    pass(2)
+  }
+  assert.deepEqual(lines.slice(1), [
+    'warn Full: no room. To do: make room {"alarm":"Full"}',
+    'info Full is over {"alarm":"Full"}',
+  ])
 })

@@ -3,10 +3,11 @@ import { test } from 'node:test'
 import { Presence } from '../../../../src/node/views/presence.ts'
 
 function aPresence({ isValidator = true } = {}) {
-  const state = { now: 1_000, connected: new Set([1, 2]) }
+  const state = { now: 1_000, height: 0, connected: new Set([1, 2]) }
   const presence = new Presence({
     connected: () => state.connected,
     isValidator: () => isValidator,
+    finalHeight: () => state.height,
     elapsedMs: () => state.now,
   })
   const pass = (ms: number) => {
@@ -50,4 +51,17 @@ test('votes that others bring show that a validator is here; those of its last m
   pass(10_000)
   presence.noteVoters([1])
   assert.equal(presence.awayMs(1), undefined)
+})
+
+test('tells at which height a connection began, and of whom a follower has seen nothing', () => {
+  const { state, presence, pass } = aPresence({ isValidator: false })
+  pass(1_000)
+  Object.assign(state, { height: 7, connected: new Set([0, 1]) })
+  pass(1_000)
+  assert.deepEqual(
+    [0, 1, 3].map((validator) => presence.contactOf(validator)),
+    [{ kind: 'connected', since: 7 }, { kind: 'connected', since: 0 }, { kind: 'unseen' }],
+  )
+  presence.noteVoters([3])
+  assert.deepEqual(presence.contactOf(3), { kind: 'through-others' })
 })

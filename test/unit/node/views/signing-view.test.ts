@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Attendance, attendanceBlocksMax } from '../../../../src/node/views/attendance.ts'
+import type { Contact } from '../../../../src/node/views/presence.ts'
 import { ownSigning, type SigningSources, signingOf } from '../../../../src/node/views/signing-view.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
 import type { Block, Finalization } from '../../../../src/types/index.ts'
@@ -11,6 +12,8 @@ function setOf(powers: number[]) {
   return { powers, thresholds: thresholdsOf(powers, 'byzantine'), set: { validators: [] } }
 }
 
+const inContact = (contact: Contact) => ({ awayMs: () => undefined, contactOf: () => contact })
+
 function sources(
   changes: Partial<SigningSources> & { height?: number; behind?: number; convicted?: number[] } = {},
 ) {
@@ -19,13 +22,13 @@ function sources(
     replica: {
       bestKnownHeight: height + behind,
       head: { state: { height, convicted: new Set(convicted) } },
-      sets: { newest: setOf([1, 1, 1, 1]) },
+      sets: { newest: setOf([1, 1, 1, 1]), next: { powers: [1, 1, 1, 1, 0] } },
     },
     validator: 2,
     signing: inOrder,
     signingProblem: undefined,
     attendance: new Attendance(),
-    presence: { awayMs: () => undefined },
+    presence: inContact({ kind: 'connected', since: 0 }),
     ...others,
   } as unknown as SigningSources
 }
@@ -156,7 +159,10 @@ test('a validator misses no blocks from before it joined', () => {
 })
 
 test('a validator that is away is said to be, though no block was made since', () => {
-  const presence = { awayMs: (validator: number) => (validator === 1 ? 40_400 : undefined) }
+  const presence = {
+    ...inContact({ kind: 'through-others' }),
+    awayMs: (validator: number) => (validator === 1 ? 40_400 : undefined),
+  }
   const attendance = new Attendance()
   note(attendance, 9, { leader: 0, listed: [0, 1, 2, 3], voted: [0, 1, 3] })
   const seen = sources({ attendance, presence })
@@ -243,4 +249,22 @@ test('a node with a signer sends its operator to the signer’s home', () => {
   const halted = { ...inOrder, halted: 'used-elsewhere' }
   assert.match(reasonOf(halted), /stop this node, run/)
   assert.match(reasonOf({ ...halted, signerState: undefined }), /stop the signer, run/)
+})
+
+test('blocks that a validator missed while it was away do not count when it is back', () => {
+  const attendance = new Attendance()
+  const presence = inContact({ kind: 'connected', since: 20 })
+  const codes: string[] = []
+  for (let height = 1; height <= 24; height++) {
+    note(attendance, height, { leader: 0, listed: [0, 1, 2], voted: height === 1 ? [3] : [] })
+    codes[height] = signingOf(3, sources({ attendance, height, presence })).code
+  }
+  assert.deepEqual([codes[20], codes[23], codes[24]], ['unknown', 'unknown', 'absent'])
+})
+
+test('old blocks do not show that a validator signs: neither one that has left, nor one that was never seen', () => {
+  const attendance = new Attendance()
+  note(attendance, 9, { leader: 0, listed: [0, 1, 3, 4], voted: [0, 1, 3, 4] })
+  assert.equal(signingOf(4, sources({ attendance })).reason, 'signs nothing: it is no validator any more')
+  assert.equal(signingOf(3, sources({ attendance, presence: inContact({ kind: 'unseen' }) })).code, 'unknown')
 })
