@@ -78,6 +78,11 @@ export function nodeOption(): Option {
     .argParser(nodeAddress)
 }
 
+/** For commands that take several nodes, and are given none. */
+export function defaultNode(env: Terminal['env']): string {
+  return nodeAddress(env.DISEQ_NODE ?? 'http://127.0.0.1:8080')
+}
+
 /** A folder's path, without the quotes that an env file left around it. */
 export function folder(text: string): string {
   const path = existsSync(text) ? text : withHomeFolder(plainValue(text))

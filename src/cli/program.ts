@@ -4,6 +4,7 @@ import { softwareVersion } from '../node/version.ts'
 import type { Context } from './command.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
+import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
 import { mistakeIn, plainWords } from './typed-words.ts'
 
@@ -43,11 +44,13 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
   // Names, paths and messages of others must not move the cursor or draw lines.
   const print = (line: string) => terminal.print(formatOutput(line))
   const note = (line: string) => terminal.note(formatOutput(line))
-  const context: Context = { terminal: { ...terminal, print, note }, exitCode: exitCodes.done }
+  const silence = new Silence({ ...terminal, print, note })
+  const context: Context = { terminal: silence.terminal, exitCode: exitCodes.done }
   let call: Call | undefined
   try {
     const program = await makeProgram(context, args[0])
     call = callOf(args, program)
+    silence.watch(call.command)
     await program.parseAsync([...call.names, ...call.words], { from: 'user' })
     return context.exitCode
   } catch (error) {
@@ -59,6 +62,8 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
     if (line !== undefined) terminal.note(`diseq: ${formatText(line)}`)
     if (isDebugging(args) && error instanceof Error) terminal.note(error.stack ?? '')
     return exitCode
+  } finally {
+    silence.end()
   }
 }
 
@@ -120,7 +125,17 @@ function callOf(args: readonly string[], program: Command): Call {
   const isUnknown = command.commands.length > 0 && next !== undefined && !/^(-|help$)/.test(next)
   if (isUnknown && (isHelp || given.some((arg) => arg === '--help' || arg === '-h')))
     return { command, names, words: [next] }
-  return { command, names, words: isHelp ? ['--help'] : plainWords(given.slice(names.length), command) }
+  return {
+    command,
+    names,
+    words: isHelp ? ['--help'] : plainWords(withoutComment(given.slice(names.length), command), command),
+  }
+}
+
+/** zsh passes on a comment that was pasted with a command. For one that takes arguments, `#` may be one of them. */
+function withoutComment(words: readonly string[], command: Command): readonly string[] {
+  const at = words.findIndex((word, index) => word === '#' && words[index - 1]?.startsWith('-') !== true)
+  return at < 0 || command.registeredArguments.length > 0 ? words : words.slice(0, at)
 }
 
 /** Reads the arguments directly, because parsing them may have failed. */

@@ -42,10 +42,18 @@ export async function unreadyHint(node: string, statusOf = askStatus): Promise<s
   return code === 'halted' ? `. ${text.replace(/\.$/, '')}` : ''
 }
 
+/** How a node is, within a second. Never throws. */
+export async function stateInWords(node: string): Promise<string> {
+  const status = await askStatus(node, 1_000).catch(() => undefined)
+  if (status === undefined) return 'it has not answered yet.'
+  if (!status.isReady) return `it is not ready: ${status.reason ?? 'starting'}.`
+  return status.health?.sentence ?? 'it is ready.'
+}
+
 const ready = { code: 'ready', text: 'ready again' }
 
-function askStatus(node: string): Promise<NodeStatus> {
-  return new Client({ nodes: [node], busyTimeoutMs: 0, timeoutMs: 3_000 }).status()
+function askStatus(node: string, timeoutMs = 3_000): Promise<NodeStatus> {
+  return new Client({ nodes: [node], busyTimeoutMs: 0, timeoutMs }).status()
 }
 
 async function stateOf(

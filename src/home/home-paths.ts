@@ -37,6 +37,8 @@ export interface HomePaths {
   readonly log: string
   /** Id of the process that runs the node. */
   readonly processId: string
+  /** HTTP address of the running node. Flags and variables may have chosen another than the config's. */
+  readonly address: string
   /** Made by who wants `heap` written; the node takes it away and writes. */
   readonly heapRequest: string
   /** The node's memory, written on request. It contains the keys. */
@@ -67,6 +69,7 @@ export function homePaths(home: string): HomePaths {
     movedTo: join(home, 'MOVED'),
     log: join(home, 'node.log'),
     processId: join(home, 'node.pid'),
+    address: join(home, 'node.url'),
     heapRequest: join(home, 'node.heap-wanted'),
     heap: join(home, 'node.heapsnapshot'),
   }

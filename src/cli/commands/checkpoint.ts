@@ -4,16 +4,19 @@ import { Client } from '../../client/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
 import { Failure } from '../errors.ts'
+import { addHomeOfNode } from '../home-node.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
 }
 
 export function addCheckpointCommand(program: Command, context: Context): void {
-  newCommand(
-    program,
-    'checkpoint',
-    'print the last final block and its validators, for others to begin there',
+  addHomeOfNode(
+    newCommand(
+      program,
+      'checkpoint',
+      'print the last final block and its validators, for others to begin there',
+    ),
   )
     .addOption(nodeOption())
     .action((options: Options) => printCheckpoint(options, context))

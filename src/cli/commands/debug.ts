@@ -18,7 +18,7 @@ export function addDebugCommand(program: Command, context: Context): void {
   newCommand(debug, 'dump', 'write state, config and logs of a node into a folder, without keys')
     .addOption(homeOption())
     .option('--output <dir>', 'folder to make (default: diseq-dump-<time>)')
-    .option('--node <url>', 'address of the running node (default: that of its config)', nodeAddress)
+    .option('--node <url>', 'address of the running node (default: that of the home)', nodeAddress)
     .option('--heap', 'the memory of the running node as well: this part does hold its keys')
     .action((options: Options) => dump(options, context))
 }

@@ -5,6 +5,7 @@ import { plainHex } from '../../home/text.ts'
 import {
   type CommonOptions,
   type Context,
+  defaultNode,
   integerOption,
   newCommand,
   nodeAddress,
@@ -73,7 +74,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   if (namespace !== undefined && (namespace === '' || Buffer.byteLength(namespace) > 64)) {
     throw new UsageError(`--namespace: 1 to 64 bytes are needed, not ${Buffer.byteLength(namespace)}`)
   }
-  const nodes = node ?? [nodeAddress(terminal.env.DISEQ_NODE ?? 'http://127.0.0.1:8080')]
+  const nodes = node ?? [defaultNode(terminal.env)]
   const controller = new AbortController()
   if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
   if (options.light === true) {

@@ -11,7 +11,7 @@ import { readCheckpoint } from '../../node/history/checkpoint.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { addConfigFlags, flagsGiven } from '../config-flags.ts'
 import { UsageError } from '../errors.ts'
-import { shellWord } from '../format.ts'
+import { commandFor } from '../own-command.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -82,6 +82,6 @@ function initHome(
   if (trusted !== undefined)
     terminal.print(`It takes no other block at height ${trusted.height} than ${trusted.blockId}.`)
   terminal.print(`Its peer id is ${peerId}; its options are in ${homePaths(home).config}.`)
-  terminal.print(`Run it with: diseq start --home ${shellWord(home)}`)
+  terminal.print(`Run it with: ${commandFor('start --home', home, terminal.env)}`)
   warn()
 }

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { Client, toBase64 } from '../../client/index.ts'
 import { type CommonOptions, type Context, integerOption, newCommand, nodeOption } from '../command.ts'
 import { formatBytes, formatClock, formatData, formatNamespace, plural } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
@@ -10,7 +11,7 @@ interface Options extends CommonOptions {
 }
 
 export function addPoolCommand(program: Command, context: Context): void {
-  newCommand(program, 'pool', 'show the messages that wait on a node, oldest first')
+  addHomeOfNode(newCommand(program, 'pool', 'show the messages that wait on a node, oldest first'))
     .addOption(nodeOption())
     .option('--limit <n>', 'how many to show', integerOption({ min: 0, max: 1_000 }), 20)
     .action((options: Options) => printPool(options, context))

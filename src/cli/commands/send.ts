@@ -5,6 +5,7 @@ import type { MessageState, OutgoingMessage } from '../../client/index.ts'
 import {
   type CommonOptions,
   type Context,
+  defaultNode,
   integerOption,
   newCommand,
   nodeAddress,
@@ -78,7 +79,7 @@ export function addSendCommand(program: Command, context: Context): void {
 
 async function send(data: readonly string[], options: Options, context: Context): Promise<void> {
   const { terminal } = context
-  const nodes = options.node ?? [nodeAddress(terminal.env.DISEQ_NODE ?? 'http://127.0.0.1:8080')]
+  const nodes = options.node ?? [defaultNode(terminal.env)]
   const client = new PatientClient({ nodes })
   const toMessage = messageMaker(options)
   const groups = groupsOf(

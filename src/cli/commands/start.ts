@@ -94,7 +94,8 @@ async function serve(
   { home, json }: Options,
   { log, terminal }: { readonly log: Logger; readonly terminal: Terminal },
 ): Promise<Error | undefined> {
-  const { processId } = homePaths(home)
+  const { processId, address } = homePaths(home)
+  replaceFileSync(address, `${node.httpAddress}\n`)
   replaceFileSync(processId, `${process.pid}\n`)
   const forget = answerHeapRequests(home, log)
   terminal.print(
@@ -104,6 +105,6 @@ async function serve(
   )
   const error = await node.stopped
   forget()
-  rmSync(processId, { force: true })
+  for (const path of [processId, address]) rmSync(path, { force: true })
   return error
 }

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
 import { formatBytes, formatText, formatTime, table } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
@@ -13,7 +14,7 @@ type Row = readonly [string, string]
 const timeoutMs = 10_000
 
 export function addStatusCommand(program: Command, context: Context): void {
-  newCommand(program, 'status', 'say how the network is, and show the state of a node')
+  addHomeOfNode(newCommand(program, 'status', 'say how the network is, and show the state of a node'))
     .addOption(nodeOption())
     .action((options: Options) => printStatus(options, context))
 }

@@ -3,8 +3,9 @@ import type { Command } from 'commander'
 import { formatHostPort, loadConfig } from '../../home/config.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../home/testnet.ts'
 import { type Context, newCommand } from '../command.ts'
-import { plural, shellWord } from '../format.ts'
+import { plural } from '../format.ts'
 import { addNetworkFlags, type NetworkFlags, networkOptionsOf } from '../network-options.ts'
+import { commandFor } from '../own-command.ts'
 
 interface Flags extends NetworkFlags {
   readonly bootstrap?: readonly string[]
@@ -50,7 +51,7 @@ function printTestnet(flags: Flags, { terminal }: Context): void {
   terminal.print(`Made ${plural(nodes.length, 'node')} of "${genesis.chainId}" in ${flags.output}.`)
   terminal.print(`Genesis hash: ${genesis.hash}`)
   for (const { home, http } of nodes)
-    terminal.print(`  diseq start --home ${shellWord(home)}   # http://${formatHostPort(http)}`)
+    terminal.print(`  ${commandFor('start --home', home, terminal.env)}   # http://${formatHostPort(http)}`)
   if (options.hosts === undefined)
-    terminal.print(`All at once: diseq devnet --output ${shellWord(flags.output)}`)
+    terminal.print(`All at once: ${commandFor('devnet --output', flags.output, terminal.env)}`)
 }

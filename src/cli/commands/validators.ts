@@ -23,7 +23,7 @@ import {
 import { confirm } from '../confirm.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatText, table } from '../format.ts'
-import { askNodeOfHome } from '../home-node.ts'
+import { addHomeOfNode, askNodeOfHome } from '../home-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { differenceLines } from './validators/difference-lines.ts'
 import { askOwnNode, demandPossible, ownPlaceOf, readRequest } from './validators/own-node.ts'
@@ -53,11 +53,13 @@ const u32Max = 0xffff_ffff
 
 export function addValidatorsCommand(program: Command, context: Context): void {
   const validators = program.command('validators').description('list the validators, or change who they are')
-  newCommand(validators, 'list', 'show the validators of the next height, or of another one')
+  addHomeOfNode(newCommand(validators, 'list', 'show the validators of the next height, or of another one'))
     .addOption(nodeOption())
     .option('--height <height>', 'of this height', integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }))
     .action((options: NodeOptions & { readonly height?: number }) => list(options, context))
-  newCommand(validators, 'propose', 'make a request for other validators or limits, and print it')
+  addHomeOfNode(
+    newCommand(validators, 'propose', 'make a request for other validators or limits, and print it'),
+  )
     .addOption(nodeOption())
     .option(
       '--add <record...>',
@@ -103,7 +105,8 @@ async function list(
   { node, height, json }: NodeOptions & { readonly height?: number },
   { terminal }: Context,
 ) {
-  const reply = await new Client({ nodes: [node] }).validators(height === undefined ? {} : { height })
+  const client = new Client({ nodes: [node] })
+  const reply = await client.validators(height === undefined ? {} : { height })
   if (reply === undefined) throw new Failure(`${node}: the validators of height ${height} are not known yet`)
   if (json) return terminal.print(JSON.stringify(reply))
   const { quorum, powerTotal, faultyMax, validators } = reply
@@ -114,6 +117,15 @@ async function list(
   })
   terminal.print(table(rows))
   terminal.print(`Power ${quorum} of ${powerTotal} decides, and power ${faultyMax} may fail.`)
+  // That line counts those who have failed already.
+  if (
+    validators.some(
+      ({ power, signing }) => power > 0 && signing?.isSigning === false && signing.code !== 'unknown',
+    )
+  ) {
+    const { health } = await client.status()
+    if (health !== undefined) terminal.note(`Now: ${formatText(health.sentence)}`)
+  }
 }
 
 async function propose(

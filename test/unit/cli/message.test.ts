@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -8,12 +8,15 @@ import { homeOption, nodeOption } from '../../../src/cli/command.ts'
 import { askNodeOfHome } from '../../../src/cli/home-node.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal.ts'
+import { peerIdOfHome, writeKeys } from '../../../src/home/keys.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { idOf } from '../../support/api-samples.ts'
 import { fetchOf } from '../../support/chain-node.ts'
+import { keysOf } from '../../support/set-changes.ts'
 
 const node = new FakeNode()
-globalThis.fetch = fetchOf({ 'http://127.0.0.1:8080': node })
+const other = new FakeNode()
+globalThis.fetch = fetchOf({ 'http://127.0.0.1:8080': node, 'http://127.0.0.1:9997': other })
 
 async function run(...args: readonly string[]) {
   const [out, err]: [string[], string[]] = [[], []]
@@ -69,4 +72,37 @@ test('a command with --home asks the node of that home, unless --node names anot
     await command.parseAsync(words, { from: 'user' })
   }
   assert.deepEqual(asked, ['http://127.0.0.1:9998', 'http://other:1', 'http://127.0.0.1:8080'])
+})
+
+test('--home finds a node that flags gave another address, and refuses a stranger at its port', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'diseq-home-node-'))
+  after(() => rmSync(home, { recursive: true }))
+  assert.match((await run('status', '--home', home)).err, /not the home of a node$/)
+  writeKeys(home, keysOf(1))
+  writeFileSync(join(home, 'genesis.json'), '')
+  mkdirSync(join(home, 'database'))
+  const status = { ...other.status(), peerId: peerIdOfHome(home) }
+  other.status = () => status
+  for (const command of [['status'], ['pool'], ['checkpoint'], ['validators', 'list']]) {
+    const { code, err } = await run(...command, '--home', home)
+    assert.equal(code, 1)
+    assert.match(err, /127\.0\.0\.1:8080: another node than that of .* answers there/)
+  }
+  writeFileSync(join(home, 'node.url'), 'http://0.0.0.0:9997\n')
+  assert.equal(JSON.parse((await run('status', '--json', '--home', home)).out).peerId, status.peerId)
+})
+
+test('the list of validators ends with the sentence of the status while one is missing', async () => {
+  assert.equal((await run('validators', 'list')).err, '')
+  const all = other.validators()
+  const signing = { isSigning: false, code: 'absent', reason: 'away for 40 s' } as const
+  other.validators = () => ({ ...all, validators: all.validators.map((each) => ({ ...each, signing })) })
+  const { out, err } = await run('validators', 'list', '--node', 'http://127.0.0.1:9997')
+  assert.match(out, /away for 40 s\nPower .* may fail\.$/)
+  assert.equal(err, `Now: ${other.status().health.sentence}`)
+})
+
+test('a comment that zsh passes on is left out, unless it may be an argument', async () => {
+  assert.equal((await run('pool', '--limit', '1', '#', 'what', 'waits')).code, 0)
+  assert.equal((await run('send', 'a', '#', 'b')).out.split('\n').length, 3)
 })

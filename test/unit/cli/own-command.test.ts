@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ownCommand } from '../../../src/cli/own-command.ts'
+import { commandFor, ownCommand } from '../../../src/cli/own-command.ts'
 
 test('printed commands run this program from any folder', () => {
   const cases = [
@@ -10,4 +10,12 @@ test('printed commands run this program from any folder', () => {
   ] as const
   const isThere = (path: string) => path.startsWith('/home')
   for (const [file, command] of cases) assert.equal(ownCommand(file, isThere), command)
+})
+
+test('who came through npx is given a command for npx, with the whole path of the home', () => {
+  assert.equal(commandFor('start --home', 'a b', {}), "diseq start --home 'a b'")
+  assert.match(
+    commandFor('start --home', 'a b', { npm_command: 'exec' }),
+    /^cd .* && npx diseq start --home '\/.*\/a b'$/,
+  )
 })

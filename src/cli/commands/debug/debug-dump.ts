@@ -4,7 +4,6 @@ import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } fro
 import { statfs } from 'node:fs/promises'
 import { arch, cpus, freemem, loadavg, platform, release, totalmem, uptime } from 'node:os'
 import { join } from 'node:path'
-import { formatHostPort, loadConfig } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { environmentNameOf, optionKeys } from '../../../home/options.ts'
@@ -12,11 +11,12 @@ import { softwareVersion } from '../../../node/version.ts'
 import { makeFolderSync, replaceFileSync } from '../../../storage/whole-file.ts'
 import type { PeerId } from '../../../types/index.ts'
 import { requestHeap } from '../../heap-requests.ts'
+import { addressOfHome } from '../../home-node.ts'
 
 interface DumpOptions {
   readonly home: string
   readonly folder: string
-  /** Address of the running node; by default that of its config. */
+  /** Address of the running node; by default that of the home's. */
   readonly node: string | undefined
   readonly isHeapWanted: boolean
   readonly env: Readonly<Record<string, string | undefined>>
@@ -68,12 +68,19 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   else missing.push(`${paths.log}: the node writes its log elsewhere; add it by hand`)
   write('environment.json', `${JSON.stringify(ownVariables(env), null, 2)}\n`)
 
-  const address = options.node ?? `http://${formatHostPort(loadConfig({ home, flags: {}, env }).http)}`
+  const address = options.node ?? addressOfHome(home, env)
+  onProgress(`asking ${address}`)
   const stranger = await strangerAt(address, home)
   if (stranger !== undefined) missing.push(`${address}: ${stranger}`)
-  for (const [name, path] of stranger === undefined ? Object.entries(views) : []) {
-    onProgress(`asking ${address}${path}`)
-    const reply = await ask(`${address}${path}`)
+  // All at once, so that a node which hangs costs one timeout.
+  const replies = await Promise.all(
+    (stranger === undefined ? Object.entries(views) : []).map(async ([name, path]) => ({
+      name,
+      path,
+      reply: await ask(`${address}${path}`),
+    })),
+  )
+  for (const { name, path, reply } of replies) {
     if ('text' in reply) write(name, reply.text)
     else missing.push(`${address}${path}: ${reply.reason}`)
   }

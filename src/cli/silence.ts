@@ -1,0 +1,77 @@
+// A command that has said nothing for ten seconds says once what it waits for.
+import type { Command } from 'commander'
+import { defaultNode } from './command.ts'
+import { formatText } from './format.ts'
+import type { Terminal } from './terminal.ts'
+
+/** Leaves a second to ask the node. */
+const silenceMs = 9_000
+
+export class Silence {
+  /** The terminal for the command, through which this sees what it does. */
+  readonly terminal: Terminal
+  #timer: NodeJS.Timeout | undefined
+  #isOver = false
+  #isReading = false
+  #progress: string | undefined
+
+  constructor(terminal: Terminal) {
+    const speaking = (say: (line: string) => void) => (line: string) => {
+      this.end()
+      say(line)
+    }
+    this.terminal = {
+      ...terminal,
+      print: speaking(terminal.print),
+      note: speaking(terminal.note),
+      progress: (line) => {
+        this.#progress = line
+        terminal.progress(line)
+      },
+      input: () => this.#read(terminal.input()),
+    }
+  }
+
+  /** Call before the command's work. */
+  watch(command: Command, afterMs = silenceMs): void {
+    this.#timer = setTimeout(async () => {
+      const line = await this.#reasonOf(command)
+      if (line !== undefined && !this.#isOver) this.terminal.note(formatText(line))
+    }, afterMs)
+    this.#timer.unref()
+  }
+
+  end(): void {
+    this.#isOver = true
+    clearTimeout(this.#timer)
+  }
+
+  async *#read(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    this.#isReading = true
+    for await (const chunk of input) {
+      this.#isReading = false
+      yield chunk
+      this.#isReading = true
+    }
+    this.#isReading = false
+  }
+
+  async #reasonOf(command: Command): Promise<string | undefined> {
+    if (this.#isReading) return 'Waits for standard input, which Ctrl-D ends.'
+    if (this.#progress !== undefined) return `Still at work: ${this.#progress}`
+    const node = this.#nodeOf(command)
+    if (node === undefined) return undefined
+    const { stateInWords } = await import('./unready-notes.ts')
+    const what = command.name() === 'follow' ? `messages from ${node}` : node
+    return `Waits for ${what}: ${await stateInWords(node)}`
+  }
+
+  /** The first node that the command asks. */
+  #nodeOf(command: Command): string | undefined {
+    if (!command.options.some(({ flags }) => flags === '--node <url>')) return undefined
+    const { node } = command.opts<{ readonly node?: string | readonly string[] }>()
+    const hasDefault = ['send', 'follow'].includes(command.name())
+    const fallback = hasDefault ? defaultNode(this.terminal.env) : undefined
+    return typeof node === 'string' ? node : (node?.[0] ?? fallback)
+  }
+}
