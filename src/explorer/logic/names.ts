@@ -3,14 +3,16 @@
 /** Characters that nobody sees, or that change how the text beside them reads. Persian, Indic scripts and emoji need
  *  the two joiners. */
 const unseen = /(?!(?<=\P{ASCII})[\u200c\u200d])[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu
-const endLength = 10
+const wholeLengthMax = 24
 const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u
 
 /** The ends of a long name, for tables: namespaces of rollups have up to 60 digits, nearly all zeros. */
 export function shortName(name: string): string {
   const letters = Array.from(name)
-  if (letters.length <= 2 * endLength + 4) return visibleName(name)
-  return visibleName(`${letters.slice(0, endLength).join('')}…${letters.slice(-endLength).join('')}`)
+  if (letters.length <= wholeLengthMax) return visibleName(name)
+  // So short, a rollup's takes one line on a phone.
+  const [startLength, endLength] = /^(0x)?0{10}/.test(name) ? [4, 6] : [10, 10]
+  return visibleName(`${letters.slice(0, startLength).join('')}…${letters.slice(-endLength).join('')}`)
 }
 
 /** Text in which different names look different: unseen characters stand as escapes, and blanks at the ends or in a row

@@ -1,6 +1,6 @@
 // All messages of a namespace in a range of blocks, with the proof that none is missing.
 import type { ProvenNamespace } from '../../proofs/index.ts'
-import { visibleName } from '../logic/names.ts'
+import { shortName, visibleName } from '../logic/names.ts'
 import { wordsOf } from '../logic/refused.ts'
 import { hasBlock, live, noteNamespaces } from '../node/feed.ts'
 import { loadNamespace } from '../node/namespaces.ts'
@@ -19,7 +19,8 @@ export function NamespaceView({ namespace, from, to }: Range) {
   const { value } = loaded
   return (
     <article>
-      <h1 class="name">Namespace {visibleName(namespace)}</h1>
+      <h1 class="name">Namespace {shortName(namespace)}</h1>
+      {shortName(namespace) !== visibleName(namespace) && <p class="name quiet">{visibleName(namespace)}</p>}
       {value === undefined ? (
         <Waiting loaded={loaded} nothing="There is no final block yet." />
       ) : !value.verdict.ok ? (

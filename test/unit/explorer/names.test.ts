@@ -21,6 +21,7 @@ test('a name from right to left does not turn the sentence around', () => {
 })
 
 test('of a long name a table shows the ends, and a name that fits stays whole', () => {
-  assert.equal(shortName(`${'0'.repeat(50)}deadbeef01`), '0000000000…deadbeef01')
+  assert.equal(shortName(`${'0'.repeat(50)}deadbeef01`), '0000…beef01')
+  assert.equal(shortName('customer-orders-europe-2026'), 'customer-o…urope-2026')
   assert.equal(shortName('a namespace of 24 places'), 'a namespace of 24 places')
 })
