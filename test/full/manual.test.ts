@@ -42,6 +42,13 @@ test('four operators begin a network, one joins, one leaves, and eras begin', { 
   await manual.follow('docs/run/eras.md')
 })
 
+test('a fifth validator joins the network of one machine and moves, and eras begin', {
+  timeout,
+}, async (t) => {
+  const manual = await Manual.open(t, { people: ['reader'] })
+  await manual.follow('docs/run/rehearse.md')
+})
+
 test('a server runs a node as a service', { timeout }, async (t) => {
   const manual = await Manual.open(t, { people: ['server'] })
   await manual.follow('docs/install.md')

@@ -9,8 +9,8 @@ import { childEnvironment } from '../node-process.ts'
 import { missingLines } from './output.ts'
 import { root } from './steps.ts'
 
-/** Ports 8080 to 8083 and 9080 to 9083 of the manual, and 7070 of a signer. */
-export const portsOfMachine = 9
+/** Ports 8080 to 8084 and 9080 to 9084 of the manual, and 7070 of a signer. */
+export const portsOfMachine = 11
 const timeoutMs = 300_000
 /** Commands that run until Ctrl-C, and the line by which they say that they do. */
 const lasting: readonly (readonly [RegExp, RegExp])[] = [
@@ -88,6 +88,8 @@ export class Machine {
     return text
       .replace(/(?<=127\.0\.0\.1:|localhost:)808([0-3])\b/g, own(0))
       .replace(/(?<=\/tcp\/)908([0-3])\b/g, own(4))
+      .replace(/(?<=127\.0\.0\.1:)8084\b/g, String(this.#basePort + 9))
+      .replace(/(?<=\/tcp\/)9084\b/g, String(this.#basePort + 10))
       .replace(/(?<=:)7070\b/g, String(this.#basePort + 8))
       .replace(
         /http:\/\/127\.0\.0\.1:2665([89])\b/g,
@@ -169,14 +171,18 @@ export class Machine {
       commands,
       names === '' ? '' : `declare -p ${names} >> ${variables}`,
     ].join('\n')
+    const addresses = {
+      DISEQ_NODE: this.url,
+      DISEQ_HTTP: `127.0.0.1:${this.#basePort}`,
+      DISEQ_P2P: `/ip4/127.0.0.1/tcp/${this.#basePort + 4}`,
+    }
     const child = spawn('bash', ['-c', script], {
       cwd: this.folder,
       env: {
         ...childEnvironment,
         PATH: `${this.#tools}:${process.env.PATH}`,
-        DISEQ_NODE: this.url,
-        DISEQ_HTTP: `127.0.0.1:${this.#basePort}`,
-        DISEQ_P2P: `/ip4/127.0.0.1/tcp/${this.#basePort + 4}`,
+        // Homes of a local network have ports of their own, which commands have to find.
+        ...(commands.includes('--home .diseq/') ? {} : addresses),
         MANUAL_PORT: String(this.#basePort),
       },
       stdio: ['pipe', 'pipe', 'pipe'],

@@ -117,7 +117,7 @@ export class Manual {
 
   /** Leaves out files that nobody sent, because their makers are not there. */
   #withoutAbsent(commands: string, machine: Machine): string {
-    return commands.replace(/(?<!>) (\w+)\.json\b/g, (word, name) =>
+    return commands.replace(/(?<!>) (\w+)(?:\.signed)?\.json\b/g, (word, name) =>
       this.#present.includes(name) || (machine.letters.has(word.trim()) && !this.#away.has(name)) ? word : '',
     )
   }
