@@ -19,14 +19,20 @@ import { statementHash } from '../crypto/portable/ethereum.ts'
 import { sha256 } from '../crypto/portable/index.ts'
 import type { FinalityProofJson } from '../proofs/index.ts'
 import { encodeCall } from './calldata.ts'
-import { badReply, joinSignatures, sentValue, validOf } from './replies.ts'
+import { badReply, fewestOf, givenList, joinSignatures, sentValue, validOf } from './replies.ts'
 
-/** With less power than the threshold, a contract that has the newest list refuses the call. */
+export interface AttestedOptions extends ClientOptions {
+  /** The contract's `attesters()`. The call then has the fewest signatures that this list demands, and `power` and `threshold`
+   *  are by it. Otherwise the call has all signatures, and those two are by the newest set. No list throws a RangeError. */
+  readonly list?: Uint8Array | undefined
+}
+
+/** With less power than the threshold, a contract refuses the call. */
 export interface AttestedCall {
   /** Data of the call. */
   readonly data: Uint8Array
   readonly signatures: Uint8Array
-  /** Indexes of the validators that have signed, and their power by the newest set. */
+  /** Indexes of the validators whose signatures the call has, and their power. */
   readonly validators: readonly number[]
   readonly power: number
   readonly threshold: number
@@ -57,8 +63,9 @@ export interface AttestedBatch extends AttestedCall, NamespaceRange {
 /** Undefined if the block is not final. */
 export async function attestedBlock({
   height,
+  list,
   ...options
-}: ClientOptions & { readonly height: number }): Promise<AttestedBlock | undefined> {
+}: AttestedOptions & { readonly height: number }): Promise<AttestedBlock | undefined> {
   const client = new Client(options)
   const reply = await client.attestations(height)
   if (reply === undefined) return undefined
@@ -66,7 +73,7 @@ export async function attestedBlock({
   if (sentValue(options, 'header', decodeHeader(header)).height !== height)
     throw badReply(options, 'another block')
   const { genesisHash } = await client.status()
-  const signed = counted(reply, statementHash('block', genesisHash, sha256(header)))
+  const signed = counted(reply, statementHash('block', genesisHash, sha256(header)), list)
   return { data: encodeCall('record(bytes,bytes)', header, signed.signatures), height, header, ...signed }
 }
 
@@ -75,8 +82,9 @@ export async function attestedBlock({
 export async function attestedMessage({
   id,
   isRecorded = false,
+  list,
   ...options
-}: ClientOptions & { readonly id: string; readonly isRecorded?: boolean }): Promise<
+}: AttestedOptions & { readonly id: string; readonly isRecorded?: boolean }): Promise<
   AttestedMessage | undefined
 > {
   const proof = (await new Client(options).proof(id)) as FinalityProofJson | undefined
@@ -84,7 +92,7 @@ export async function attestedMessage({
   const [header, message] = [fromBase64(proof.header), fromBase64(proof.message)]
   if (bytesToHex(sha256(message)) !== id) throw badReply(options, 'another message')
   const { height } = sentValue(options, 'header', decodeHeader(header))
-  const signed = isRecorded ? unsigned : await attestedBlock({ ...options, height })
+  const signed = isRecorded ? unsigned : await attestedBlock({ ...options, height, list })
   if (signed === undefined) return undefined
   const { index } = proof
   const path = proof.path.map(hexToBytes)
@@ -98,8 +106,9 @@ export async function attestedBatch({
   namespace,
   from,
   to,
+  list,
   ...options
-}: ClientOptions & {
+}: AttestedOptions & {
   readonly namespace: string
   readonly from: number
   readonly to?: number | undefined
@@ -112,7 +121,7 @@ export async function attestedBatch({
   if (facts.namespace !== namespace || facts.from !== from || facts.to > (to ?? facts.to))
     throw badReply(options, 'another range')
   const { genesisHash } = await client.status()
-  const signed = counted(reply, statementHash('batch', genesisHash, range))
+  const signed = counted(reply, statementHash('batch', genesisHash, range), list)
   return { data: encodeCall('accept(bytes,bytes)', range, signed.signatures), ...facts, range, ...signed }
 }
 
@@ -127,14 +136,20 @@ const unsigned: Counted = {
   silent: [],
 }
 
-function counted(reply: AttestationsReply | RangeAttestationsReply, statement: Uint8Array): Counted {
+function counted(
+  reply: AttestationsReply | RangeAttestationsReply,
+  statement: Uint8Array,
+  list: Uint8Array | undefined,
+): Counted {
   const valid = validOf(reply.attestations, statement)
   const wrong = reply.attestations.filter((each) => !valid.includes(each))
+  const believed = list && givenList(list)
+  const signed = believed === undefined ? valid : fewestOf(believed, valid)
   return {
-    signatures: joinSignatures(valid),
-    validators: valid.map(({ validator }) => validator),
-    power: powerOfAttesters(valid),
-    threshold: reply.threshold,
+    signatures: joinSignatures(signed),
+    validators: signed.map(({ validator }) => validator).sort((a, b) => a - b),
+    power: powerOfAttesters(signed),
+    threshold: (believed ?? reply).threshold,
     declined: [...reply.declined, ...wrong.map(({ validator }) => validator)].sort((a, b) => a - b),
     silent: reply.silent,
   }

@@ -1,16 +1,9 @@
 // Finds the fewest calls that bring a contract from the list that it believes to that of the newest validators. The contract
 // checks each of them.
 import { Client, type ClientOptions, fromBase64 } from '../client/index.ts'
-import {
-  type Attester,
-  type AttesterList,
-  bytesToHex,
-  contentOfList,
-  decodeAttesters,
-  powerOfAttesters,
-} from '../codec/index.ts'
+import { contentOfList, decodeAttesters, powerOfAttesters } from '../codec/index.ts'
 import { encodeCall } from './calldata.ts'
-import { joinSignatures, keptLists, sentValue } from './replies.ts'
+import { fewestOf, givenList, joinSignatures, keptLists, type List, listedOf, sentValue } from './replies.ts'
 
 export interface AttesterChanges {
   /** Calls of `changeAttesters`, to be sent in this order. */
@@ -23,8 +16,6 @@ export interface AttesterChanges {
   /** Whether the contract has the newest validators after them. Otherwise they bring it as far as the nodes can. */
   readonly isComplete: boolean
 }
-
-type List = AttesterList<Attester>
 
 /** @param after the contract's `attesters()`; or only the height of that list, which then is taken for the last kept one up to
  *  there. @throws RangeError if it is no list. */
@@ -46,11 +37,9 @@ export async function attesterChanges({
     if (believed.height > furthest.height) furthest = believed
     for (const next of [...kept].reverse()) {
       if (next.height <= believed.height || ways.has(next)) continue
-      const signers = new Map(next.attestations.map((each) => [each.address, each]))
-      const signed = believed.attesters.flatMap(({ address, power }) => {
-        const signer = signers.get(bytesToHex(address))
-        return signer === undefined ? [] : [{ ...signer, power }]
-      })
+      // Several lists may have one height, so a list that is known by that alone may need every signature.
+      const isGuessed = believed === start && typeof after === 'number'
+      const signed = (isGuessed ? listedOf : fewestOf)(believed, next.attestations)
       if (powerOfAttesters(signed) < believed.threshold) continue
       const [list, signatures] = [fromBase64(next.list), joinSignatures(signed)]
       const data = encodeCall('changeAttesters(bytes,bytes)', list, signatures)
@@ -68,11 +57,7 @@ function isThere(believed: List, aim: List, kept: readonly List[]): boolean {
 }
 
 function believedOf(after: Uint8Array | number, kept: readonly List[]): List | undefined {
-  if (typeof after === 'number') {
-    const last = kept.findLast(({ height }) => height <= after) ?? kept[0]
-    return last && { ...last, height: after }
-  }
-  const decoded = decodeAttesters(after)
-  if (!decoded.ok) throw new RangeError(`no list of attesters: ${decoded.reason}`)
-  return decoded.value
+  if (typeof after !== 'number') return givenList(after)
+  const last = kept.findLast(({ height }) => height <= after) ?? kept[0]
+  return last && { ...last, height: after }
 }

@@ -5,6 +5,7 @@ export {
   type AttestedBlock,
   type AttestedCall,
   type AttestedMessage,
+  type AttestedOptions,
   attestedBatch,
   attestedBlock,
   attestedMessage,

@@ -1,6 +1,13 @@
 // Reads the replies of nodes, of which calls are made.
 import { type AttestersReply, type Client, ClientError, type ClientOptions } from '../client/index.ts'
-import { bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
+import {
+  type Attester,
+  type AttesterList,
+  bytesToHex,
+  type Decoded,
+  decodeAttesters,
+  hexToBytes,
+} from '../codec/index.ts'
 import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'
 import { joinBytes } from './calldata.ts'
 
@@ -8,6 +15,8 @@ interface Signed {
   readonly address: string
   readonly signature: string
 }
+
+export type List = AttesterList<Attester>
 
 /** A node that lies could send lists without end. */
 const pagesMax = 256
@@ -18,6 +27,33 @@ export function validOf<T extends Signed>(attestations: readonly T[], statement:
     const signer = ethereumSignerOf(statement, hexToBytes(signature))
     return signer !== undefined && bytesToHex(signer) === address
   })
+}
+
+/** The signers that a list names, each with its power there, the strongest first. */
+export function listedOf<T extends Signed>(list: List, signed: readonly T[]): (T & { power: number })[] {
+  const signers = new Map(signed.map((each) => [each.address, each]))
+  const listed = list.attesters.flatMap(({ address, power }) => {
+    const signer = signers.get(bytesToHex(address))
+    return signer === undefined ? [] : [{ ...signer, power }]
+  })
+  return listed.sort((a, b) => b.power - a.power)
+}
+
+/** The fewest signers that reach a list's threshold, because each costs gas. All listed ones if they do not reach it. */
+export function fewestOf<T extends Signed>(list: List, signed: readonly T[]): (T & { power: number })[] {
+  let power = 0
+  return listedOf(list, signed).filter((each) => {
+    const isNeeded = power < list.threshold
+    power += each.power
+    return isNeeded
+  })
+}
+
+/** A list that the caller gives. @throws RangeError if it is none. */
+export function givenList(bytes: Uint8Array): List {
+  const decoded = decodeAttesters(bytes)
+  if (!decoded.ok) throw new RangeError(`no list of attesters: ${decoded.reason}`)
+  return decoded.value
 }
 
 /** Signatures as contracts take them. Several validators may name one address, and it stands once. */

@@ -26,6 +26,11 @@ export function addAttestCommand(program: Command, context: Context): void {
     .addOption(nodeOption())
     .option('--record <height>', 'print the call that makes the contract remember a block', height)
     .option('--recorded', 'with an id: the call without signatures, for a block that the contract remembers')
+    .option(
+      '--list <list>',
+      "with an id, --record or --namespace: the contract's attesters(); the call gets the fewest signatures that this list demands",
+      listOf,
+    )
     .option('--contract', 'print the data of the transaction that makes the contract, with its first list')
     .option('--attesters', 'print the list of the newest validators that attest')
     .option(
@@ -64,7 +69,7 @@ export function addAttestCommand(program: Command, context: Context): void {
 }
 
 async function attest(id: string | undefined, options: AttestOptions): Promise<void> {
-  const { record, recorded, contract, attesters, after, check, namespace, inbox } = options
+  const { record, recorded, contract, attesters, after, check, namespace, inbox, list } = options
   if (inbox !== undefined && namespace === undefined)
     throw new UsageError('--inbox: --namespace is needed with it')
   if (recorded && id === undefined) throw new UsageError('--recorded: the id of a message is needed with it')
@@ -74,6 +79,10 @@ async function attest(id: string | undefined, options: AttestOptions): Promise<v
   )
     throw new UsageError(
       'exactly one of these is needed: the id of a message, --record, --contract, --attesters, --after, --check, --namespace',
+    )
+  if (list !== undefined && ((id ?? record ?? namespace) === undefined || recorded || inbox !== undefined))
+    throw new UsageError(
+      '--list: it is for calls with signatures: of a message, of --record, or of --namespace',
     )
   if (id !== undefined) return printMessage(hashOf(id, 'id'), options)
   if (record !== undefined) return printRecord(record, options)

@@ -11,7 +11,7 @@ import { idsOf, provenChain, there } from '../../support/proven-chain.ts'
 
 const page = readFileSync(new URL('../../../docs/ethereum.md', import.meta.url), 'utf8')
 
-test('the page has the gas of every call', async () => {
+test('the page has the gas of every call', async (t) => {
   const chain = await provenChain()
   const { builder, maker } = chain
   const messages = Array.from({ length: 2_100 }, (_, at) => aMessage(String(at).padEnd(200, '.')))
@@ -30,7 +30,8 @@ test('the page has the gas of every call', async () => {
         { height, threshold },
         attesters.signers.slice(from, from + count).map(({ address }) => ({ address, power: 1 })),
       )
-    const by = [...seeds.keys()].slice(0, threshold)
+    const all = [...seeds.keys()].slice(0, count)
+    const by = all.slice(0, threshold)
     const signatures = inOrder(attesters.sign('block', hexToBytes(block.id), { by }))
     const contract = await evm.deploy('DiseqLightClient', wordOf(builder.genesis.hash), listOf(0, 0))
     const next = listOf(1, count)
@@ -49,6 +50,9 @@ test('the page has the gas of every call', async () => {
     const outcomes = {
       "an inbox's accept, from the second on": await accept(101),
       finalMessage: await ask(signatures),
+      'finalMessage, all signatures': await ask(
+        inOrder(attesters.sign('block', hexToBytes(block.id), { by: all })),
+      ),
       record: await contract.call('record', header, signatures),
       'finalMessage, recorded': await ask(new Uint8Array(0)),
       'changeAttesters, all of them new': await contract.call('changeAttesters', next, change),
@@ -59,6 +63,7 @@ test('the page has the gas of every call', async () => {
       rows.set(name, [...(rows.get(name) ?? []), gas])
     }
   }
+  for (const [name, gas] of rows) t.diagnostic(`${name}: ${gas.join(', ')}`)
   const lacking = [...rows].map(([name, gas]) => {
     const rounded = gas.map((each) => (Math.round(each / 1_000) * 1_000).toLocaleString('en-US'))
     return `| ${name} | ${rounded.join(' | ')} |`

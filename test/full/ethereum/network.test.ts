@@ -161,6 +161,16 @@ test('contracts follow a network', { timeout: 900_000 }, async (t) => {
     await accept()
   })
 
+  await t.test("a call for the contract's list has no more signatures than it needs", async () => {
+    const list = ['--list', await listOf(contract)]
+    for (const args of [[oldest.id], ['--record', '1'], ['--namespace', 'rollup']])
+      await network.until(`three sign ${args}`, async () => {
+        const { out } = await attest(node, ...args, ...list, '--json')
+        return JSON.parse(out).validators.length === 3
+      })
+    assert.equal(await errorOf(contract, oldest.id, ...list), undefined)
+  })
+
   await t.test('a validator joins', async () => {
     await change([first, third, fourth], [fifth], [])
     await network.until('the list is old', async () =>
@@ -184,6 +194,10 @@ test('contracts follow a network', { timeout: 900_000 }, async (t) => {
     node = there(added[0])
     const { id } = await send()
     assert.equal(await errorOf(contract, id), 'NoQuorum')
+    assert.match(
+      (await attest(node, id, '--list', await listOf(contract))).err,
+      /power 0 of the 3 .*--after prints/,
+    )
     await follow(contract, [5, 6, 7, 8])
     for (const each of [id, oldest.id]) assert.equal(await errorOf(contract, each), undefined)
     await accept()

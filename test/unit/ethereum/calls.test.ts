@@ -82,6 +82,41 @@ test('a copied signature stands once in a call, and a false one not at all', asy
   assert.deepEqual([call.signatures.length, call.declined], [3 * 64, [4]])
 })
 
+test("with a contract's list a call has the fewest signatures, and is counted by that list", async (t) => {
+  const changing = await AttestingWorld.create([1, 4, 2, 3, 0])
+  await changing.start([0, 1, 2, 3])
+  await changing.pass()
+  const node = changing.clientOf(t, () => 0)
+  const first = changing.listOf([0, 1, 2, 3])
+  const counted = async (list?: Uint8Array) => {
+    const block = there(await attestedBlock({ ...node, height: 1, list }))
+    const batch = there(await attestedBatch({ ...node, namespace: 'a', from: 1, list }))
+    assert.deepEqual(
+      [batch.validators, block.signatures.length],
+      [block.validators, 64 * block.validators.length],
+    )
+    return [block.validators.join(''), block.power, block.threshold]
+  }
+  assert.deepEqual(await counted(), ['0123', 10, 7])
+  assert.deepEqual(await counted(bytesOf(first)), ['13', 7, 7])
+  await assert.rejects(counted(Uint8Array.of(1)), RangeError)
+
+  await changing.change([2, 4, 2, 3, 0])
+  await changing.pass()
+  const signers = async (after: Uint8Array | number) =>
+    (await attesterChanges({ ...node, after })).calls.map(({ signatures }) => signatures.length / 64)
+  assert.deepEqual([await signers(bytesOf(first)), await signers(first.height)], [[2], [4]])
+
+  // The newcomer does not attest, so there is no new list, and contracts go on with the old one.
+  await changing.change([2, 4, 2, 3, 10])
+  await changing.pass()
+  assert.deepEqual(await counted(), ['0123', 11, 15])
+  assert.deepEqual(await counted(bytesOf(first)), ['13', 7, 7])
+  changing.stop(1)
+  await changing.pass()
+  assert.deepEqual(await counted(bytesOf(first)), ['023', 6, 7])
+})
+
 test('answers about something else are refused, and what is not final is undefined', async (t) => {
   const node = honest(t)
   const asking = (from: string, to: string) => ({

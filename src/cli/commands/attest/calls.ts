@@ -11,28 +11,28 @@ import { whyNotFinal } from '../proof.ts'
 import { type AttestOptions, creationOf, demandThreshold, print } from './output.ts'
 
 export async function printMessage(id: string, options: AttestOptions): Promise<void> {
-  const { node, recorded } = options
-  const found = await attestedMessage({ nodes: [node], id, isRecorded: recorded === true })
+  const { node, recorded, list } = options
+  const found = await attestedMessage({ nodes: [node], id, list, isRecorded: recorded === true })
   if (found === undefined)
     throw new Failure(`message ${id}: ${await whyNotFinal(new Client({ nodes: [node] }), id, node)}`)
-  await demandThreshold(`message ${id}`, found, node)
+  await demandThreshold(`message ${id}`, found, options)
   print(found, options)
 }
 
 export async function printRecord(height: number, options: AttestOptions): Promise<void> {
-  const { node } = options
-  const found = await attestedBlock({ nodes: [node], height })
+  const { node, list } = options
+  const found = await attestedBlock({ nodes: [node], height, list })
   if (found === undefined) throw new Failure(`block ${height}: it is not final at ${node}`)
-  await demandThreshold(`block ${height}`, found, node)
+  await demandThreshold(`block ${height}`, found, options)
   print(found, options)
 }
 
 export async function printRange(namespace: string, options: AttestOptions): Promise<void> {
-  const { node, height: from = 1, blocks, terminal, json } = options
+  const { node, height: from = 1, blocks, list, terminal, json } = options
   const to = blocks === undefined ? undefined : from + blocks - 1
-  const found = await attestedBatch({ nodes: [node], namespace, from, to })
+  const found = await attestedBatch({ nodes: [node], namespace, from, to, list })
   if (found === undefined) throw new Failure(`block ${from}: it is not final at ${node}`)
-  await demandThreshold(`blocks ${from} to ${found.to}`, found, node)
+  await demandThreshold(`blocks ${from} to ${found.to}`, found, options)
   print(found, options)
   if (json !== true)
     terminal.note(

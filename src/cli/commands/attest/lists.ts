@@ -54,7 +54,7 @@ async function noList(flag: string, node: string): Promise<Failure> {
   const { finalHeight: height } = await new Client({ nodes: [node] }).status()
   const last = height === 0 ? undefined : await attestedBlock({ nodes: [node], height })
   if (last === undefined) return new Failure(`${flag}: ${node} has no final block yet; send a message first`)
-  await demandThreshold(flag, last, node)
+  await demandThreshold(flag, last, { node })
   return new Failure(
     `${flag}: the newest validators have not signed their list yet; try again in some seconds`,
   )

@@ -11,6 +11,7 @@ export interface AttestOptions extends CommonOptions {
   readonly node: string
   readonly record?: number
   readonly recorded?: true
+  readonly list?: Uint8Array
   readonly contract?: true
   readonly attesters?: true
   readonly after?: Uint8Array | number
@@ -50,7 +51,11 @@ export function creationOf(
 }
 
 /** @throws Failure that names the missing validators. */
-export async function demandThreshold(subject: string, call: AttestedCall, node: string): Promise<void> {
+export async function demandThreshold(
+  subject: string,
+  call: AttestedCall,
+  { node, list }: Pick<AttestOptions, 'node' | 'list'>,
+): Promise<void> {
   const { power, threshold, declined, silent } = call
   if (power >= threshold) return
   const parts = [`${subject}: validators with power ${power} of the ${threshold} needed have signed`]
@@ -59,6 +64,8 @@ export async function demandThreshold(subject: string, call: AttestedCall, node:
     parts.push(
       `${await namesOf(node, declined)} did not attest, which takes "attest: on", the blocks and the key`,
     )
+  if (list !== undefined)
+    parts.push('if the validators have changed since this list, --after prints the changes')
   throw new Failure(parts.join('; '))
 }
 
