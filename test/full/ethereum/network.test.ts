@@ -148,6 +148,7 @@ test('contracts follow a network', { timeout: 900_000 }, async (t) => {
     const { code, err } = await attest(node, id)
     assert.equal(code, 1)
     assert.match(err, /power 2 of the 3 needed have signed; node3 did not answer; node1 did not attest/)
+    assert.match(await checked(contract), /Not listed: node3\. Listed, but not signing now: node1\./)
     await Promise.all([signer.start(['--attest']), start(fourth)])
     await network.until('it signs', async () => (await errorOf(contract, id)) === undefined)
   })

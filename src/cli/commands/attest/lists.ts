@@ -1,9 +1,17 @@
 // The forms of `diseq attest` about lists of attesters.
-import { Client } from '../../../client/index.ts'
-import { attestedBlock, attesterChanges, attesterList, type CheckedList } from '../../../ethereum/index.ts'
+import { Client, ClientError } from '../../../client/index.ts'
+import {
+  type AttestedBlock,
+  attestedBlock,
+  attesterChanges,
+  attesterList,
+  type CheckedList,
+} from '../../../ethereum/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 import { type AttestOptions, creationOf, demandThreshold, jsonOf, namesOf, print } from './output.ts'
+
+type Report = CheckedList & { readonly absent: readonly number[] | undefined }
 
 /** Prints the newest list, alone or in the creation of a contract. */
 export async function printList(options: AttestOptions): Promise<void> {
@@ -38,21 +46,16 @@ export async function printChanges(after: Uint8Array | number, options: AttestOp
   if (calls.length === 0) terminal.note('The contract is up to date.')
 }
 
-async function checked(
-  flag: string,
-  { node, genesis }: AttestOptions,
-  list?: Uint8Array,
-): Promise<CheckedList> {
+async function checked(flag: string, { node, genesis }: AttestOptions, list?: Uint8Array): Promise<Report> {
   if (genesis === undefined) throw new UsageError(`${flag}: --genesis is needed with it`)
   const found = await attesterList({ nodes: [node], trust: readTrust(genesis), list })
   if (found === undefined) throw await noList(flag, node)
-  return found
+  return { ...found, absent: await absentOf(found, node) }
 }
 
 /** Finds out why a node has no list of the newest validators. */
 async function noList(flag: string, node: string): Promise<Failure> {
-  const { finalHeight: height } = await new Client({ nodes: [node] }).status()
-  const last = height === 0 ? undefined : await attestedBlock({ nodes: [node], height })
+  const last = await lastAttested(node)
   if (last === undefined) return new Failure(`${flag}: ${node} has no final block yet; send a message first`)
   await demandThreshold(flag, last, { node })
   return new Failure(
@@ -60,10 +63,36 @@ async function noList(flag: string, node: string): Promise<Failure> {
   )
 }
 
+/** Listed validators that do not sign now: one stays in a list while it is down, has left, or has turned `attest` off.
+ *  Undefined if the node cannot ask them, which says nothing against the list. */
+async function absentOf(
+  { attesters }: Pick<CheckedList, 'attesters'>,
+  node: string,
+): Promise<number[] | undefined> {
+  try {
+    const signers = (await lastAttested(node))?.validators ?? []
+    return attesters.flatMap(({ validator }) => (signers.includes(validator) ? [] : [validator]))
+  } catch (error) {
+    if (error instanceof ClientError) return undefined
+    throw error
+  }
+}
+
+/** Undefined before the first block. */
+async function lastAttested(node: string): Promise<AttestedBlock | undefined> {
+  const { finalHeight: height } = await new Client({ nodes: [node] }).status()
+  return height === 0 ? undefined : attestedBlock({ nodes: [node], height })
+}
+
 async function reserveOf(
-  { power, threshold, missing }: Pick<CheckedList, 'power' | 'threshold' | 'missing'>,
+  { power, threshold, missing, absent }: Omit<Report, 'constructorData'>,
   node: string,
 ): Promise<string> {
-  const reserve = `Power ${power} is listed and ${threshold} has to sign, so ${power - threshold} may be away.`
-  return missing.length === 0 ? reserve : `${reserve} Not listed: ${await namesOf(node, missing)}.`
+  const parts = [
+    `Power ${power} is listed and ${threshold} has to sign, so ${power - threshold} may be away.`,
+  ]
+  if (missing.length > 0) parts.push(`Not listed: ${await namesOf(node, missing)}.`)
+  if (absent === undefined) parts.push(`${node} could not ask who signs now.`)
+  else if (absent.length > 0) parts.push(`Listed, but not signing now: ${await namesOf(node, absent)}.`)
+  return parts.join(' ')
 }
