@@ -27,6 +27,7 @@ import { Scheduler } from '../../../src/simulation/world/scheduler.ts'
 import type { Message, PeerId, PublicKey } from '../../../src/types/index.ts'
 import { callsTo } from '../api-calls.ts'
 import { FakeNode } from '../api-node.ts'
+import type { ChainBuilderOptions } from '../chain-builder.ts'
 import { powerChange } from '../power-change.ts'
 import { type ProvenChain, provenChain, there } from '../proven-chain.ts'
 
@@ -53,8 +54,13 @@ export class AttestingWorld {
   readonly #keys = new Map<string, AttestingKey>()
 
   /** A chain with a block, on which no node runs yet. @param powers 0 for those that join later. */
-  static async create(powers: readonly number[] = [1, 1, 1, 1]): Promise<AttestingWorld> {
-    const world = new AttestingWorld(await provenChain({ powers: powers.map((power) => power || 1) }))
+  static async create(
+    powers: readonly number[] = [1, 1, 1, 1],
+    model: Pick<ChainBuilderOptions, 'faultModel'> = {},
+  ): Promise<AttestingWorld> {
+    const world = new AttestingWorld(
+      await provenChain({ powers: powers.map((power) => power || 1), ...model }),
+    )
     await world.addBlock()
     if (powers.includes(0)) await world.change(powers)
     return world
@@ -95,7 +101,8 @@ export class AttestingWorld {
 
   /** The list of the last block with these validators. */
   listOf(validators: readonly number[]): AttesterList {
-    const rules = rulesOfSet(this.chain.builder.state.nextSet, 'byzantine')
+    const { state, genesis } = this.chain.builder
+    const rules = rulesOfSet(state.nextSet, genesis.faultModel)
     return attesterListOf(
       this.height,
       rules,
