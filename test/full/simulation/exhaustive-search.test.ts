@@ -34,12 +34,13 @@ function report(options: SearchOptions, result: SearchResult): string {
 }
 
 describe('every schedule of two views, with four validators, one of which lies, crashes and restarts', () => {
-  // Validator v leads view v, so the liar leads the first view, the second, or none.
-  for (const { liar, statesMin } of [
-    { liar: 0, statesMin: 500_000 },
-    { liar: 1, statesMin: 300_000 },
-    { liar: 2, statesMin: 60_000 },
-    { liar: 3, statesMin: 60_000 },
+  // Validator v leads view v, so the liar leads the first view, the second, or none. Other numbers of states mean other
+  // rules, or another search: change them only on purpose.
+  for (const { liar, statesCount } of [
+    { liar: 0, statesCount: 516_548 },
+    { liar: 1, statesCount: 317_052 },
+    { liar: 2, statesCount: 61_079 },
+    { liar: 3, statesCount: 61_079 },
   ]) {
     test(`keeps agreement with validator ${liar} lying`, (context) => {
       const options = { ...whole, liar }
@@ -47,7 +48,7 @@ describe('every schedule of two views, with four validators, one of which lies, 
       context.diagnostic(report(options, result))
       assert.equal(result.violation, undefined)
       assert.equal(result.isComplete, true)
-      assert.ok(result.statesCount >= statesMin, `only ${result.statesCount} states`)
+      assert.equal(result.statesCount, statesCount)
       assert.deepEqual([...result.finalViews].sort(), [0, 1], 'a block can be final in either view')
     })
   }
