@@ -11,8 +11,8 @@ export function readTrust(path: string): Trust {
   return trust.value
 }
 
-/** Adds what each file says: a checkpoint is believed, and changes of the validators have to be proven by what is known
- *  until then. @throws Failure if one does not fit. */
+/** Adds the validator sets of these files. A checkpoint is trusted; other changes need a proof by the sets known so
+ *  far. @throws Failure if one does not fit. */
 export function addSets(trust: Trust, paths: readonly string[]): Trust {
   let known = trust
   for (const path of paths) {

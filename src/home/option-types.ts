@@ -198,7 +198,7 @@ function textList(rule: {
   }
 }
 
-/** A text without what a sentence, a mail or a list puts around it: brackets, quotation marks, a dash, a full stop. */
+/** Removes punctuation around a pasted value: brackets, quotation marks, a dash, a full stop. */
 function withoutPunctuation(text: string): string {
   return text.replace(/^[<([{"'“„‘–—-]+|[>)\]}"'”“’.–—-]+$/g, '')
 }

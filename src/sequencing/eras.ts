@@ -1,6 +1,5 @@
-// Eras: stretches of equal length, from the first height of the first one on without an end. A set says how long they are and
-// where the first begins. Both stay as they are once a set has them. Messages live for less than an era, so nobody needs
-// to know older ones.
+// Eras are stretches of equal length, one after another. A validator set holds their length and first height, which never
+// change afterwards. Messages live for less than an era, so nobody needs to know older ones.
 import { isReserved } from '../codec/index.ts'
 import type { Height, Message, ValidatorSet } from '../types/index.ts'
 

@@ -21,7 +21,7 @@ const signatureBytes = 150
 const aheadMax = 4
 /** A peer that failed gets no request for this long. */
 const penaltyMs = 2_000
-/** The longest penalty. A later end was set before the clock was set back. */
+/** The penalty for a block that cannot be final. */
 const penaltyMaxMs = 10 * penaltyMs
 /** A download that takes longer is cut off. Its blocks are used, and another peer gets the rest of the range. */
 const rangeMaxMs = 30_000

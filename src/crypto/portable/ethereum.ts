@@ -10,9 +10,9 @@ import { assertSeed } from './encoding.ts'
 
 export { keccak_256 as keccak256 }
 
-export const addressBytes = 20
+const addressBytes = 20
 /** r, and s with the parity of y in its highest bit (EIP-2098). */
-export const compactSignatureBytes = 64
+const compactSignatureBytes = 64
 
 export interface EthereumSigner {
   readonly address: Uint8Array

@@ -1,5 +1,5 @@
-// Measures what the synchronous model rests on: how long a small frame takes to each validator and back, which bounds
-// the way there, and how long this node stood still. It sends little frames often, to know whom this node reaches, and
+// Measures the times on which the synchronous model's safety depends: round trips of small frames to each validator, which
+// bound the way there, and pauses of this node. It sends little frames often, to know whom this node reaches, and
 // large ones seldom. Warnings name the validators before delays exceed D, and when they did (docs/run/models.md).
 import type { WarningView } from '../../api/index.ts'
 import { type SetRules, smallFrameMaxBytes } from '../../codec/index.ts'
