@@ -1,5 +1,6 @@
 // The store on disk: LevelDB. After a crash LevelDB recovers by itself and drops a write that was cut short. This file
 // detects damage beyond that before LevelDB could replace a damaged database by an empty one.
+import { randomInt } from 'node:crypto'
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
@@ -16,11 +17,12 @@ const iterationStep = 256
  *  takes 100 µs and more where cores are few. */
 const syncReadsMax = 24
 
-/** Four times LevelDB's default. Entries that live briefly, such as the pool's batches, are sorted in fewer and larger steps,
- *  which made a message 14 % cheaper at full load. A start reads up to twice this much again, because a process does not
- *  sort its log when it ends. Compression stays on although it hardly shrinks a chain: LevelDB does not verify its
- *  checksums here, so a damaged table only shows when it cannot be unpacked. */
-const writeBufferSize = 16 * 1024 * 1024
+/** Bytes that LevelDB collects before it sorts them into its tables, drawn at each start. All validators write the same
+ *  bytes. With one size they would all sort at the same block, and no quorum would be quick meanwhile: at 1,000 messages a
+ *  second the slowest took three times as long. About four times LevelDB's default, because entries that live briefly, such as
+ *  the pool's batches, are then sorted in fewer steps: a message is 14 % cheaper at full load. A start reads up to twice this
+ *  much again, because a process does not sort its log when it ends. */
+const writeBufferBytes = { min: 10 * 1024 * 1024, max: 20 * 1024 * 1024 } as const
 
 /** LevelDB's own. */
 const defaultMaxOpenFiles = 1_000
@@ -56,10 +58,12 @@ export class LevelStore implements KeyValueStore {
     { maxOpenFiles = defaultMaxOpenFiles } = {},
   ): Promise<LevelStore> {
     await prepareDirectory(directory)
+    // Compression stays on although it hardly shrinks a chain: LevelDB does not verify its checksums here, so a damaged
+    // table only shows when it cannot be unpacked.
     const database = new Level<Uint8Array, Uint8Array>(directory, {
       keyEncoding: 'view',
       valueEncoding: 'view',
-      writeBufferSize,
+      writeBufferSize: randomInt(writeBufferBytes.min, writeBufferBytes.max),
       maxOpenFiles,
     })
     try {
