@@ -84,6 +84,8 @@ export class Line {
 
   /** Removes each batch from `wanted` when it is taken. */
   *#takeInTurn(wanted: Set<Listing>): Generator<BatchId, void> {
+    // Mostly nothing waits in line, and finding the listers would take a look at every block.
+    if (wanted.size === 0) return
     let queues = this.#listersInTurn().map((lister) => this.#listingsOf(lister))
     while (wanted.size > 0 && queues.length > 0) {
       const unfinished: typeof queues = []

@@ -1,5 +1,5 @@
 // Ed25519 under the one rule of protocol §2 (spelled out in portable/ed25519.ts), with the same answers, many times
-// faster. OpenSSL signs. libsodium verifies in half of OpenSSL's time; OpenSSL verifies if libsodium cannot be loaded.
+// faster. libsodium signs and verifies in half of OpenSSL's time; OpenSSL does both if libsodium cannot be loaded.
 // Both check S < L and compare encodings of R, without the cofactor. This file adds the checks that they, or some
 // versions of them, lack:
 // - OpenSSL accepts keys of small order and keys that are not canonical. They are refused here, once for each key.
@@ -115,11 +115,21 @@ export function sign({
   return signatureOf(message, privateKeyOf(seed))
 }
 
-/** Makes a signer for a 32-byte secret seed, which stays inside OpenSSL's key object.
- *  @throws RangeError if the seed has another length. */
+/** Makes a signer for a 32-byte secret seed. @throws RangeError if the seed has another length. */
 export function createSigner(seed: Uint8Array): Signer {
   const key = privateKeyOf(seed)
-  return { publicKey: publicHalfOf(key), sign: (message) => signatureOf(message, key) }
+  const publicKey = publicHalfOf(key)
+  return { publicKey, sign: sodium ? signingBySodium(sodium, seed) : (message) => signatureOf(message, key) }
+}
+
+function signingBySodium(library: Sodium, seed: Uint8Array): Signer['sign'] {
+  const secretKey = new Uint8Array(2 * pointBytes)
+  library.crypto_sign_seed_keypair(new Uint8Array(pointBytes), secretKey, seed)
+  return (message) => {
+    const signature = new Uint8Array(signatureBytes)
+    library.crypto_sign_detached(signature, message, secretKey)
+    return signature
+  }
 }
 
 /** A quick test that nearly every R fails: the second and third byte of all canonical points of small order. */

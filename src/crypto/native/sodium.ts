@@ -9,6 +9,8 @@ export interface Sodium {
   crypto_scalarmult_ed25519_noclamp(out: Uint8Array, scalar: Uint8Array, p: Uint8Array): void
   crypto_scalarmult_ed25519_base_noclamp(out: Uint8Array, scalar: Uint8Array): void
   crypto_core_ed25519_scalar_reduce(out: Uint8Array, scalar: Uint8Array): void
+  crypto_sign_seed_keypair(publicKey: Uint8Array, secretKey: Uint8Array, seed: Uint8Array): void
+  crypto_sign_detached(signature: Uint8Array, message: Uint8Array, secretKey: Uint8Array): void
   crypto_sign_verify_detached(signature: Uint8Array, message: Uint8Array, publicKey: Uint8Array): boolean
 }
 

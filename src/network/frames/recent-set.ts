@@ -3,8 +3,10 @@
 /** Keeps at most `capacity` keys. A further one replaces the oldest. */
 export class RecentSet {
   readonly #capacity: number
-  /** Iterates in the order of insertion. */
   readonly #keys = new Set<string>()
+  /** The keys in the order in which they came. A set knows it too, but finds its first key only behind all deleted ones. */
+  readonly #ring: string[] = []
+  #at = 0
 
   /** @param capacity an integer from 1 on. */
   constructor(capacity: number) {
@@ -21,11 +23,10 @@ export class RecentSet {
 
   add(key: string): void {
     if (this.#keys.has(key)) return
+    const oldest = this.#ring[this.#at]
+    if (oldest !== undefined) this.#keys.delete(oldest)
     this.#keys.add(key)
-    if (this.#keys.size <= this.#capacity) return
-    for (const oldest of this.#keys) {
-      this.#keys.delete(oldest)
-      return
-    }
+    this.#ring[this.#at] = key
+    this.#at = (this.#at + 1) % this.#capacity
   }
 }

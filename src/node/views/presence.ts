@@ -64,6 +64,7 @@ export class Presence {
   /** Call with the voters of each new block, unless it is older than this run or block sync brought it. */
   noteVoters(voters: Iterable<ValidatorIndex>): void {
     for (const validator of voters) {
+      if (this.#connected.has(validator)) continue
       const awayMs = this.awayMs(validator)
       if (awayMs === undefined ? !this.#connected.has(validator) : awayMs > lateVotesMs)
         this.#reachedByOthers.add(validator)

@@ -4,7 +4,7 @@
 // and then a second one can start with the same keys. So this file notices by itself that another process wrote to it: a
 // signature counts only if the file has grown by exactly its line. Of two processes that append at once, at most one finds
 // that.
-import { constants, statSync } from 'node:fs'
+import { constants, statSync, writeFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { likelyCause, StorageError } from '../errors.ts'
@@ -58,7 +58,8 @@ export class NodeRecordFile implements RecordFile {
       // Does not create the file: a name that was not synced with its folder could vanish in a loss of power.
       const handle = this.#handle ?? (await this.#open())
       this.#assertUntouched()
-      await handle.appendFile(bytes)
+      // Only copies a line into the system's memory, which takes less time than asking a thread for it.
+      writeFileSync(handle.fd, bytes)
       this.#sizeBytes = (this.#sizeBytes ?? 0) + bytes.length
       await handle.datasync()
       this.#assertUntouched()
