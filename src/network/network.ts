@@ -277,6 +277,8 @@ export class Network {
       admission,
       otherValidators,
       followers: () => peers.followers,
+      validatorOf: (peer) => this.#options.sets.members.get(peer),
+      heightWindow: () => handler.heightWindow(),
       directBatchBytesMax: settings.directBatchBytesMax,
       isTimed: genesis.deltaMs !== undefined,
     })

@@ -10,6 +10,7 @@ import type {
   TimeMs,
   ValidatorIndex,
   View,
+  Vote,
 } from '../types/index.ts'
 import type { KnownSets, VerifiedFrame } from './frames/verify.ts'
 
@@ -35,6 +36,8 @@ export interface HeightWindow {
   readonly viewMax?: View
   /** Leader of a view of `final + 1`; absent if it is not known. */
   readonly leaderOf?: (view: View) => ValidatorIndex
+  /** Whether a vote can change nothing here, because its certificate is complete; absent if that is not known. */
+  readonly isSurplus?: (vote: Vote) => boolean
   /** Only in the synchronous model. */
   readonly timed?: TimedWindow
 }

@@ -25,9 +25,9 @@ const patient = { viewTimeoutMs: '30000', viewTimeoutMinMs: '30000', finalizeTim
 /** To each of three others: a vote (a leader's with its proposal), another with the next commitment, and a batch for every
  *  second block. That makes 7.5. On a busy machine some commitments and further batches leave by themselves. */
 const packetsMax = 10
-/** Two votes, a commitment and at most one batch of each of three others, and their proposals: 12.75. The nodes are not
- *  all asked for their counts at the same block. */
-const checksMax = 14
+/** Two votes, a commitment and at most one batch of each of three others, and their proposals: 12.75, less the votes that
+ *  come after a quorum. The nodes are not all asked for their counts at the same block. */
+const checksMax = 13
 /** Direct streams bring each frame once. */
 const againMax = 1
 

@@ -227,11 +227,13 @@ export class Admission {
   }
 
   /** Reason why a frame is useless here. A validator's statements on its own stream are not forwarded, so they may
-   *  repeat. */
+   *  repeat, and a surplus vote need not even be verified. */
   #uselessnessOf(
     frame: Frame,
     { window, channel, from }: { window: HeightWindow; channel: Channel; from: PeerId },
-  ): Uselessness | undefined {
+  ): Uselessness | 'surplus' | undefined {
+    if (channel === 'direct' && frame.kind === 'vote' && window.isSurplus?.(frame.vote) === true)
+      return 'surplus'
     const uselessness = this.#statements.uselessnessOf(frame, window)
     if (uselessness !== 'repeated' || channel !== 'direct') return uselessness
     const signer = frame.kind === 'proposal' ? frame.proposal.leader : undefined
@@ -260,8 +262,10 @@ export class Admission {
   }
 
   /** Remembers this node's own frame, so that copies from others are skipped. */
-  remember(bytes: Uint8Array): void {
-    this.#seen.add(this.#options.crypto.sha256Hex(bytes))
+  remember(frame: Frame, bytes: Uint8Array): void {
+    const { crypto, verifier } = this.#options
+    this.#seen.add(crypto.sha256Hex(bytes))
+    if (frame.kind === 'pool-commitment') verifier.trust(frame.commitment)
   }
 
   #placeOf(frame: Frame): 'here' | 'old' | 'ahead' {

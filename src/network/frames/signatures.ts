@@ -82,6 +82,11 @@ export class SignatureChecks {
     for (const { key } of good) this.#options.good.add(key)
   }
 
+  /** Takes the signatures that `check` would verify for good ones. */
+  trust(check: () => boolean): void {
+    for (const { key } of this.listed(check)) this.#options.good.add(key)
+  }
+
   faultOf(signed: Signed): Fault | undefined {
     const { genesisHash, crypto, good } = this.#options
     const { kind, publicKey, bytes, signature } = signed

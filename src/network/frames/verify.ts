@@ -163,6 +163,11 @@ export class FrameVerifier {
     this.#signatures.remember(good)
   }
 
+  /** Call with a commitment that this node signed or verified. It comes back in the proposal, and costs no check there. */
+  trust(commitment: PoolCommitment): void {
+    this.#signatures.trust(() => this.#faultOfCommitment(commitment) === undefined)
+  }
+
   /** Reason to refuse a large frame before it is decoded, for the signature at its start; undefined if that holds, or if
    *  there is none. */
   faultOfClaim(frame: Uint8Array): Fault | undefined {

@@ -46,8 +46,10 @@ export class DirectStreams {
   /** Records of this turn of the event loop, and earlier ones that may wait. They leave as one piece, because each piece costs a frame of the
    *  multiplexer, an encryption and a system call at each peer. */
   readonly #unsent = new Map<PeerId, Uint8Array[]>()
-  #isFlushDue = false
-  #flushTimer: NodeJS.Timeout | undefined
+  /** Peers whose records leave at the end of this turn. */
+  readonly #due = new Set<PeerId>()
+  /** Sends all records that still wait. */
+  #flushTimer: { readonly timeout: NodeJS.Timeout; readonly atMs: number } | undefined
 
   constructor(options: DirectOptions) {
     this.#options = options
@@ -95,8 +97,9 @@ export class DirectStreams {
   }
 
   /** Sends a copy to every validator with an open stream, except those that are too far behind.
-   *  @param withinMs longest time that it may wait for the next one. */
-  send(bytes: Uint8Array, withinMs = 0): void {
+   *  @param withinMs longest time that it may wait for the next one.
+   *  @param isAwaitedBy tells the peers that get it at once in any case. */
+  send(bytes: Uint8Array, withinMs = 0, isAwaitedBy?: (peer: PeerId) => boolean): void {
     const { counters } = this.#options
     for (const [peer, stream] of this.#streams) {
       if (stream.writeBufferLength + bytes.length > unsentMaxBytes) {
@@ -108,25 +111,31 @@ export class DirectStreams {
       else unsent.push(bytes)
       counters.add('direct_out')
       counters.add('direct_bytes_out', bytes.length)
+      if (withinMs === 0 || isAwaitedBy?.(peer) === true) this.#flushSoon(peer)
+      else this.#flushWithin(withinMs)
     }
-    if (this.#isFlushDue || this.#unsent.size === 0) return
-    if (withinMs > 0) {
-      this.#flushTimer ??= setTimeout(() => this.#flush(), withinMs).unref()
-      return
-    }
-    this.#isFlushDue = true
-    queueMicrotask(() => this.#flush())
   }
 
-  #flush(): void {
-    this.#isFlushDue = false
-    clearTimeout(this.#flushTimer)
-    this.#flushTimer = undefined
-    const all = [...this.#unsent]
-    this.#unsent.clear()
-    for (const [peer, records] of all) {
+  #flushSoon(peer: PeerId): void {
+    if (this.#due.size === 0) queueMicrotask(() => this.#flush([...this.#due]))
+    this.#due.add(peer)
+  }
+
+  #flushWithin(withinMs: number): void {
+    const atMs = this.#options.now() + withinMs
+    if (this.#flushTimer !== undefined && this.#flushTimer.atMs <= atMs) return
+    clearTimeout(this.#flushTimer?.timeout)
+    const timeout = setTimeout(() => this.#flush([...this.#unsent.keys()]), withinMs).unref()
+    this.#flushTimer = { timeout, atMs }
+  }
+
+  #flush(peers: readonly PeerId[]): void {
+    this.#due.clear()
+    for (const peer of peers) {
+      const records = this.#unsent.get(peer)
       const stream = this.#streams.get(peer)
-      if (stream === undefined) continue
+      this.#unsent.delete(peer)
+      if (records === undefined || stream === undefined) continue
       try {
         sendRecords(stream, records)
         this.#options.counters.add('direct_packets_out')
@@ -136,6 +145,9 @@ export class DirectStreams {
         stream.abort(new Error('broken'))
       }
     }
+    if (this.#unsent.size > 0) return
+    clearTimeout(this.#flushTimer?.timeout)
+    this.#flushTimer = undefined
   }
 
   async #open(peer: PeerId): Promise<void> {

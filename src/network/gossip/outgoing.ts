@@ -1,10 +1,11 @@
 // Sends frames: decides which go directly to validators, which by gossip, and how long gossip may collect frames before
 // it sends them. Best effort: frames that do not fit the queues are counted.
 import { encodeFrame, type Frame } from '../../codec/index.ts'
-import type { PeerId } from '../../types/index.ts'
+import type { PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import type { Admission } from '../frames/admission.ts'
 import { channelOf } from '../frames/topics.ts'
+import type { HeightWindow } from '../ports.ts'
 import type { DirectStreams } from './direct.ts'
 import type { Gossip } from './gossip.ts'
 
@@ -17,6 +18,8 @@ export interface OutgoingOptions {
   readonly otherValidators: () => number
   /** Connected peers without a vote. */
   readonly followers: () => readonly PeerId[]
+  readonly validatorOf: (peer: PeerId) => ValidatorIndex | undefined
+  readonly heightWindow: () => HeightWindow
   /** Larger batches go by gossip only. */
   readonly directBatchBytesMax: number
   /** Synchronous model: every certificate has to reach all validators in time. */
@@ -30,6 +33,10 @@ export type SentFrame = Exclude<Frame, { readonly kind: 'block' }>
  *  followers wait for gossip. `followers`: they need the batches when their block is final, a few packets later. */
 const gossipDelayMs = { uncovered: 4, covered: 40, followers: 10 } as const
 
+/** Only the leader waits for a pool commitment. Copies for the others wait so long for this validator's vote, and share
+ *  its packet. If no proposal comes, their view begins that much later. */
+const commitmentDelayMs = 50
+
 export class Outgoing {
   readonly #options: OutgoingOptions
 
@@ -39,13 +46,13 @@ export class Outgoing {
 
   /** Never throws. */
   send(frame: SentFrame, withinMs = 0): void {
-    const { gossip, direct, admission, counters, directBatchBytesMax, isTimed } = this.#options
+    const { gossip, admission, counters, directBatchBytesMax, isTimed } = this.#options
     const bytes = encodeFrame(frame)
-    admission.remember(bytes)
+    admission.remember(frame, bytes)
     counters.add(`frames_out_${frame.kind}`)
     // A large batch gets no direct copy, because sending it twice would cost more than it saves.
     const isGossipAlone = frame.kind === 'batch' && bytes.length > directBatchBytesMax
-    if ((isTimed || isUrgent(frame)) && !isGossipAlone) direct.send(bytes, withinMs)
+    if ((isTimed || isUrgent(frame)) && !isGossipAlone) this.#sendDirectly(frame, bytes, withinMs)
     const isCovered = this.#isCovered && !isGossipAlone
     const followers = this.#options.followers()
     // Every validator has its copy, or makes the certificate itself. Nodes ask for a lost one sooner than gossip would
@@ -66,6 +73,20 @@ export class Outgoing {
     for (const [at, frame] of frames.entries()) {
       gossip.publish('followers', encodeFrame(frame), at === frames.length - 1 ? 0 : gossipDelayMs.followers)
     }
+  }
+
+  #sendDirectly(frame: SentFrame, bytes: Uint8Array, withinMs: number): void {
+    const { direct, validatorOf, isTimed } = this.#options
+    const leader =
+      frame.kind === 'pool-commitment' && !isTimed ? this.#firstLeaderOf(frame.commitment) : undefined
+    if (leader === undefined) direct.send(bytes, withinMs)
+    else direct.send(bytes, commitmentDelayMs, (peer) => validatorOf(peer) === leader)
+  }
+
+  /** Known only for the height after the last final one. */
+  #firstLeaderOf({ height }: PoolCommitment): ValidatorIndex | undefined {
+    const { final, leaderOf } = this.#options.heightWindow()
+    return height === final + 1 ? leaderOf?.(0) : undefined
   }
 
   /** Whether direct streams reach all other validators. */

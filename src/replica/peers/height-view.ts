@@ -212,8 +212,26 @@ function ascending(indexes: Iterable<ValidatorIndex>): ValidatorIndex[] {
 }
 
 /** Views and leaders of the current height that the core accepts. */
-export function windowOf({ context, view }: CoreState, final: Height): HeightWindow {
+export function windowOf(core: CoreState, final: Height): HeightWindow {
+  const { context, view } = core
   // The leaders are unknown between a block and the start of the next height.
   if (context.height !== final + 1) return { final }
-  return { final, viewMax: view + viewsAhead, leaderOf: (at) => leaderOf(context.leaders, at) }
+  return {
+    final,
+    viewMax: view + viewsAhead,
+    leaderOf: (at) => leaderOf(context.leaders, at),
+    isSurplus: (vote) => isSurplus(core, vote),
+  }
+}
+
+/** Whether the vote's certificate is complete without it. Never for a vote that would be evidence, or that may be of this
+ *  node's own key (D4), and never in the synchronous model, where further votes make a notarization strong. */
+function isSurplus({ context, views, finalization, synchrony }: CoreState, vote: Vote): boolean {
+  const { self } = context.voters
+  const view = vote.height === context.height ? views.get(vote.view) : undefined
+  if (view === undefined || synchrony !== undefined || self === undefined || self === vote.validator)
+    return false
+  if (finalization !== undefined) return true
+  const isNotarized = vote.kind === 'notarize' && view.notarized.has(vote.blockId)
+  return isNotarized && !view.notarizes.has(vote.validator)
 }

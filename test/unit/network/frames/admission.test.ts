@@ -178,10 +178,28 @@ test('leaves out of a reply, without blame, what is of a height that is over or 
 test('does not take its own frames from others', async () => {
   const { admission, admit, frames } = aDoor()
   const frame = voteOf(1)
-  admission.remember(encodeFrame(frame))
+  admission.remember(frame, encodeFrame(frame))
   assert.equal(admit(frame), 'accept')
   await Promise.resolve()
   assert.equal(frames.length, 0)
+})
+
+test('does not verify its own commitment when a proposal brings it back, but another signature in its place', () => {
+  const { admission, admit, verifier } = aDoor()
+  const proposal = chain.proposal()
+  const [own, ...others] = proposal.block.commitments
+  const frame = { kind: 'pool-commitment', commitment: own }
+  admission.remember(frame, encodeFrame(frame))
+  assert.equal(admit({ kind: 'proposal', proposal }), 'accept')
+  assert.equal(verifier.verifications, 1 + others.length)
+  assert.equal(admit({ ...frame, commitment: { ...own, signature: flipped(own.signature) } }), 'reject')
+})
+
+test('does not verify a surplus vote, unless gossip would forward it', () => {
+  const { admit, verifier } = aDoor({ isSurplus: () => true })
+  assert.equal(admit(voteOf(1)), 'ignore')
+  assert.equal(verifier.verifications, 0)
+  assert.equal(admit(voteOf(1), 'commitments'), 'accept')
 })
 
 test('a message of several frames is forwarded only where every one of them is good for those who have use for it', () => {

@@ -25,7 +25,15 @@ function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(
       publish: (channel, _bytes, withinMs) => ways.push(`${channel} within ${withinMs} ms`),
       areFollowing: (peers) => areFollowing || peers.length === 0,
     },
-    direct: { openCount: open, send: () => ways.push('direct') },
+    direct: {
+      openCount: open,
+      send: (_bytes, withinMs, isAwaitedBy) =>
+        ways.push(
+          isAwaitedBy ? `direct to ${[1, 2, 3].filter(isAwaitedBy)}, others within ${withinMs} ms` : 'direct',
+        ),
+    },
+    validatorOf: (peer) => peer,
+    heightWindow: () => ({ final: 0, leaderOf: (view) => 2 + view }),
     admission: { remember: () => undefined },
     counters: { add: () => undefined },
     otherValidators: () => 3,
@@ -64,6 +72,14 @@ test('validators without a direct stream get everything by gossip, and followers
   assert.deepEqual(waysOf(given), ['direct', 'messages within 4 ms'])
   assert.deepEqual(waysOf(given, sendVote), ['direct', 'commitments within 4 ms'])
   assert.deepEqual(waysOf(given, tell), [])
+})
+
+test('only the first leader gets a commitment at once, if it is known and delays are not bounded', () => {
+  const commit = (height: number) => (outgoing: Outgoing) =>
+    outgoing.send({ kind: 'pool-commitment', commitment: chain.commitment({ height }) })
+  assert.deepEqual(waysOf({}, commit(1)), ['direct to 2, others within 50 ms'])
+  assert.deepEqual(waysOf({}, commit(2)), ['direct'])
+  assert.equal(waysOf({ isTimed: true }, commit(1))[0], 'direct')
 })
 
 test('a large batch goes by gossip alone', () => {

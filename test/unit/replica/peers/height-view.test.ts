@@ -5,9 +5,10 @@ import { createState, step } from '../../../../src/consensus/index.ts'
 import { sha256, sha256Hex } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
-import { framesLacking, holdingOf } from '../../../../src/replica/peers/height-view.ts'
+import { framesLacking, holdingOf, windowOf } from '../../../../src/replica/peers/height-view.ts'
 import { trusted } from '../../../../src/replica/ports.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
+import { aCoreWithContext, blockIdOf } from '../../../support/consensus.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 
 test('a proposal and its block that a leader signed apart, with two signatures, are handed on as one frame that holds', async () => {
@@ -86,4 +87,32 @@ test('after hundreds of views an asker is sent what brings it on first, whatever
   assert.deepEqual([...kinds].sort(), ['certificate', 'pool-commitment', 'vote'])
   assert.equal(asker.view, viewCount)
   assert.deepEqual([...(asker.views.get(viewCount)?.nullifies.keys() ?? [])], [5])
+})
+
+test('a vote is surplus once its certificate is complete, unless it is evidence or of the own key', () => {
+  const core = aCoreWithContext({ powers: Array(10).fill(1), self: 9 })
+  const { height } = core.state.context
+  const isSurplus = (changes = {}) => {
+    const vote = { kind: 'notarize', height, view: 0, blockId: blockIdOf('A'), validator: 7, ...changes }
+    return windowOf(core.state, height - 1).isSurplus(vote)
+  }
+  core.getsVotesOf([8], { block: 'B' })
+  core.getsVotesOf([0, 1, 2, 3, 4, 5], { block: 'A' })
+  assert.equal(isSurplus(), false)
+  core.getsVotesOf([6], { block: 'A' })
+  assert.equal(isSurplus(), true)
+  const needed = [
+    { validator: 8 },
+    { validator: 9 },
+    { blockId: blockIdOf('B') },
+    { kind: 'finalize' },
+    { kind: 'nullify' },
+    { view: 1 },
+    { height: height + 1 },
+  ]
+  for (const changes of needed) assert.equal(isSurplus(changes), false, JSON.stringify(changes))
+  core.getsVotesOf([0, 1, 2, 3, 4, 5, 6], { block: 'A', kind: 'finalize' })
+  assert.equal(isSurplus({ kind: 'finalize' }), true)
+  assert.equal(isSurplus({ kind: 'finalize', validator: 9 }), false)
+  assert.equal(isSurplus({ height: height + 1 }), false)
 })

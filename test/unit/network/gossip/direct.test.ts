@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { DirectStreams } from '../../../../src/network/gossip/direct.ts'
+import { RecordParser } from '../../../../src/network/transport/streams.ts'
+import { aChain } from '../signed-frames.ts'
+
+const [leader, other] = aChain().genesis.validators.map(({ peerId }) => peerId)
+
+/** Streams to two peers. `packets` takes what has left since its last call: peer, and the first byte of each record. */
+async function twoStreams(t: TestContext) {
+  const sent: string[] = []
+  const streamTo = (peer: string) => ({
+    status: 'open',
+    writeBufferLength: 0,
+    addEventListener: () => undefined,
+    send: (bytes) => {
+      const records = new RecordParser(10).feed(bytes.subarray())
+      sent.push(`${peer === leader ? 'leader' : 'other'} ${records.map(([first]) => first)}`)
+    },
+  })
+  const direct = new DirectStreams({
+    node: { getConnections: (peer) => [{ status: 'open', newStream: async () => streamTo(String(peer)) }] },
+    counters: { add: () => undefined },
+    now: () => Date.now(),
+  })
+  for (const peer of [leader, other]) direct.ensure(peer)
+  await nextTurn()
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] })
+  const packets = async (afterMs = 0) => {
+    await Promise.resolve()
+    t.mock.timers.tick(afterMs)
+    return sent.splice(0)
+  }
+  return { direct, packets }
+}
+
+test('a frame that may wait leaves with the next one, and at once for a peer that awaits it', async (t) => {
+  const { direct, packets } = await twoStreams(t)
+  direct.send(Uint8Array.of(1), 50, (peer) => peer === leader)
+  assert.deepEqual(await packets(), ['leader 1'])
+  direct.send(Uint8Array.of(2))
+  assert.deepEqual(await packets(), ['leader 2', 'other 1,2'])
+  assert.deepEqual(await packets(50), [])
+})
+
+test('no frame waits longer than it may, whatever waited before it or comes later', async (t) => {
+  const { direct, packets } = await twoStreams(t)
+  direct.send(Uint8Array.of(1), 50)
+  direct.send(Uint8Array.of(2), 20)
+  direct.send(Uint8Array.of(3), 50)
+  assert.deepEqual(await packets(19), [])
+  assert.deepEqual(await packets(1), ['leader 1,2,3', 'other 1,2,3'])
+  direct.send(Uint8Array.of(4), 50, (peer) => peer === leader)
+  assert.deepEqual(await packets(49), ['leader 4'])
+  assert.deepEqual(await packets(1), ['other 4'])
+})
