@@ -1,17 +1,14 @@
 // Turns clients' messages into this node's own batches. A message is answered 202 when the batch with it is on this
-// node's disk. Messages that arrive close together share a batch, a signature and a write.
-//
-// The first message after a pause goes at once, so a client that waits for each message to be final loses no time. Under
-// load a validator makes one batch a block, which leaves with its vote: each batch costs all nodes signatures and writes,
-// and one that comes just before the others list their pools is final soonest.
+// node's disk. Messages that arrive close together share a batch, a signature and a write; batch-timer.ts decides when it is made.
 import { batchOverheadBytes, decodeBatch, encodeBatchBody, type Sha256 } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { isReserved, oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore, MessagePlace } from '../../storage/index.ts'
 import type { Batch, BatchId, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
-import type { BlockInterval, Clock, Keys, Transport } from '../ports.ts'
+import type { Clock, Keys, Transport } from '../ports.ts'
 import { Backlog } from './backlog.ts'
+import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
 import { expiring } from './expiry.ts'
 import type { PoolAdmission } from './pool-admission.ts'
 import {
@@ -28,17 +25,13 @@ import {
 } from './prepared.ts'
 import { apartByNamespace, WaitingShares } from './waiting-shares.ts'
 
-export interface SubmissionOptions extends CheckOptions {
+export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock'> {
   readonly keys: Keys
   readonly sha256: Sha256
   readonly store: ChainStore
   readonly mempool: Mempool
   readonly admission: Pick<PoolAdmission, 'offer'>
   readonly clock: Clock
-  readonly maxDelayMs: number
-  readonly blockPace: BlockInterval
-  /** Whether a block is under way, so that this validator votes soon. */
-  readonly isBlockUnderWay: () => boolean
   readonly maxBytes: number
   /** Longest expected wait for a block. Above it new messages are refused as `pool-full`. */
   readonly backlogMaxMs: number
@@ -59,18 +52,13 @@ interface Waiter {
 
 /** Most bytes of collected messages that are not written yet. The pool has bounds of its own for the rest. */
 const collectedMaxBytes = 32 * 1024 * 1024
-/** Time between two batches: in blocks, and the longest. Under load a few messages wait for this validator's vote, which
- *  comes once a block. Answers to clients wait with them, so others go sooner. */
-const spacing = { usual: { blocks: 0.5, maxMs: 50 }, untilVote: { blocks: 1.25, maxMs: 125 } } as const
-const fewMessages = 64
-/** One client that sends message after message fills blocks with so many batches. More come from several validators. */
-const lightBlockBatches = 2
 /** A batch waits so long for its vote. */
 const voteMaxMs = 20
 
 export class Submissions {
   readonly #options: SubmissionOptions
   readonly #backlog: Backlog
+  readonly #timer: BatchTimer
   readonly #shares = new WaitingShares()
   /** The pool's `pinnedGoneBytes` at the last block. */
   #goneBytes = 0
@@ -80,17 +68,13 @@ export class Submissions {
   readonly #waiters = new Map<MessageId, Waiter[]>()
   /** Groups that are being written, by the ids of their messages. */
   readonly #groups = new Map<string, Promise<boolean>>()
-  #cancelFlush: (() => void) | undefined
-  /** Time for which the flush is scheduled that `#cancelFlush` cancels. */
-  #flushDueMs = 0
   #isFlushing = false
-  #isLoaded = false
-  #lastFlushMs = Number.NEGATIVE_INFINITY
   #isStopped = false
 
   constructor(options: SubmissionOptions) {
     this.#options = options
     this.#backlog = new Backlog(options.backlogMaxMs)
+    this.#timer = new BatchTimer(options, () => void this.#flush())
   }
 
   /** Submits all messages or none. Resolves when each is on this node's disk or in the chain.
@@ -165,7 +149,7 @@ export class Submissions {
   /** Call when a block became final and the pool is settled. Messages that left count in any batch, no matter who made it. */
   onFinal(batchCount: number): void {
     const { mempool, clock } = this.#options
-    this.#isLoaded = batchCount > lightBlockBatches
+    this.#timer.onFinal(batchCount)
     const { pinnedBytes, pinnedGoneBytes } = mempool
     const takenBytes = pinnedGoneBytes - this.#goneBytes
     this.#goneBytes = pinnedGoneBytes
@@ -177,8 +161,6 @@ export class Submissions {
    *  in their commitments for the next block. */
   onVote(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
-    this.#cancelFlush?.()
-    this.#cancelFlush = undefined
     void this.#flush(voteMaxMs)
   }
 
@@ -190,7 +172,7 @@ export class Submissions {
   /** Refuses all waiting messages and all further ones. */
   stop(): void {
     this.#isStopped = true
-    this.#cancelFlush?.()
+    this.#timer.cancel()
     for (const id of [...this.#waiters.keys()]) this.#answer(id, false)
   }
 
@@ -224,7 +206,7 @@ export class Submissions {
   #roomRefusal(items: readonly Pending[], from: 'client' | 'node'): SubmitRefusal | undefined {
     const { pinnedBytes } = this.#options.mempool
     const { maxBytes } = this.#backlog
-    // Namespaces with little waiting may go on, up to as much again in all.
+    // Above the limit, namespaces with few waiting messages may still send, until twice the limit waits.
     const hasRoom =
       pinnedBytes <= maxBytes ||
       (pinnedBytes <= 2 * maxBytes && this.#shares.haveRoomFor(items, { maxBytes, pinnedBytes }))
@@ -250,35 +232,15 @@ export class Submissions {
     })
   }
 
-  /** The first message after a pause and a full batch go at once. Under load messages wait for one another. */
   #scheduleFlush(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
-    const nowMs = this.#options.clock.elapsedMs()
-    const dueMs = this.#collectedBytes >= this.#batchMaxBytes ? nowMs : this.#nextFlushMs(nowMs)
-    if (this.#cancelFlush !== undefined && this.#flushDueMs <= dueMs) return
-    this.#cancelFlush?.()
-    this.#flushDueMs = dueMs
-    this.#cancelFlush = this.#options.clock.schedule(dueMs - nowMs, () => {
-      this.#cancelFlush = undefined
-      void this.#flush()
-    })
-  }
-
-  /** Some time after the last batch, but not before `nowMs`. Each batch costs all nodes signatures and writes. */
-  #nextFlushMs(nowMs: number): number {
-    const { maxDelayMs, blockPace, isBlockUnderWay } = this.#options
-    const isVoteSoon = this.#isLoaded && isBlockUnderWay() && this.#collected.length < fewMessages
-    const { blocks, maxMs } = isVoteSoon ? spacing.untilVote : spacing.usual
-    return Math.max(
-      nowMs,
-      this.#lastFlushMs + Math.max(maxDelayMs, Math.min(maxMs, blockPace.intervalMs * blocks)),
-    )
+    this.#timer.plan({ count: this.#collected.length, isFull: this.#collectedBytes >= this.#batchMaxBytes })
   }
 
   /** @param withinMs longest time for which the batch may wait for a vote to leave with. */
   async #flush(withinMs = 0): Promise<void> {
     this.#isFlushing = true
-    this.#lastFlushMs = this.#options.clock.elapsedMs()
+    this.#timer.onBatch()
     const collected = this.#collected
     this.#collected = []
     this.#collectedBytes = 0
