@@ -7,7 +7,7 @@ export const bugVariable = 'HOSTILE_BUG'
 
 const sourceUrl = new URL('../../src/', import.meta.url).href
 /** Runs each time that a node has made batches of its clients' messages. */
-const withEachBatch = "this.#options.transport.publish({ kind: 'batch', batch })"
+const withEachBatch = "this.#options.transport.publish({ kind: 'batch', batch }, withinMs)"
 const own: Readonly<Record<string, readonly Change[]>> = {
   'memory-leak': [
     {
