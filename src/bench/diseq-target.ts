@@ -6,6 +6,8 @@ import type { FinalMessages, Form, MeasuredProcess, SubmitResult, Target } from 
 /** Base64 digits that contain the first nine bytes of a message. */
 const headDigits = 12
 const eventEnd = '\n\n'
+/** A node that is frozen accepts the connection and never answers. */
+const openTimeoutMs = 30_000
 
 export class DiseqTarget implements Target {
   readonly name = 'diseq'
@@ -53,6 +55,7 @@ export class DiseqTarget implements Target {
           reject(new Error(`the stream of ${this.#reader} answered ${reply.statusCode}`))
           return
         }
+        request.setTimeout(0)
         readEvents(reply, onFinal)
         reply.on('error', lost)
         reply.on('close', () => lost(new Error('the stream ended')))
@@ -62,6 +65,9 @@ export class DiseqTarget implements Target {
           for (const pool of this.#pools) pool.close()
         })
       })
+      request.setTimeout(openTimeoutMs, () =>
+        request.destroy(new Error(`${this.#reader} gave no answer within ${openTimeoutMs / 1000} s`)),
+      )
       request.on('error', (error) => {
         reject(error)
         lost(error)

@@ -125,7 +125,7 @@ async function* toldBy(http: HttpOptions, node: string, options: Wanted): AsyncG
   const controller = new AbortController()
   const end = (): void => controller.abort()
   options.signal?.addEventListener('abort', end)
-  const silence = new Silence(end)
+  const silence = new Silence(() => controller.abort(new Error(`silent for ${silenceTimeoutMs / 1000} s`)))
   try {
     const response = await open(http, node, options, controller.signal)
     yield { kind: 'open', genesisHash: genesisHashOf(response) }

@@ -187,3 +187,10 @@ test('a fork ends it with the evidence, which can be verified', async () => {
   const verdict = await run(['verify', '--genesis', genesis, evidence])
   assert.match(verdict.out, /^signed both +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\)$/m)
 })
+
+test('a node that is down is named once, however often it is asked', async () => {
+  const light = ['follow', '--light', '--genesis', genesis, '--namespace', 'a', '--count', '2']
+  const { code, err } = await run([...light, '--node', 'http://down', '--node', 'http://a'])
+  assert.equal(code, 0, err)
+  assert.equal(err.split('\n').filter((line) => line.includes('http://down')).length, 1, err)
+})

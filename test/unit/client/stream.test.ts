@@ -245,3 +245,14 @@ test('waits for a node behind a proxy that may have the old blocks, wherever it 
     await assert.rejects(heightsOf(inOrder([410], []), { from: 1 }, 1), { code: 'unreachable' })
   }
 })
+
+test('a node that accepts the connection and never answers is said to be silent', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const fetch = (_url, { signal }) =>
+    new Promise((_resolve, reject) => {
+      signal.addEventListener('abort', () => reject(signal.reason))
+      t.mock.timers.tick(45_000)
+    })
+  const client = new Client({ nodes: ['http://a'], fetch, busyTimeoutMs: 0 })
+  await assert.rejects(client.stream().next(), { message: 'http://a does not answer (silent for 45 s)' })
+})

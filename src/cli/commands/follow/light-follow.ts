@@ -34,17 +34,24 @@ interface LightFollowOptions {
 }
 
 const saveEveryMs = 1_000
+/** A node that is down fails every second. */
+const tellAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
   const { genesis, nodes, checkpoint, evidence, signal, terminal } = options
   const { trust, start } = beginningOf(readTrust(genesis), checkpoint)
+  /** Time at which a failure was last told, by its node and code. */
+  const toldAt = new Map<string, number>()
   const light = new LightClient({
     trust,
     nodes,
     onFailure: (error) => {
       // With only one node its error ends the command, and says the same.
-      if (error.code !== 'other-chain' || nodes.length > 1)
-        terminal.note(`diseq: ${formatText(error.message)}`)
+      if (error.code === 'other-chain' && nodes.length === 1) return
+      const key = `${error.node} ${error.code}`
+      if (performance.now() - (toldAt.get(key) ?? -tellAgainMs) < tellAgainMs) return
+      toldAt.set(key, performance.now())
+      terminal.note(`diseq: ${formatText(error.message)}`)
     },
     ...(start === undefined ? {} : { checkpoint: start }),
   })
