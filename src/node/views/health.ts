@@ -73,8 +73,10 @@ export function healthOf(facts: HealthFacts): HealthView {
     const spare = present === quorum && validators.length > 1 ? ', and none may fail' : ''
     return { state: 'well', sentence: `${pace} All validators are here${spare}.` }
   }
-  const spare = spareOf(validators, present - powerOf(silent) - quorum)
-  return { state: 'weak', sentence: [pace, ...missing, spare].join(' ') }
+  const spare = present - powerOf(silent) - quorum
+  // The pace of the last blocks would promise more of them.
+  if (spare < 0) return { state: 'weak', sentence: [...missing, 'Too few sign to make a block.'].join(' ') }
+  return { state: 'weak', sentence: [pace, ...missing, spareOf(validators, spare)].join(' ') }
 }
 
 function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: HealthFacts): string {
@@ -103,7 +105,6 @@ function silenceOf(silent: HealthFacts['validators']): string {
 /** Number of further validators that may fail, if all have the same power; otherwise the power that may fail. */
 function spareOf(validators: HealthFacts['validators'], spare: number): string {
   const [first] = validators
-  if (spare < 0) return 'Too few sign to make a block.'
   if (spare === 0) return 'No other may fail.'
   if (first === undefined || validators.some(({ power }) => power !== first.power))
     return `Validators of power ${spare} more may fail.`

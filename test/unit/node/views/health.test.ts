@@ -49,7 +49,7 @@ test('names who is connected and does not sign, and does not count on it', () =>
   const both = here('abcd', { b: isSilent, c: isSilent, d: { ...away, ...isSilent } })
   assert.match(
     healthOf(facts({ validators: both })).sentence,
-    / d has been away for 4 minutes\. b and c are connected, but their signatures are missing\. Too few sign to make a block\.$/,
+    /^d has been away for 4 minutes\. b and c are connected, but their signatures are missing\. Too few sign to make a block\.$/,
   )
 })
 
