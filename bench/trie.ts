@@ -1,6 +1,7 @@
 // Measures the cost of a message in the trie: key and leaf hash, the insertion, and its share of changed and written
-// pages. The store is in memory, so the figures contain no disk time. Run: node bench/trie.ts [leaves …]
+// pages. The store is in memory, so the figures contain no disk time. Run: node bench/trie.ts [--groups 100,1000] [leaves …]
 
+import { parseArgs } from 'node:util'
 import { sha256 } from '../src/crypto/native/hash.ts'
 import { createBranchHasher, insertGroup, LeafGroup, StoredTrie, TriePages } from '../src/trie/index.ts'
 import { MemoryPageLog } from '../test/support/memory-store.ts'
@@ -55,7 +56,9 @@ async function measure({ leafCount, groupSize }: { leafCount: number; groupSize:
   )
 }
 
-const asked = process.argv.slice(2).map(Number)
+const options = { groups: { type: 'string', default: '100,1000' } } as const
+const { values, positionals } = parseArgs({ options, allowPositionals: true })
+const asked = positionals.map(Number)
 for (const leafCount of asked.length > 0 ? asked : [100_000, 500_000]) {
-  for (const groupSize of [100, 1000]) await measure({ leafCount, groupSize })
+  for (const groupSize of values.groups.split(',').map(Number)) await measure({ leafCount, groupSize })
 }

@@ -47,7 +47,8 @@ export class Turns<Node extends object> {
 
   /** Resolves when the request may be tried: at once for the first node, and for answers that are known already.
    *  @param isOpen whether the record has neither signed nor refused it yet.
-   *  @returns false if the node went while it waited. What it wanted, perhaps nobody else has. */
+   *  @returns false if the node disconnected while it waited. Its request is then not signed, because perhaps no other
+   *  node has the data. */
   async turnOf(node: Node, isOpen: () => boolean): Promise<boolean> {
     if (this.#first !== undefined && this.#first !== node && isOpen()) await this.#wait(node, isOpen)
     if (this.#gone.has(node)) return false

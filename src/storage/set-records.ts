@@ -56,7 +56,7 @@ export async function readSetLinks(store: KeyValueStore, after: Height): Promise
   return links
 }
 
-/** Keeps what proves the set in force from a height on, for when the block before is gone. */
+/** Saves the proof of the set in force from this height: header and finalization of the block before, which may be pruned. */
 export function putLinkProof(from: Height, { header, finalization }: Omit<SetLink, 'set'>): WriteOperation {
   const value = new ByteWriter(8 + header.length + finalization.length)
     .bytes(header)

@@ -60,7 +60,7 @@ const imports = [...importsByFile.values()].flat()
 
 /** Exports of `src/` without a user in another file. It may only fall. `isAbandoned` is one of them: scripts/run.mjs has it
  *  from the build. */
-const unusedExportsMax = 150
+const unusedExportsMax = 139
 /** Names that other files import from each file, or pass on, by path under src. */
 const usedNames = namesUsed(['src', 'test', 'bench', 'scripts', 'examples'])
 
@@ -149,6 +149,13 @@ test('only the core’s step, its state, inputs and outputs name the synchronous
       names.test(readFileSync(join(source, path), 'utf8')),
   )
   assert.deepEqual(wrong, [])
+})
+
+test('the rules of the default model stay within 1,200 lines', () => {
+  const rules = files.filter((path) => dirname(path) === 'consensus')
+  const lines = rules.map((path) => readFileSync(join(source, path), 'utf8').split('\n').length - 1)
+  const sum = lines.reduce((total, count) => total + count, 0)
+  assert.ok(rules.length > 0 && sum <= 1_200, `${sum} lines`)
 })
 
 test('no folder has more than 30 files', () => {
