@@ -27,8 +27,10 @@ kill() { note kill "$@"; }
 /** Programs that the shell calls, with their arguments. Sorted, because those of a pipe run at once. */
 function callsOf(shell: keyof typeof shells, text: string): string[] {
   for (const [, path = ''] of `> calls ${text}`.matchAll(/[<>] ([\w./-]+)/g)) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true })
-    writeFileSync(join(folder, path), '')
+    // A name that begins with a variable leaves only its folder here.
+    const isFolder = path.endsWith('/')
+    mkdirSync(join(folder, isFolder ? path : dirname(path)), { recursive: true })
+    if (!isFolder) writeFileSync(join(folder, path), '')
   }
   const env = { PATH: process.env.PATH, HOME: folder }
   spawnSync(shell, shells[shell], { cwd: folder, env, input: `${prelude}${text}\nwait\n` })
