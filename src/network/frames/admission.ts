@@ -14,7 +14,7 @@ import {
   signatureBytes,
 } from '../../codec/index.ts'
 import { isSmallOrder } from '../../crypto/portable/index.ts'
-import type { Genesis, PeerId } from '../../types/index.ts'
+import type { Genesis, PeerId, Vote } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import type { PeerConduct, RateClass } from '../peers/peer-conduct.ts'
 import type { HeightWindow, NetworkHandler, NetworkSets } from '../ports.ts'
@@ -22,6 +22,7 @@ import { decodeBundle } from './bundles.ts'
 import { type EarlyFrame, EarlyFrames } from './early-frames.ts'
 import { Statements, type Uselessness } from './forwarding-limits.ts'
 import { RecentSet } from './recent-set.ts'
+import { type SparedVote, SparedVotes } from './spared-votes.ts'
 import { type FrameKind, type GossipChannel, perTopic, rulesOfTopic } from './topics.ts'
 import type { FrameVerifier, InvalidReason, VerifiedFrame, VerifierCrypto } from './verify.ts'
 
@@ -54,6 +55,7 @@ export class Admission {
   readonly #maxBytes: Record<Channel, number>
   readonly #seen = new RecentSet(seenFrames)
   readonly #statements = new Statements()
+  readonly #spared = new SparedVotes()
   readonly #early = new EarlyFrames<EarlyFrame & { readonly channel: Channel }>()
   #aheadReported = { height: 0, at: Number.NEGATIVE_INFINITY }
 
@@ -153,6 +155,9 @@ export class Admission {
     if (place === 'old' && !isShared) return this.#ignore('old')
     if (place === 'ahead' && !isShared) return this.#onAhead(frame, from)
     const window = this.#options.handler.heightWindow()
+    const maySpare = channel === 'direct' && frame.kind === 'vote'
+    if (maySpare && this.#spare({ vote: frame.vote, bytes: own, from }, window))
+      return this.#ignore('surplus')
     const uselessness = place === 'here' ? this.#uselessnessOf(frame, { window, channel, from }) : undefined
     if (uselessness !== undefined && !isShared) return this.#ignore(uselessness)
 
@@ -169,7 +174,25 @@ export class Admission {
     queueMicrotask(() => {
       this.#options.handler.onFrame(verified.value, from)
     })
+    if (frame.kind === 'vote') this.#admitContradicted(frame.vote)
     return 'accept'
+  }
+
+  /** Keeps a surplus vote instead of verifying it, and returns whether it did. Only a validator's first vote of a kind and
+   *  view is spared, and only if it comes from one of its nodes: a second may be evidence, and nobody else has a reason to
+   *  send it. The core may not have counted the first one yet. */
+  #spare(spared: SparedVote, window: HeightWindow): boolean {
+    const { vote, from } = spared
+    if (this.#options.sets.members.get(from) !== vote.validator) return false
+    if (window.isSurplus?.(vote) !== true || this.#statements.has({ kind: 'vote', vote }, window))
+      return false
+    return this.#spared.keep(spared)
+  }
+
+  /** Verifies a spared vote after all, if it makes evidence with this accepted one. */
+  #admitContradicted(vote: Vote): void {
+    const spared = this.#spared.takeContradictedBy(vote)
+    if (spared !== undefined) this.#admit({ ...spared, channel: 'direct', isShared: false })
   }
 
   /** Checks each frame of a request or reply like a single one. Invalid frames are dropped, and their sender is blamed.
@@ -227,13 +250,11 @@ export class Admission {
   }
 
   /** Reason why a frame is useless here. A validator's statements on its own stream are not forwarded, so they may
-   *  repeat, and a surplus vote need not even be verified. */
+   *  repeat. */
   #uselessnessOf(
     frame: Frame,
     { window, channel, from }: { window: HeightWindow; channel: Channel; from: PeerId },
-  ): Uselessness | 'surplus' | undefined {
-    if (channel === 'direct' && frame.kind === 'vote' && window.isSurplus?.(frame.vote) === true)
-      return 'surplus'
+  ): Uselessness | undefined {
     const uselessness = this.#statements.uselessnessOf(frame, window)
     if (uselessness !== 'repeated' || channel !== 'direct') return uselessness
     const signer = frame.kind === 'proposal' ? frame.proposal.leader : undefined

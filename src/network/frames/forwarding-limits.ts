@@ -72,6 +72,11 @@ export class Statements {
     }
   }
 
+  /** Whether a version of this statement was accepted. */
+  has(frame: LimitedFrame, window: HeightWindow): boolean {
+    return this.#countOf(frame, window) > 0
+  }
+
   /** Number of heights with remembered statements. */
   get heightCount(): number {
     return this.#byHeight.size

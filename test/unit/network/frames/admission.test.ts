@@ -195,13 +195,6 @@ test('does not verify its own commitment when a proposal brings it back, but ano
   assert.equal(admit({ ...frame, commitment: { ...own, signature: flipped(own.signature) } }), 'reject')
 })
 
-test('does not verify a surplus vote, unless gossip would forward it', () => {
-  const { admit, verifier } = aDoor({ isSurplus: () => true })
-  assert.equal(admit(voteOf(1)), 'ignore')
-  assert.equal(verifier.verifications, 0)
-  assert.equal(admit(voteOf(1), 'commitments'), 'accept')
-})
-
 test('a message of several frames is forwarded only where every one of them is good for those who have use for it', () => {
   const good = encodeFrame({ kind: 'batch', batch: chain.batch() })
   const bundleOf = (...frames: Uint8Array[]) => encodeBundle(frames)

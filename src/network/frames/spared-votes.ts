@@ -1,0 +1,42 @@
+// Keeps surplus votes, which are not verified (protocol §4). Such a vote can still be one half of evidence (E1), whose other
+// half comes later.
+import type { Height, PeerId, Vote } from '../../types/index.ts'
+
+export interface SparedVote {
+  /** Not verified. */
+  readonly vote: Vote
+  readonly bytes: Uint8Array
+  readonly from: PeerId
+}
+
+/** Bound: one vote of each kind and validator in each view that the core has of one height. */
+export class SparedVotes {
+  readonly #votes = new Map<string, SparedVote>()
+  #height: Height = 0
+
+  /** Returns false for a second vote of its kind, view and validator, which has to be verified. */
+  keep(spared: SparedVote): boolean {
+    const { vote } = spared
+    if (vote.height !== this.#height) this.#votes.clear()
+    this.#height = vote.height
+    if (this.#votes.has(keyOf(vote))) return false
+    this.#votes.set(keyOf(vote), spared)
+    return true
+  }
+
+  /** Removes and returns the kept vote that is for another block than this verified one. */
+  takeContradictedBy(vote: Vote): SparedVote | undefined {
+    const spared = vote.height === this.#height ? this.#votes.get(keyOf(vote)) : undefined
+    if (spared === undefined || blockOf(spared.vote) === blockOf(vote)) return undefined
+    this.#votes.delete(keyOf(vote))
+    return spared
+  }
+}
+
+function keyOf({ kind, view, validator }: Vote): string {
+  return `${kind}/${view}/${validator}`
+}
+
+function blockOf(vote: Vote): string | undefined {
+  return vote.kind === 'nullify' ? undefined : vote.blockId
+}
