@@ -153,6 +153,7 @@ export class Network {
     const running = this.#running
     if (running === undefined) return
     this.#running = undefined
+    running.direct.flush()
     running.gossip.stop()
     await running.peers.stop()
     await running.node.stop()

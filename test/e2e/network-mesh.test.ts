@@ -280,3 +280,23 @@ test('a peer that tells its status by asking is not asked for it', async () => {
     await stopAll([quiet, talker])
   }
 })
+
+test('a node that stops first sends the frames that wait for the next one', async () => {
+  const pair = await startedNodes(chain, 2)
+  const [leaving, staying] = pair
+  const certificate = (view: number) =>
+    ({ kind: 'certificate', certificate: chain.certificate({ kind: 'nullify', height: 1, view }) }) as const
+  try {
+    await until('the direct stream is open', () => {
+      leaving.network.publish(certificate(1))
+      return leaving.network.counters().direct_out > 0
+    })
+    await until('the first frame is there', () => received(staying, 'certificate') === 1, { nodes: pair })
+    leaving.network.publish(certificate(2), 60_000)
+    // In the same turn, so that gossip has no time to send its copy.
+    await leaving.network.stop()
+    await until('the second frame is there', () => received(staying, 'certificate') === 2, { nodes: pair })
+  } finally {
+    await stopAll(pair)
+  }
+})

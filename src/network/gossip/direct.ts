@@ -116,6 +116,11 @@ export class DirectStreams {
     }
   }
 
+  /** Sends all copies that still wait. Call it before the connections close. */
+  flush(): void {
+    this.#flush([...this.#unsent.keys()])
+  }
+
   #flushSoon(peer: PeerId): void {
     if (this.#due.size === 0) queueMicrotask(() => this.#flush([...this.#due]))
     this.#due.add(peer)
@@ -125,7 +130,7 @@ export class DirectStreams {
     const atMs = this.#options.now() + withinMs
     if (this.#flushTimer !== undefined && this.#flushTimer.atMs <= atMs) return
     clearTimeout(this.#flushTimer?.timeout)
-    const timeout = setTimeout(() => this.#flush([...this.#unsent.keys()]), withinMs).unref()
+    const timeout = setTimeout(() => this.flush(), withinMs).unref()
     this.#flushTimer = { timeout, atMs }
   }
 
