@@ -174,10 +174,10 @@ export class SignerDesk {
   }
 
   stateFor(client: Client): SignerState {
-    const { number, gap, halted, first: firstHeight } = this.#options.record
+    const { number, gap, halted, first: firstHeight, votedHeight } = this.#options.record
     const isBehindAnother = this.#turns.isBehindAnother(client)
     const isRecordOld = this.#isRecordOld
-    return { number, gap, halted, firstHeight, isBehindAnother, isRecordOld }
+    return { number, gap, halted, firstHeight, votedHeight, isBehindAnother, isRecordOld }
   }
 }
 

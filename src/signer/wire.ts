@@ -16,6 +16,8 @@ export interface SignerState {
   readonly halted: SigningHalt | undefined
   /** Nothing is signed at lower heights. */
   readonly firstHeight: number
+  /** Highest height of a vote or proposal, whichever node asked. Absent in signers of earlier releases. */
+  readonly votedHeight?: number
   /** Another node is served first, and this one stands by. */
   readonly isBehindAnother: boolean
   /** The record is older than the signatures that a node's database knows of. */

@@ -16,6 +16,7 @@ export interface StandingOptions {
         readonly halted: SigningHalt | undefined
         readonly signerState?: SignerStateCode
         readonly firstHeight: Height
+        readonly votedHeight?: Height
         entries(): readonly Pick<RecordedSignature, 'subject'>[]
       }
     | undefined
@@ -52,6 +53,8 @@ export class Standing {
     const { thresholds } = rulesOf({ ...state.set, faultModel: genesis.faultModel })
     const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
     const isBelowVotes = votes.some(({ subject }) => subject.height > next)
-    return thresholds.faultyMax > 0 && isBelowVotes ? 0 : context.height
+    // Another node of its validator may have voted on, which only the signer can tell.
+    const mayBeBelow = signing.signerState === 'signer-away' || (signing.votedHeight ?? 0) > next
+    return thresholds.faultyMax > 0 && (isBelowVotes || mayBeBelow) ? 0 : context.height
   }
 }

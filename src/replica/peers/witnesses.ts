@@ -172,7 +172,10 @@ export class Witnesses {
       }
       const isWitness = told.height > 0 && told.height <= final + 1
       // A peer that is further ahead tells no signatures: they are of heights that this node could not take yet.
-      const { toldFrom: before = Number.POSITIVE_INFINITY } = this.#told.get(validator) ?? {}
+      const last = this.#told.get(validator)
+      // A validator may have several nodes. One that is no witness must not hide the answer of one that is.
+      if (!isWitness && last?.isWitness === true && askedMs - last.askedMs < 2 * askEveryMs) return
+      const before = last?.toldFrom ?? Number.POSITIVE_INFINITY
       const toldFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
       this.#told.set(validator, { askedMs, final, isComplete: final < height, isWitness, toldFrom })
     } catch (error) {

@@ -26,6 +26,7 @@ export interface SharedSigner {
     readonly gap: Gap | undefined
     readonly halted: SigningHalt | undefined
     readonly firstHeight: Height
+    readonly votedHeight?: Height
     readonly isBehindAnother: boolean
     readonly isRecordOld: boolean
   }
@@ -93,6 +94,10 @@ export class SharedSigning implements AnySigning {
 
   get firstHeight(): Height {
     return Math.max(this.#options.signer.state.firstHeight, this.#options.sets.provenFrom)
+  }
+
+  get votedHeight(): Height {
+    return this.#options.signer.state.votedHeight ?? 0
   }
 
   /** The key's place in the roll, with power or without. */

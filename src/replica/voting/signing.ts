@@ -48,6 +48,8 @@ export interface AnySigning
   readonly answersLater?: boolean
   /** Only with a signer apart: why it signs nothing, or that it serves another node first. */
   readonly signerState?: SignerStateCode
+  /** Only with a signer apart: the highest height of a vote, which `entries` lacks if another node asked for it. */
+  readonly votedHeight?: Height
 }
 
 export interface GapClosing {

@@ -129,6 +129,11 @@ export class SigningRecord {
     return this.#content.state.first
   }
 
+  /** Highest height of a vote or proposal; 0 if none is kept. */
+  get votedHeight(): Height {
+    return this.#content.state.votedHeight
+  }
+
   /** Signatures of the three highest heights, ascending by number. They are sent again when their height begins. */
   entries(): RecordedSignature[] {
     return this.#content.state.entries()

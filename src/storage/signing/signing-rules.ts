@@ -145,6 +145,14 @@ export class SignedState {
     return Math.max(this.#from, this.#top - heightsKept + 1)
   }
 
+  /** Highest height of a vote or proposal; 0 if none is kept. */
+  get votedHeight(): Height {
+    let voted = 0
+    for (const { subject } of this.#entries.values())
+      if (subject.kind !== 'pool-commitment') voted = Math.max(voted, subject.height)
+    return voted
+  }
+
   /** Signs nothing below `from`, where signatures may be missing here. */
   signFrom(from: Height, lateTo: Height): void {
     this.#from = from

@@ -1,0 +1,68 @@
+// A record is lost, and a node that does not vote has a part in it: one that stands by, or a follower (protocol D7 to D9).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Fault, run, type Scenario, scenarioOf } from '../../src/simulation/index.ts'
+
+function sent(atMs: number, node: number): Scenario['submissions'][number] {
+  return { atMs, node, messages: [{ timestamp: atMs, data: Buffer.from(`m${atMs}`) }] }
+}
+
+function losesRecord(atMs: number, withDatabase: boolean): Fault {
+  return { kind: 'lost-record', node: 0, atMs, forMs: 400, withDatabase, isDecided: false }
+}
+
+/** All sign again, nobody twice, and every message is final. Resolves with the time at which the gap was closed. */
+async function goesOn(powers: readonly number[], changes: Partial<Scenario>): Promise<number> {
+  const base = scenarioOf({ seed: 1, validators: powers.length, faults: [], faultModel: 'crash' })
+  const scenario: Scenario = {
+    ...{ ...base, powers, observers: 1, newcomers: 0, liars: [], setWishes: [], lateUpgrades: [] },
+    ...{ standbys: [], clockOffsetsMs: [], hasRealCrypto: false, healMs: 18_000, settleMs: 200_000 },
+    settings: { ...base.settings, emptyBlockIntervalMs: 0, viewTimeoutMs: 200, batchMaxDelayMs: 0 },
+    distance: { kind: 'uniform', minMs: 5, maxMs: 6 },
+    operators: { mayDecide: powers.length === 1 },
+    ...changes,
+  }
+  const lines: string[] = []
+  const { violation } = await run(scenario, { trace: (line) => lines.push(line) })
+  assert.equal(violation, undefined, violation?.text)
+  return Number.parseFloat(lines.find((line) => line.includes('signs from this height on')) ?? '')
+}
+
+const signerCuts: Record<string, Fault> = {
+  'reaches its signer': { kind: 'signer-cut', node: 1, atMs: 11_900, forMs: 6_000 },
+  'does not reach its signer': { kind: 'signer-cut', node: 3, atMs: 2_500, forMs: 15_000 },
+}
+
+// Nodes 0 and 1 make three blocks alone. Then node 0 loses its disk, and reaches only the two that missed them.
+for (const [name, cut] of Object.entries(signerCuts))
+  test(`a node that stands by, lacks blocks of its validator and ${name} is no witness`, () =>
+    goesOn([1, 1, 1], {
+      standbys: [{ node: 3, validator: 1 }],
+      faults: [
+        { kind: 'partition', groups: [[], [2, 3]], atMs: 2_500, forMs: 9_800 },
+        cut,
+        losesRecord(12_020, true),
+        { kind: 'partition', groups: [[], [1]], atMs: 12_200, forMs: 5_000 },
+      ],
+      submissions: [
+        ...[1_000, 3_000, 6_000, 9_000].map((atMs) => sent(atMs, 1)),
+        ...[12_000, 15_000].map((atMs) => sent(atMs, 0)),
+      ],
+    }))
+
+test('nodes that stand by without their signers do not hide the witnesses beside them', async () => {
+  const closedMs = await goesOn([1, 1, 1], {
+    observers: 2,
+    standbys: [1, 2].map((validator) => ({ node: validator + 2, validator })),
+    faults: [
+      ...[3, 4].map((node): Fault => ({ kind: 'signer-cut', node, atMs: 2_000, forMs: 16_000 })),
+      // Answers come in the order 1, 3, 2, 4.
+      ...[3, 2, 4].map(
+        (node, at): Fault => ({ kind: 'slow-node', node, lagMs: 10 * (at + 1), atMs: 2_000, forMs: 16_000 }),
+      ),
+      losesRecord(3_000, false),
+    ],
+    submissions: [sent(1_000, 1)],
+  })
+  assert.ok(closedMs < 5_000, `${closedMs}`)
+})
