@@ -66,3 +66,9 @@ test('nodes that stand by without their signers do not hide the witnesses beside
   })
   assert.ok(closedMs < 5_000, `${closedMs}`)
 })
+
+test('a validator takes its signatures back from a follower that alone has them', () =>
+  goesOn([1, 1], {
+    faults: [{ kind: 'one-way-cut', from: [0], to: [1], atMs: 2_900, forMs: 500 }, losesRecord(3_050, false)],
+    submissions: [sent(1_000, 1), sent(3_000, 0), sent(8_000, 1)],
+  }))

@@ -45,8 +45,8 @@ export interface WitnessesOptions {
 }
 
 const askEveryMs = 500
-/** Most nodes that are asked in place of validators. */
-const relaysMax = 16
+/** Most nodes that are asked besides the other validators. */
+const followersMax = 16
 
 /** Distance to the highest height that others work on, from which on this validator has signed nothing. In the synchronous
  *  model a liar can lead this validator 32 blocks beyond the others (V8t). */
@@ -106,14 +106,21 @@ export class Witnesses {
     return this.#gap !== undefined && !this.#isBehind && needsDecision(this.#situation)
   }
 
-  /** Other validators. A validator that has met none for a quiet time may be behind nodes that pass frames on. */
+  /** Other validators, and during a gap further nodes: a follower may hold a signature that reached no validator. */
   get #peersToAsk(): readonly ConnectedPeer[] {
+    const peers = this.#options.transport.peers()
+    const validators = peers.filter((peer) => this.#otherValidatorOf(peer) !== undefined)
+    if (this.#gap === undefined && !this.#needsRelay) return validators
+    const followers = peers.filter((peer) => this.#otherValidatorOf(peer) === undefined)
+    return [...validators, ...followers.slice(0, followersMax)]
+  }
+
+  /** A validator that meets no other one after a quiet time may be behind nodes that pass frames on. */
+  get #needsRelay(): boolean {
     const { transport, clock } = this.#options
-    const validators = transport.peers().filter((peer) => this.#otherValidatorOf(peer) !== undefined)
     const isEarly = clock.elapsedMs() - this.#sinceMs <= quietMs
-    return validators.length > 0 || isEarly || this.#hasRelay
-      ? validators
-      : transport.peers().slice(0, relaysMax)
+    if (isEarly || this.#hasRelay) return false
+    return transport.peers().every((peer) => this.#otherValidatorOf(peer) === undefined)
   }
 
   #otherValidatorOf({ validator }: ConnectedPeer): ValidatorIndex | undefined {
@@ -167,7 +174,7 @@ export class Witnesses {
       if (gap !== this.#gap) return
       const { finalHeight: final, holding: told } = status
       if (validator === undefined) {
-        this.#hasRelay ||= final <= height
+        this.#hasRelay ||= this.#needsRelay && final <= height
         return
       }
       const isWitness = told.height > 0 && told.height <= final + 1
