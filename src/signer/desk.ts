@@ -122,9 +122,9 @@ export class SignerDesk {
   }
 
   /** Several nodes may find out how the gap ends. The first one's answer counts. */
-  async #closeGap({ name, from, held }: GapEnd): Promise<void> {
+  async #closeGap({ name, from, held, again = [] }: GapEnd): Promise<void> {
     const own = held?.filter((each) => this.#options.isOwn(each))
-    await this.#options.record.closeGap({ name, from, ...(own && { held: own }) })
+    await this.#options.record.closeGap({ name, from, again, ...(own && { held: own }) })
   }
 
   async #sign(requests: readonly SigningRequest[], client: Client): Promise<SignerAnswer[]> {

@@ -55,8 +55,8 @@ export const questions = {
     ({ signed, isEvidence }) => isListOf(signed, isPayload) && typeof isEvidence === 'boolean',
   ),
   'close-gap': row<GapEnd, null>(
-    ({ name, from, held }) =>
-      typeof name === 'string' && isCount(from) && (held === undefined || isListOf(held, isPayload)),
+    ({ name, from, held = [], again = [] }) =>
+      typeof name === 'string' && isCount(from) && isListOf(held, isPayload) && isListOf(again, isRequest),
   ),
   /** Nobody has the batches of the pool commitment with this signature. */
   strike: row<{ readonly signature: Uint8Array }, null>(({ signature }) => signature instanceof Uint8Array),

@@ -2,7 +2,7 @@
 // D6). This file asks them and judges their answers. standing.ts says what a validator tells about itself.
 import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
 import { mark } from '../../quorum/index.ts'
-import { type Gap, isDecidedAt } from '../../storage/index.ts'
+import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, ConnectedPeer, Keys, Log, SignerStateCode, Transport } from '../ports.ts'
@@ -29,8 +29,9 @@ export interface WitnessesOptions {
     readonly signerState?: SignerStateCode
     readonly firstHeight: Height
     /** Ends the gap of this name. Durable when it resolves. */
-    closeGap(end: GapEnd & { readonly name: string }): Promise<void>
+    closeGap(end: GapEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] }): Promise<void>
   }
+  readonly store: Pick<ChainStore, 'loadFrames'>
   readonly heights: { readonly believable: number }
   readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'set' | 'nextSet'> }
   readonly transport: Pick<Transport<'status' | 'view'>, 'ask' | 'peers'>
@@ -216,7 +217,7 @@ export class Witnesses {
   }
 
   #close({ name }: Gap): void {
-    const { signing, log, onChange, onFatal } = this.#options
+    const { signing, store, log, onChange, onFatal } = this.#options
     // Behind a change of the validators a quorum of those who have left may have stood still for long.
     if (this.#isClosing || this.#isBehind) return
     const end = gapEndOf(this.#situation)
@@ -228,7 +229,10 @@ export class Witnesses {
         : 'a gap in a record was closed by the signatures that others had',
     )
     log.info({ height: end.from }, 'others told what this validator signed before: signs from this height on')
-    signing.closeGap({ name, ...end }).then(() => {
+    const closed = end.isSure
+      ? signing.closeGap({ name, ...end })
+      : store.loadFrames(end.from).then((saved) => signing.closeGap({ name, ...end, saved }))
+    closed.then(() => {
       this.#isClosing = false
       // The signer may have a new gap by now, for which no answer counts yet (D10). The next look finds that one.
       if (signing.gap === undefined) this.#gap = undefined

@@ -2,7 +2,7 @@
 // evidence. The validator's own node looks for its own, to learn that another process signs with its key.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'
-import { type Gap, heightsKept, subjectOf } from '../../storage/index.ts'
+import { type Gap, type GapEnd, type HeightFrame, heightsKept, subjectOf } from '../../storage/index.ts'
 import type {
   Block,
   Certificate,
@@ -14,6 +14,7 @@ import type {
   VoteBody,
 } from '../../types/index.ts'
 import type { FinalEvent } from '../blocks/chain-head.ts'
+import { isUnsigned } from '../blocks/unsigned.ts'
 
 export interface OwnKeyWatchOptions {
   /** The key's place in the roll, with power or without; undefined if it never had any. */
@@ -79,9 +80,28 @@ export class CollectedSignatures {
     return true
   }
 
-  /** Returns the signatures of this gap. */
-  of(gap: string): readonly SignedPayload[] {
-    return gap === this.#gap ? [...this.#signed.values()].map(({ payload }) => payload) : []
+  /** Returns the signatures of this gap, with those in the node's own database. A leader saves its block before it signs
+   *  it, so that signature has to be made again if the block is notarized: no other block can take its place.
+   *  @param saved frames of the present height in the database. */
+  of(
+    gap: string,
+    saved: readonly HeightFrame[],
+    validator: ValidatorIndex | undefined,
+  ): Required<Pick<GapEnd, 'held' | 'again'>> {
+    const held = gap === this.#gap ? [...this.#signed.values()].map(({ payload }) => payload) : []
+    if (validator === undefined) return { held, again: [] }
+    const notarized = saved.flatMap((frame) =>
+      frame.kind === 'certificate' && frame.certificate.kind !== 'nullification'
+        ? frame.certificate.blockId
+        : [],
+    )
+    const again = saved
+      .filter((frame) => frame.kind === 'block' && notarized.includes(frame.block.id))
+      .flatMap((frame) => signaturesIn(frame, validator))
+      .filter(isUnsigned)
+      .map(({ kind, bytes }) => ({ kind, bytes }))
+    const own = saved.flatMap((frame) => signaturesIn(frame, validator)).filter((each) => !isUnsigned(each))
+    return { held: [...held, ...own], again }
   }
 
   #add(payload: SignedPayload): void {

@@ -121,9 +121,16 @@ export class SharedSigning implements AnySigning {
     this.#watch.noticeFinal(event)
   }
 
-  closeGap({ name, from, isSure }: GapClosing): Promise<void> {
-    const held = isSure ? {} : { held: this.#collected.of(name) }
-    return this.#options.signer.closeGap({ name, from, ...held })
+  async closeGap({ name, from, isSure, saved = [] }: GapClosing): Promise<void> {
+    const { signer } = this.#options
+    const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
+    await signer.closeGap({ name, from, ...found })
+    // The saved blocks need these signatures when the height begins again.
+    for (const request of found?.again ?? []) {
+      const [answer] = await signer.sign([request])
+      if (answer !== undefined && 'signature' in answer)
+        this.#entries = [...this.#entries, { ...request, signature: answer.signature }]
+    }
   }
 
   strike(signature: Uint8Array): Promise<void> {

@@ -6,6 +6,7 @@ import type { Frame } from '../../codec/index.ts'
 import { assert, mark } from '../../quorum/index.ts'
 import type {
   Gap,
+  HeightFrame,
   RecordedSignature,
   RefusalCode,
   SigningHalt,
@@ -56,6 +57,8 @@ export interface GapClosing {
   readonly name: string
   readonly from: Height
   readonly isSure: boolean
+  /** Frames of the height `from` in this node's database. */
+  readonly saved?: readonly HeightFrame[]
 }
 
 /** Expected refusals: while the record has a gap, and while a node with a new database fetches the chain that its record
@@ -135,8 +138,9 @@ export class Signing {
 
   /** Signs again. Durable when it resolves.
    *  @param end.isSure whether nobody has signatures of this height or above. Otherwise those that came are recorded. */
-  async closeGap({ name, from, isSure }: GapClosing): Promise<void> {
-    await this.#record.closeGap({ name, from, ...(isSure ? {} : { held: this.#collected.of(name) }) })
+  async closeGap({ name, from, isSure, saved = [] }: GapClosing): Promise<void> {
+    const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
+    await this.#record.closeGap({ name, from, ...found })
     this.#earlierTo = this.#record.number
   }
 

@@ -46,6 +46,8 @@ export interface GapEnd {
   readonly from: Height
   /** Signatures of the key that others hold for `from` and the next height. Absent if there can be none. */
   readonly held?: readonly SignedPayload[]
+  /** Statements that the key has surely signed, and whose signatures only the lost record had. They are made again. */
+  readonly again?: readonly SigningRequest[]
 }
 
 /** A record that opens a gap numbers its signatures from the next multiple of this, above all that a database knows of.
@@ -192,7 +194,7 @@ export class SigningRecord {
   }
 
   /** Signs again. Durable when it resolves. Returns false, and changes nothing, if the gap is another one. */
-  closeGap({ name, from, held }: GapEnd): Promise<boolean> {
+  closeGap({ name, from, held, again = [] }: GapEnd): Promise<boolean> {
     return this.#inTurn(async () => {
       const { gap, halted } = this.#content
       if (gap?.name !== name || halted !== undefined) return false
@@ -203,6 +205,12 @@ export class SigningRecord {
         const verdict = state.judge({ kind, bytes })
         if (verdict.kind === 'new')
           state.add({ number: ++number, subject: verdict.subject, bytes, signature })
+      }
+      for (const { kind, bytes } of again) {
+        const verdict = state.judge({ kind, bytes })
+        if (verdict.kind !== 'new') continue
+        const signature = await this.#options.sign(kind, bytes)
+        state.add({ number: ++number, subject: verdict.subject, bytes, signature })
       }
       await this.#replace({ state, number, gap: undefined, halted })
       return true

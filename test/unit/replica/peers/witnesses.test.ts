@@ -33,6 +33,7 @@ function aValidator(powers: number[], gap?: Gap) {
   const witnesses = new Witnesses({
     ...{ genesis, signing, head: world, keys: {}, sets: { placeOf: () => 0 }, heights: { believable: 0 } },
     standing,
+    store: { loadFrames: async () => [] },
     transport: {
       peers: () => world.peers,
       ask: async (_: string, kind: string) => (kind === 'view' ? [] : status),

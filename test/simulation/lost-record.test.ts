@@ -1,4 +1,5 @@
-// A record is lost, and a node that does not vote has a part in it: one that stands by, or a follower (protocol D7 to D9).
+// A record is lost, and the nodes of other validators do not know all that it had: a node that stands by is behind, or only a
+// follower or the validator's own database has a signature (protocol D7 to D9).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Fault, run, type Scenario, scenarioOf } from '../../src/simulation/index.ts'
@@ -72,3 +73,27 @@ test('a validator takes its signatures back from a follower that alone has them'
     faults: [{ kind: 'one-way-cut', from: [0], to: [1], atMs: 2_900, forMs: 500 }, losesRecord(3_050, false)],
     submissions: [sent(1_000, 1), sent(3_000, 0), sent(8_000, 1)],
   }))
+
+test('the only validator goes on without its record, whichever write was its last', async () => {
+  for (let skip = 2; skip <= 10; skip += 1)
+    await goesOn([1], {
+      faults: [
+        { kind: 'partition', groups: [[], [1]], atMs: 2_900, forMs: 2_000 },
+        { kind: 'crash', node: 0, atMs: 2_990, forMs: 2_000, moment: 'after-write', skip, losesPower: false },
+        losesRecord(4_000, false),
+      ],
+      submissions: [1_000, 3_000, 8_000].map((atMs) => sent(atMs, 0)),
+    })
+})
+
+test('the only validator goes on when its signer loses the record in the middle of a height', async () => {
+  for (let afterMs = 2; afterMs <= 30; afterMs += 2)
+    await goesOn([1], {
+      signers: [0],
+      faults: [
+        { kind: 'partition', groups: [[], [1]], atMs: 2_900, forMs: 2_000 },
+        losesRecord(3_000 + afterMs, false),
+      ],
+      submissions: [1_000, 3_000, 8_000].map((atMs) => sent(atMs, 0)),
+    })
+})
