@@ -19,6 +19,7 @@ import {
 } from '../../consensus/index.ts'
 import type { HeightWindow } from '../../network/ports.ts'
 import type { Finalization, Height, ValidatorIndex, View, Vote } from '../../types/index.ts'
+import { isUnsigned } from '../blocks/unsigned.ts'
 
 /** Most bytes of one reply, below the network's frame limit. The rest can be requested again. */
 const replyMaxBytes = 3 * 1024 * 1024
@@ -169,6 +170,8 @@ function withBlock(
   // A leader can sign its block twice and send each half with another signature. Joined they would be an invalid frame,
   // for which the forwarder would be blamed.
   const isFresh = block.header.view === proposal.view
+  // A node that stands by may have made the block itself, and never learned its signature.
+  if (!isFresh && isUnsigned(block)) return proposal
   return { ...proposal, block: isFresh ? { ...block, signature: proposal.signature } : block }
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeFrame } from '../../../../src/codec/index.ts'
 import { createState, step } from '../../../../src/consensus/index.ts'
+import { viewOf } from '../../../../src/consensus/state.ts'
 import { sha256, sha256Hex } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
@@ -43,6 +44,30 @@ test('a proposal and its block that a leader signed apart, with two signatures, 
     frames.map((verified) => (verified.ok ? verified.value.kind : verified.detail)),
     ['proposal'],
   )
+})
+
+test('a proposal that repeats a block is handed on without it while this node has the block unsigned', async () => {
+  const chain = await ChainBuilder.create()
+  const { block } = await chain.makeBlock()
+  const { height, leader } = block.header
+  const core = aCoreWithContext({ powers: [1, 1, 1, 1], self: 3 }).state
+  const asker = holdingOf(core)
+  const proposal = {
+    height,
+    view: 1,
+    leader,
+    blockId: block.id,
+    signature: block.signature,
+    justification: [],
+  }
+  viewOf(core, 1).proposal = trusted(proposal)
+  const isSentWith = (signature: Uint8Array) => {
+    core.blocks.set(block.id, { block: { ...block, signature }, verdict: 'valid' })
+    const [bytes] = framesLacking(core, asker)
+    const frame = decodeFrame(bytes, { limits: chain.genesis.limits, entriesMax: 9, sha256 })
+    return frame.value.proposal.block !== undefined
+  }
+  assert.deepEqual([isSentWith(block.signature), isSentWith(new Uint8Array(64))], [true, false])
 })
 
 test('after hundreds of views an asker is sent what brings it on first, whatever it was sent before', async () => {
