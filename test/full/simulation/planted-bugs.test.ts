@@ -33,7 +33,7 @@ const foundAt: Readonly<Record<string, number>> = {
   'checkpoint-before-its-pages': 3,
   'cleaned-page-lost': 8,
   'key-in-use-not-heeded': 1,
-  'set-of-a-notarized-block': 7,
+  'set-of-a-notarized-block': 138,
   'awaited-blocks-not-made': 6,
   'pool-lost-in-repair': 14,
   'recorded-not-sent-again': 6,
