@@ -45,6 +45,9 @@ export class BatchFetcher {
   readonly #urgentMs: number
   readonly #wants = new Map<BatchId, Want>()
   readonly #busy = new Set<PeerId>()
+  /** When each connected peer last failed to bring a batch. A batch is wanted anew at each height, and quick heights leave
+   *  time for one request: without this the same lister would always get it, perhaps a liar or a node that stands by. */
+  readonly #failedMs = new Map<PeerId, number>()
   #cancelRound: (() => void) | undefined
   #isStopped = false
   #settledHeight: Height = 0
@@ -132,24 +135,25 @@ export class BatchFetcher {
     for (const [peer, ids] of asks) void this.#ask(peer, ids)
   }
 
-  /** Prefers the peer not asked for longest, and among equals a lister. */
+  /** Prefers the peer not asked for longest, among equals a lister, and then the one that has not failed for longest. */
   #choose(
     want: Want,
     peers: readonly ConnectedPeer[],
     round: { asks: ReadonlyMap<ConnectedPeer, BatchId[]>; nowMs: number },
   ): ConnectedPeer | undefined {
-    let best: { peer: ConnectedPeer; askedMs: number; isHolder: boolean } | undefined
+    let best: { peer: ConnectedPeer; askedMs: number; isHolder: boolean; failedMs: number } | undefined
     for (const peer of peers) {
       const askedMs = want.askedMs.get(peer.peerId) ?? Number.NEGATIVE_INFINITY
       const isTooSoon = round.nowMs - askedMs < retryMs
       const isHolder = peer.validator !== null && want.holders.has(peer.validator)
       if (isTooSoon || (!isHolder && !want.isUrgent) || (round.asks.get(peer)?.length ?? 0) >= idsPerRequest)
         continue
+      const failedMs = this.#failedMs.get(peer.peerId) ?? Number.NEGATIVE_INFINITY
       const isBetter =
         best === undefined ||
         askedMs < best.askedMs ||
-        (askedMs === best.askedMs && isHolder && !best.isHolder)
-      if (isBetter) best = { peer, askedMs, isHolder }
+        (askedMs === best.askedMs && (isHolder === best.isHolder ? failedMs < best.failedMs : isHolder))
+      if (isBetter) best = { peer, askedMs, isHolder, failedMs }
     }
     return best?.peer
   }
@@ -157,11 +161,11 @@ export class BatchFetcher {
   async #ask(peer: ConnectedPeer, wanted: BatchId[]): Promise<void> {
     const { transport, log, onBatch } = this.#options
     this.#busy.add(peer.peerId)
+    const asked = new Set(wanted)
     try {
       const frames = await transport.ask(peer.peerId, 'batches', { wanted, pushed: [] })
       // Accepts the batch even if its height is over. Otherwise a batch could never arrive when heights are shorter
       // than a request.
-      const asked = new Set(wanted)
       for (const frame of frames) {
         if (this.#isStopped || frame.kind !== 'batch' || !asked.delete(frame.batch.id)) continue
         this.#wants.delete(frame.batch.id)
@@ -171,7 +175,15 @@ export class BatchFetcher {
       log.debug({ peer: peer.peerId, error }, 'a request for batches failed')
     } finally {
       this.#busy.delete(peer.peerId)
+      if (asked.size > 0) this.#noteFailure(peer)
       this.#scheduleRound(roundMs)
     }
+  }
+
+  #noteFailure({ peerId }: ConnectedPeer): void {
+    const { transport, clock } = this.#options
+    this.#failedMs.set(peerId, clock.elapsedMs())
+    const connected = new Set(transport.peers().map((peer) => peer.peerId))
+    for (const known of this.#failedMs.keys()) if (!connected.has(known)) this.#failedMs.delete(known)
   }
 }

@@ -12,15 +12,17 @@ const batch = (id: string) => ({ id }) as Batch
 function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, requestMs = 1_000 } = {}) {
   let passedMs = 0
   const due: (() => void)[] = []
-  const requests: { wanted: readonly BatchId[]; reply: (batches: readonly Batch[]) => void }[] = []
+  const requests: { peer: PeerId; wanted: readonly BatchId[]; reply: (batches: readonly Batch[]) => void }[] =
+    []
   const taken: string[] = []
   const fetcher = new BatchFetcher({
     genesis: { deltaMs },
     transport: {
       peers: () => peers,
-      ask: (_peer, _name, { wanted }) =>
+      ask: (peer, _name, { wanted }) =>
         new Promise((resolve) =>
           requests.push({
+            peer,
             wanted,
             reply: (batches) => resolve(batches.map((batch) => ({ kind: 'batch', batch }))),
           }),
@@ -63,6 +65,27 @@ test('a batch that is listed anew is asked for although each height was over bef
   assert.deepEqual(taken, ['a'])
   assert.equal(fetcher.wantedCount, 0)
 })
+
+for (const [who, validators] of [
+  ['nodes of one validator', [2, 2, 2]],
+  ['listers', [1, 2, 3]],
+] as const)
+  test(`${who} that fail to bring a batch take turns, although a height has time for one request`, async () => {
+    const peers = validators.map((validator, at) => ({ peerId: `node ${at}` as PeerId, validator }))
+    const { fetcher, requests, runDue, pass } = aFetcher(peers)
+    for (let height = 7; height < 11; height += 1) {
+      fetcher.want('a' as BatchId, { height, holders: validators, isUrgent: false })
+      pass(50)
+      runDue()
+      fetcher.settle(height)
+      requests.at(-1)?.reply([])
+      await turn()
+    }
+    assert.deepEqual(
+      requests.map(({ peer }) => peer),
+      ['node 0', 'node 1', 'node 2', 'node 0'],
+    )
+  })
 
 test('a batch that no connected peer lists is forgotten some time after its height', () => {
   const { fetcher, requests, runDue, pass } = aFetcher([])
