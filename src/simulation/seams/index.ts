@@ -7,10 +7,13 @@ import { newestProtocol } from '../node.ts'
 import type { Fault, Scenario, SetWish } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 import { withFork } from './fork.ts'
+import { withLateVotes } from './late-votes.ts'
 import { signingCases, withSigningCase } from './signing-again.ts'
 
 /** Share of the seeds that have one of the first kind, and of the rest that have one of the second. */
 const seamsShare = 0.4
+/** Share of the seeds without either that are made for one rare branch. */
+const rareShare = 0.15
 
 type Seam = (scenario: Scenario, random: Random) => Scenario
 
@@ -35,7 +38,11 @@ export function withSeams(
     return random.pick(seams)(scenario, random)
   }
   const isFree = wanted.faultModel === undefined && wanted.validators === undefined
-  if (!isFree || !random.chance(seamsShare)) return scenario
+  if (!isFree) return scenario
+  if (!random.chance(seamsShare)) {
+    if (!random.chance(rareShare)) return scenario
+    return (random.chance(0.25) ? withCutJoining : withLateVotes)(scenario, random)
+  }
   if (random.chance(0.7)) return withSigningCase(scenario, random.pick(signingCases()))
   return random.pick([withFork, withFlippedBits, withStandbyRepair])(scenario, random)
 }
@@ -166,6 +173,22 @@ const withEraBorders: Seam = (given, random) => {
   }
 }
 
+/** The late node of `withEraNodes` is cut off just after its start, for longer than it waits for a peer while it joins. */
+const withCutJoining: Seam = (given, random) => {
+  const small = { ...ofThree(honest(given)), hasRealCrypto: false, healMs: 8_000, faults: [] }
+  const scenario = withEraNodes(small, random)
+  const [late, upMs, forMs] = [scenario.powers.length, 8_000, 70_000]
+  const atMs = upMs + random.between(0, 600)
+  return {
+    ...scenario,
+    healMs: atMs + forMs,
+    faults: [
+      { kind: 'crash', moment: 'now', skip: 0, losesPower: true, node: late, atMs: 0, forMs: upMs },
+      { kind: 'partition', groups: [[], [late]], atMs, forMs },
+    ],
+  }
+}
+
 /** One of a validator's two nodes repairs its database, or loses it and gets a checkpoint, while all others lose power. */
 const withStandbyRepair: Seam = (given, random) => {
   const scenario = withStandby(given, random)
@@ -270,6 +293,8 @@ const withPowerCuts: Seam = (scenario, random) => {
 
 const named = {
   fork: withFork,
+  'cut while joining': withCutJoining,
+  'late votes': withLateVotes,
   'era borders': withEraBorders,
   'flipped bits': withFlippedBits,
   'loss in turn': withLossInTurn,

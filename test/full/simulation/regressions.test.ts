@@ -74,6 +74,11 @@ const longRuns: readonly { readonly why: string; readonly seed: number; readonly
     seed: 40003979,
     longer: 3,
   },
+  {
+    why: 'a validator that is a quorum alone lost its record, and with it the signature of a block that it had notarized',
+    seed: 26122774,
+    longer: 1,
+  },
 ]
 
 for (const { why, ...options } of longRuns.filter(({ longer }) => isLong || longer < 3)) {

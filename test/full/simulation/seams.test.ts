@@ -9,12 +9,14 @@ import { signing, textOf } from '../../simulation/stages.ts'
 const reaches: Readonly<Record<simulation.SeamName, readonly Mark[]>> = {
   fork: ['a node met two final blocks of one height'],
   'era borders': ['a node joined at an era', 'a node reached the block of its checkpoint'],
+  'cut while joining': ['a node began to join anew, because nobody had the rest any more'],
+  'late votes': ['a block that was signed long ago was read from the disk again'],
   'flipped bits': ['a running node asked peers for a damaged block'],
   'loss in turn': ['an empty block was made for a validator that waited for its height'],
   'standby and repair': ['a repair read a block from the damaged database'],
 }
 /** Changes of the code move what a seed reaches, so the test tries others too. */
-const seedsMax = 8
+const seedsMax = 40
 
 for (const [name, marks] of Object.entries(reaches))
   test(`keeps every invariant in the seam "${name}"`, async () => {
