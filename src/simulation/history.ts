@@ -58,7 +58,7 @@ export class SimulatedHistory {
       this.#damaged = undefined
     }
     const old = await OldDatabase.of({ store: this.#damaged.open(), genesis, remove })
-    await store.noteSigningNumber(Math.max(1, old.signingNumber))
+    await store.noteSigningNumber(old.signingNumber)
     await old.carryOver(store)
     return old
   }

@@ -73,10 +73,12 @@ export class OldDatabase extends ChainReader {
     return this.#tipHeight
   }
 
-  /** Number of the last signature that it knows of; 1 if there was one, and its number is damaged. */
+  /** Number of the last signature that it knows of; 1 if the number may be lost with the damaged part, because a node without
+   *  a signing record would look new and sign at once. Each signature writes the number again. So if blocks are there and the
+   *  number is not, the node never signed. */
   get signingNumber(): number {
     try {
-      return readSigningNumber(this.store)
+      return Math.max(this.#tipHeight > 0 ? 0 : 1, readSigningNumber(this.store))
     } catch {
       return 1
     }

@@ -76,10 +76,8 @@ export async function openOldDatabase(options: {
   const path = homePaths(home).damagedDatabase
   if (!existsSync(path)) return undefined
   const old = await OldDatabase.open(path, basis.genesis)
-  // The number may be lost with the damaged part. A node without a signing record would then look new, and sign at once.
-  // But each signature writes the number again. So if the blocks are there and the number is not, the node never signed.
-  const hasBlocks = old !== undefined && old.tipHeight > 0
-  await store.noteSigningNumber(Math.max(hasBlocks ? 0 : 1, old?.signingNumber ?? 0))
+  // A database of which nothing can be read may have known of signatures.
+  await store.noteSigningNumber(old?.signingNumber ?? 1)
   if (old === undefined) {
     log.warn({ path }, 'nothing of the damaged database can be read; peers send the chain')
     await rm(path, { recursive: true, force: true })
