@@ -178,7 +178,8 @@ const withCutJoining: Seam = (given, random) => {
   const small = { ...ofThree(honest(given)), hasRealCrypto: false, healMs: 8_000, faults: [] }
   const scenario = withEraNodes(small, random)
   const [late, upMs, forMs] = [scenario.powers.length, 8_000, 70_000]
-  const atMs = upMs + random.between(0, 600)
+  // It joins from about 40 to 80 ms after its start.
+  const atMs = upMs + random.between(20, 100)
   return {
     ...scenario,
     healMs: atMs + forMs,
