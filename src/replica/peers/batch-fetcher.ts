@@ -45,7 +45,7 @@ export class BatchFetcher {
   readonly #urgentMs: number
   readonly #wants = new Map<BatchId, Want>()
   readonly #busy = new Set<PeerId>()
-  /** When each connected peer last failed to bring a batch. A batch is wanted anew at each height, and quick heights leave
+  /** Time of each connected peer's last failure to bring a batch. A batch is wanted again at each height, and quick heights leave
    *  time for one request: without this the same lister would always get it, perhaps a liar or a node that stands by. */
   readonly #failedMs = new Map<PeerId, number>()
   #cancelRound: (() => void) | undefined
