@@ -11,7 +11,7 @@ import { exampleGenesisText } from '../../../src/home/examples.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { LevelStore } from '../../../src/storage/index.ts'
 import { commandFile, type NodeProcess } from '../../support/node-process.ts'
-import { TestNetwork } from '../../support/processes.ts'
+import { TestNetwork, type TestScope } from '../../support/processes.ts'
 import { runProgram } from '../../support/programs/run-program.ts'
 
 const skip = hasPrlimit() ? false : 'needs prlimit (util-linux)'
@@ -49,9 +49,8 @@ test('validators without room while a stranger connects lose nothing that they a
   skip,
   timeout: 300_000,
 }, async (t) => {
-  const network = await TestNetwork.running(t)
+  const network = await aNetworkWithOneBlock(t)
   const validators = [...network.nodes]
-  await sendFinal(network, 'before')
   for (const node of validators) limitFiles(pidOf(node), newestLogBytes(homePaths(node.home).database) + 50)
   const stranger = await network.addFollower(network.node(0))
   await stranger.start()
@@ -76,8 +75,7 @@ test('a node whose disk takes no write stops and says why, and goes on from ther
   skip,
   timeout: 300_000,
 }, async (t) => {
-  const network = await TestNetwork.running(t)
-  await sendFinal(network, 'before')
+  const network = await aNetworkWithOneBlock(t)
   const node = network.node(3)
   limitFiles(pidOf(node), newestLogBytes(homePaths(node.home).database) + 50)
   const { id } = await sendFinal(network, 'too much for one of them')
@@ -91,6 +89,15 @@ test('a node whose disk takes no write stops and says why, and goes on from ther
   await node.start()
   await network.until('it has caught up', async () => (await messageOf(node, id))?.state === 'final')
 })
+
+/** All nodes have saved the block: one that still had to would stop as soon as its files are limited. */
+async function aNetworkWithOneBlock(t: TestScope): Promise<TestNetwork> {
+  const network = await TestNetwork.running(t)
+  const { id } = await sendFinal(network, 'before')
+  for (const node of network.nodes)
+    await network.until(`${node.name} has it`, async () => (await messageOf(node, id))?.state === 'final')
+  return network
+}
 
 /** This request goes through a node that has room. */
 async function sendFinal(network: TestNetwork, text: string): Promise<MessageState> {
