@@ -10,7 +10,8 @@ import { makeTestnet } from '../../src/home/testnet.ts'
 import { createLogger } from '../../src/node/log.ts'
 import { startNode } from '../../src/node/node.ts'
 import { Replica } from '../../src/replica/replica.ts'
-import { aLocalNetwork, freePorts } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { aLocalNetwork } from '../support/local-network.ts'
 
 for (const [moment, failAfterStart] of [
   ['while its replica starts', false],

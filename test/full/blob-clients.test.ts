@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { BlobClient, type BlobJson, blobNamespace, blobOf } from '../support/blob-client.ts'
-import { aLocalNetwork, freePorts } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { aLocalNetwork } from '../support/local-network.ts'
 import { runProgram } from '../support/programs/run-program.ts'
 
 const programs = fileURLToPath(new URL('./clients/', import.meta.url))

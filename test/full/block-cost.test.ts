@@ -8,7 +8,8 @@ import { loadConfig } from '../../src/home/config.ts'
 import { makeHome } from '../../src/home/home.ts'
 import { createLogger } from '../../src/node/log.ts'
 import { type RunningNode, startNode } from '../../src/node/node.ts'
-import { aLocalNetwork, freePorts, type LocalNetwork, until } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { aLocalNetwork, type LocalNetwork, until } from '../support/local-network.ts'
 
 const measuredBlocks = 20
 const measurementsMax = 10

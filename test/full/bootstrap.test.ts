@@ -13,7 +13,8 @@ import { publicKeysOf, randomKeys, readKeys, writeKeys } from '../../src/home/ke
 import { makeTestnet } from '../../src/home/testnet.ts'
 import { createLogger } from '../../src/node/log.ts'
 import { type RunningNode, startNode } from '../../src/node/node.ts'
-import { freePorts, untilReady } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { untilReady } from '../support/local-network.ts'
 
 const bootstrapFolder = fileURLToPath(new URL('../../bootstrap', import.meta.url))
 

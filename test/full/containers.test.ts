@@ -17,7 +17,8 @@ import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Client } from '../../src/client/index.ts'
 import { dashboardQueries } from '../support/programs/dashboards.ts'
-import { freePorts, until, untilReady } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { until, untilReady } from '../support/local-network.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const scratch = mkdtempSync(join(tmpdir(), 'diseq-containers-'))

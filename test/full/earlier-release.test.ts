@@ -23,7 +23,8 @@ import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs
 import { makeEraHome } from '../support/era-home.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { startLoad } from '../support/load.ts'
-import { freePorts, until } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { until } from '../support/local-network.ts'
 import { commandFile, NodeProcess } from '../support/node-process.ts'
 import { TestNetwork, type TestScope } from '../support/processes.ts'
 

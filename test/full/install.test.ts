@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { freePorts, untilReady } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { untilReady } from '../support/local-network.ts'
 import { stepsOf } from '../support/manual/steps.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

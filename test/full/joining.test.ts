@@ -12,7 +12,7 @@ import {
   statusOf,
 } from '../support/chains.ts'
 import { startLoad } from '../support/load.ts'
-import { freePorts } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { NodeProcess, TestNetwork } from '../support/processes.ts'
 

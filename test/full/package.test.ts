@@ -7,7 +7,8 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Client } from '../../src/client/index.ts'
-import { freePorts, untilReady } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { untilReady } from '../support/local-network.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const scratch = mkdtempSync(join(tmpdir(), 'diseq-package-'))

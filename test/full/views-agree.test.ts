@@ -2,7 +2,7 @@
 // to it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { freePorts } from '../support/local-network.ts'
+import { freePorts } from '../support/free-ports.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 

@@ -1,7 +1,6 @@
 // A network of real nodes in this process, with real disks, sockets and HTTP on free ports. All of it ends with the
 // test.
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -11,6 +10,7 @@ import { loadConfig } from '../../src/home/config.ts'
 import { makeTestnet, type Testnet } from '../../src/home/testnet.ts'
 import { createLogger } from '../../src/node/log.ts'
 import { type RunningNode, startNode } from '../../src/node/node.ts'
+import { freePorts } from './free-ports.ts'
 
 export interface LocalNetwork {
   readonly testnet: Testnet
@@ -74,21 +74,4 @@ export async function until(holds: () => Promise<boolean> | boolean): Promise<vo
 
 export function untilReady(address: string): Promise<void> {
   return until(async () => (await fetch(`${address}/health/ready`).catch(() => undefined))?.ok === true)
-}
-
-/** First of `count` consecutive free ports. */
-export async function freePorts(count: number): Promise<number> {
-  for (;;) {
-    const first = 20_000 + Math.floor(Math.random() * 10_000)
-    const tried = Array.from({ length: count }, (_, at) => isFree(first + at))
-    if ((await Promise.all(tried)).every((free) => free)) return first
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
 }

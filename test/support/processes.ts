@@ -2,7 +2,6 @@
 // talks libp2p on loopback. Tests wait for conditions with a deadline, never for a fixed time. All nodes end with the
 // test.
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { NodeConfig } from '../../src/home/config.ts'
@@ -11,6 +10,7 @@ import { makeHome } from '../../src/home/home.ts'
 import { type NodeKeys, publicKeysOf, randomKeys, writeKeys } from '../../src/home/keys.ts'
 import { validatorRecordOf } from '../../src/home/validator-record.ts'
 import type { FaultModel, Genesis } from '../../src/types/index.ts'
+import { freePorts } from './free-ports.ts'
 import { NodeProcess } from './node-process.ts'
 
 export { NodeProcess, type Reply } from './node-process.ts'
@@ -48,10 +48,10 @@ export class TestNetwork {
   static async make(test: TestScope, shape: NetworkShape = {}): Promise<TestNetwork> {
     const powers = shape.powers ?? [1, 1, 1, 1]
     const keys = powers.map(() => randomKeys())
-    const ports = await freePorts(2 * powers.length)
+    const base = await freePorts(2 * powers.length)
     const network = new TestNetwork(shape, keys)
     test.after(() => network.#close())
-    const addresses = keys.map((own, index) => addressOf(ports[2 * index + 1] ?? 0, own))
+    const addresses = keys.map((own, index) => addressOf(base + 2 * index + 1, own))
     for (const [index, own] of keys.entries()) {
       const others =
         shape.bootstrap?.(index) ??
@@ -60,8 +60,8 @@ export class TestNetwork {
           .filter((at) => at !== index)
           .slice(0, 2)
       network.#addHome(own, {
-        httpPort: ports[2 * index] ?? 0,
-        p2pPort: ports[2 * index + 1] ?? 0,
+        httpPort: base + 2 * index,
+        p2pPort: base + 2 * index + 1,
         bootstrap: others.flatMap((other) => addresses[other] ?? []),
       })
     }
@@ -114,8 +114,8 @@ export class TestNetwork {
 
   /** Adds a node that genesis does not name, with new keys and one address to join through. Does not start it. */
   async addFollower(bootstrap: NodeProcess): Promise<NodeProcess> {
-    const [httpPort = 0, p2pPort = 0] = await freePorts(2)
-    return this.#addHome(randomKeys(), { httpPort, p2pPort, bootstrap: [bootstrap.p2pAddress] })
+    const httpPort = await freePorts(2)
+    return this.#addHome(randomKeys(), { httpPort, p2pPort: httpPort + 1, bootstrap: [bootstrap.p2pAddress] })
   }
 
   /** Resolves when the condition holds. An error, as from a node that does not answer, counts as not yet.
@@ -181,31 +181,6 @@ export class TestNetwork {
     if (failures.length > 0) throw new AggregateError(failures, failures.map(String).join('\n'))
     rmSync(this.#folder, { recursive: true, force: true })
   }
-}
-
-/** Below the ports that systems use for outgoing connections, which could take the port of a stopped node. */
-const portMin = 10_000
-const portMax = 30_000
-const taken = new Set<number>()
-
-/** Free ports. */
-async function freePorts(count: number): Promise<number[]> {
-  const ports: number[] = []
-  while (ports.length < count) {
-    const port = portMin + Math.floor(Math.random() * (portMax - portMin))
-    if (taken.has(port) || !(await isFree(port))) continue
-    taken.add(port)
-    ports.push(port)
-  }
-  return ports
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
 }
 
 function addressOf(p2pPort: number, keys: NodeKeys): string {

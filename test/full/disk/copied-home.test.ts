@@ -7,7 +7,8 @@ import { Client } from '../../../src/client/index.ts'
 import { loadConfig } from '../../../src/home/config.ts'
 import { createLogger } from '../../../src/node/log.ts'
 import { startNode } from '../../../src/node/node.ts'
-import { aLocalNetwork, freePorts, until, untilReady } from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { aLocalNetwork, until, untilReady } from '../../support/local-network.ts'
 
 test('of two nodes with one key one stops signing, says so, and stays silent over a restart', {
   timeout: 240_000,

@@ -15,7 +15,8 @@ import { trustGenesis } from '../../../src/proofs/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { heightOf } from '../../support/chains.ts'
 import { makeEraHome } from '../../support/era-home.ts'
-import { freePorts, until } from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { until } from '../../support/local-network.ts'
 import { NodeProcess } from '../../support/node-process.ts'
 
 /** The shortest that users can have. */

@@ -9,7 +9,8 @@ import { publicKeysOf, writeKeys } from '../../../src/home/keys.ts'
 import { LevelStore } from '../../../src/storage/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { blocksOf, statusOf } from '../../support/chains.ts'
-import { freePorts, until } from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { until } from '../../support/local-network.ts'
 import { NodeProcess } from '../../support/node-process.ts'
 
 /** The start reads the last 64, and keeps what it read in memory. */

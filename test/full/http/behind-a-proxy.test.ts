@@ -5,7 +5,8 @@ import { request } from 'node:http'
 import { connect, createServer } from 'node:net'
 import { test } from 'node:test'
 import { BlobClient, type BlobJson, blobNamespace, FrameSocket } from '../../support/blob-client.ts'
-import { aLocalNetwork, freePorts, until } from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { aLocalNetwork, until } from '../../support/local-network.ts'
 import { nginxFileOf, startNginx, withoutNginx } from '../../support/programs/nginx.ts'
 
 interface Asked {

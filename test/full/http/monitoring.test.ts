@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { dashboardQueries } from '../../support/programs/dashboards.ts'
-import { aLocalNetwork, freePorts, type LocalNetwork, until } from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { aLocalNetwork, type LocalNetwork, until } from '../../support/local-network.ts'
 
 const config = fileURLToPath(new URL('../../../config', import.meta.url))
 const isThere = ['prometheus', 'promtool'].every((name) => spawnSync(name, ['--version']).status === 0)

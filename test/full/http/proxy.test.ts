@@ -3,13 +3,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Client, NamespaceSequencer } from '../../../src/client/index.ts'
 import { genesisBlock, trustGenesis } from '../../../src/proofs/index.ts'
-import {
-  aLocalNetwork,
-  freePorts,
-  type LocalNetwork,
-  until,
-  untilReady,
-} from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { aLocalNetwork, type LocalNetwork, until, untilReady } from '../../support/local-network.ts'
 import { startNginx, withoutNginx } from '../../support/programs/nginx.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { freePorts, until } from '../../support/local-network.ts'
+import { freePorts } from '../../support/free-ports.ts'
+import { until } from '../../support/local-network.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const main = join(root, 'dist', 'cli', 'main.js')

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestScope } from '../processes.ts'
 import { Machine, portsOfMachine } from './machine.ts'
-import { reservePorts } from './ports.ts'
+import { freePorts } from '../free-ports.ts'
 import { type Step, stepsOf } from './steps.ts'
 import { installTools } from './tools.ts'
 
@@ -34,7 +34,7 @@ export class Manual {
   static async open(test: TestScope, { people, preload }: Readers): Promise<Manual> {
     const folder = mkdtempSync(join(tmpdir(), 'diseq-manual-'))
     const tools = installTools(folder, preload)
-    const { first, release } = await reservePorts(people.length * portsOfMachine)
+    const first = await freePorts(people.length * portsOfMachine)
     const manual = new Manual()
     for (const [index, name] of people.entries()) {
       const basePort = first + index * portsOfMachine
@@ -42,7 +42,6 @@ export class Manual {
     }
     test.after(async () => {
       await Promise.all(manual.machines.map((machine) => machine.close()))
-      release()
       rmSync(folder, { recursive: true, force: true, maxRetries: 20 })
     })
     return manual
