@@ -73,8 +73,9 @@ export class Admission {
     const frames = decodeBundle(message.bytes)
     if (frames === undefined)
       return this.#reject(from, 'malformed', 'a broken bundle') === 'reject' ? 'reject' : 'ignore'
-    const isShared = frames.length > 1
-    const verdicts = frames.map((bytes) => this.#admit({ channel, bytes, from, isShared }))
+    // A bundle is forwarded as a whole.
+    const mustVerify = frames.length > 1
+    const verdicts = frames.map((bytes) => this.#admit({ channel, bytes, from, mustVerify }))
     if (verdicts.includes('reject')) return 'reject'
     return verdicts.includes('accept') && !verdicts.includes('unchecked') ? 'accept' : 'ignore'
   }
@@ -82,7 +83,7 @@ export class Admission {
   /** Checks one frame of a peer. A new valid one goes to `handler.onFrame`. */
   admit(frame: { channel: Channel; bytes: Uint8Array; from: PeerId }): Verdict {
     this.#admitEarly()
-    const verdict = this.#admit({ ...frame, isShared: false })
+    const verdict = this.#admit({ ...frame, mustVerify: false })
     return verdict === 'unchecked' ? 'ignore' : verdict
   }
 
@@ -92,21 +93,20 @@ export class Admission {
     const { handler, now } = this.#options
     const { final } = handler.heightWindow()
     for (const frame of this.#early.take({ final, windowEnd: final + heightsAhead, nowMs: now() }))
-      this.#admit({ ...frame, isShared: false })
+      this.#admit({ ...frame, mustVerify: false })
   }
 
-  /** @param frame.isShared other frames are forwarded with it, so its signatures are checked even if it is useless
-   *  here. */
+  /** @param frame.mustVerify its signatures are checked even if it is useless here. */
   #admit({
     channel,
     bytes,
     from,
-    isShared,
+    mustVerify,
   }: {
     readonly channel: Channel
     readonly bytes: Uint8Array
     readonly from: PeerId
-    readonly isShared: boolean
+    readonly mustVerify: boolean
   }): Verdict | 'unchecked' {
     const { conduct, counters, crypto, verifier } = this.#options
     counters.add('bytes_in', bytes.length)
@@ -152,14 +152,14 @@ export class Admission {
         from,
         cameMs: this.#options.now(),
       })
-    if (place === 'old' && !isShared) return this.#ignore('old')
-    if (place === 'ahead' && !isShared) return this.#onAhead(frame, from)
+    if (place === 'old' && !mustVerify) return this.#ignore('old')
+    if (place === 'ahead' && !mustVerify) return this.#onAhead(frame, from)
     const window = this.#options.handler.heightWindow()
-    const maySpare = channel === 'direct' && frame.kind === 'vote'
+    const maySpare = channel === 'direct' && frame.kind === 'vote' && !mustVerify
     if (maySpare && this.#spare({ vote: frame.vote, bytes: own, from }, window))
       return this.#ignore('surplus')
     const uselessness = place === 'here' ? this.#uselessnessOf(frame, { window, channel, from }) : undefined
-    if (uselessness !== undefined && !isShared) return this.#ignore(uselessness)
+    if (uselessness !== undefined && !mustVerify) return this.#ignore(uselessness)
 
     const verified = verifier.verifyFrame(frame)
     if (!verified.ok) return this.#refuse(from, verified)
@@ -192,7 +192,7 @@ export class Admission {
   /** Verifies a spared vote after all, if it makes evidence with this accepted one. */
   #admitContradicted(vote: Vote): void {
     const spared = this.#spared.takeContradictedBy(vote)
-    if (spared !== undefined) this.#admit({ ...spared, channel: 'direct', isShared: false })
+    if (spared !== undefined) this.#admit({ ...spared, channel: 'direct', mustVerify: true })
   }
 
   /** Checks each frame of a request or reply like a single one. Invalid frames are dropped, and their sender is blamed.
@@ -227,6 +227,7 @@ export class Admission {
       if (frame === undefined) continue
       counters.add(`frames_in_${frame.kind}`)
       valid.push(frame)
+      if (frame.kind === 'vote') this.#admitContradicted(frame.vote)
     }
     return valid
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { encodeFrame } from '../../../../src/codec/index.ts'
 import { windowOf } from '../../../../src/replica/peers/height-view.ts'
 import { aCoreWithContext, blockIdOf, only } from '../../../support/consensus.ts'
 import { flipped } from '../signed-frames.ts'
@@ -65,6 +66,14 @@ test('a spared vote makes evidence with one that gossip brings', async () => {
   const { admit, send, evidence } = afterNotarization()
   send(notarize('A'))
   admit(notarize('B'), 'commitments')
+  assert.equal(await evidence(), 1)
+})
+
+test('a spared vote makes evidence with one that a reply brings', async () => {
+  const { admission, send, frames, evidence } = afterNotarization()
+  send(notarize('A'))
+  const reply = { frames: [encodeFrame(notarize('B'))], kinds: ['vote'], from: peer, isAskedFor: true }
+  frames.push(...admission.verifyEach(reply))
   assert.equal(await evidence(), 1)
 })
 
