@@ -58,7 +58,7 @@ async function exportRecord({ home }: Options, { terminal }: Context): Promise<v
   // Always JSON, because the record is made to be moved.
   terminal.print(text.trimEnd())
   terminal.note(
-    `Never start this node again once its record and keys are in use elsewhere: it would sign twice. It refuses to start from now on, until "diseq signing resume --home ${shellWord(home)}".`,
+    `Never start this node again once its record and keys are in use elsewhere: it would sign twice. It refuses to start from now on. If nobody uses the record after all, run "diseq signing resume --home ${shellWord(home)}".`,
   )
 }
 

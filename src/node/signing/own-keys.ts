@@ -118,6 +118,7 @@ export async function openSigning(options: {
 /** The error of a home that was exported. */
 export function exportedElsewhere(home: string): HomeError {
   const why = 'its signing record was exported, so its key may be in use on another machine'
-  const goOn = `Where that is not so, and never will be, run "diseq signing resume --home ${home}"`
+  const command = (name: string) => `"diseq signing ${name} --home ${home}"`
+  const goOn = `If a home that is gone for good has signed with the record, run ${command('start-over')}; if none has or ever will, run ${command('resume')}`
   return new HomeError('exported', `${home}: ${why}; two nodes with one key convict the validator. ${goOn}`)
 }
