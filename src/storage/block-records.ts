@@ -16,7 +16,7 @@ import {
   maxConfigurableBytes,
   minMessageBytes,
 } from '../codec/index.ts'
-import type { Batch, Height, Message, MessageId } from '../types/index.ts'
+import type { Batch, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { batchPlaceKey, blockBatchKey, blockHeightKey, convictionKey, heightKey } from './keys.ts'
@@ -33,6 +33,26 @@ export interface SequencedBlock {
   readonly skipped: readonly SkippedMessage[]
   /** Whether its ids are stored apart. A chain with eras needs them for longer than the block. */
   readonly keepsIds?: boolean
+}
+
+/** A final block in its stored form. */
+export type StoredBlock = FinalBlock & Pick<SequencedBlock, 'skipped'>
+
+/** A block's messages in sequence. */
+export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[] {
+  const messages: SequencedMessage[] = []
+  let nextSkipped = 0
+  for (const [position, batch] of batches.entries()) {
+    // By index, because `entries` would make an object for each of thousands of messages.
+    for (let at = 0; at < batch.messages.length; at += 1) {
+      const message = batch.messages[at]
+      const id = batch.messageIds[at]
+      const skip = skipped[nextSkipped]
+      if (skip?.batch === position && skip.message === at) nextSkipped += 1
+      else if (message !== undefined && id !== undefined) messages.push({ id, message })
+    }
+  }
+  return messages
 }
 
 /** All entries of a block: the block itself and the indexes into it. A generator makes them one by one, because the garbage

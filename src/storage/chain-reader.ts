@@ -9,7 +9,6 @@ import {
   decodeHeader,
   decodingLimits,
   encodeHeaderWithIds,
-  type FinalBlock,
   type FrameContext,
 } from '../codec/index.ts'
 import { sha256, sha256Hex } from '../crypto/native/index.ts'
@@ -32,8 +31,9 @@ import {
   batchCountOf,
   headerBytesOf,
   headPiecesOf,
+  messagesOf,
   openStoredBatch,
-  type SequencedBlock,
+  type StoredBlock,
 } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
 import { corrupted, isDamage } from './errors.ts'
@@ -58,9 +58,6 @@ import {
 } from './records.ts'
 import { unseal } from './sealed.ts'
 import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
-
-/** A final block in its stored form. */
-export type StoredBlock = FinalBlock & Pick<SequencedBlock, 'skipped'>
 
 /** Both are decoded when they are asked for. */
 export interface CertifiedBlock {
@@ -370,23 +367,6 @@ export class ChainReader {
       throw corrupted(`block ${height}`, 'a batch of it is not the one that was stored')
     })
   }
-}
-
-/** A block's messages in sequence. */
-export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[] {
-  const messages: SequencedMessage[] = []
-  let nextSkipped = 0
-  for (const [position, batch] of batches.entries()) {
-    // By index, because `entries` would make an object for each of thousands of messages.
-    for (let at = 0; at < batch.messages.length; at += 1) {
-      const message = batch.messages[at]
-      const id = batch.messageIds[at]
-      const skip = skipped[nextSkipped]
-      if (skip?.batch === position && skip.message === at) nextSkipped += 1
-      else if (message !== undefined && id !== undefined) messages.push({ id, message })
-    }
-  }
-  return messages
 }
 
 /** Whether a batch with this place cannot be of the block at a height. With eras it may be in a later block too, where its

@@ -1,8 +1,8 @@
 // The disk: the chain's database, and the separate record of signatures.
 export { type AuditOptions, auditStore } from './audit.ts'
 export { auditPlaces } from './audit-places.ts'
-export type { SequencedBlock } from './block-records.ts'
-export { ChainReader, messagesOf, type StoredBlock } from './chain-reader.ts'
+export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
+export { ChainReader } from './chain-reader.ts'
 export {
   ChainStore,
   type ChainStoreOptions,
@@ -12,12 +12,12 @@ export {
   readSigningNumber,
   type Step,
 } from './chain-store.ts'
-export { carryToJoined } from './joined-store.ts'
 export { EraBase, type ProvenSet, skippedOf } from './era-base.ts'
 export { corrupted, isDamage, type StorageCode, StorageError, unlessDamaged } from './errors.ts'
 export { type Fork, ForkFile } from './fork-file.ts'
 export { checkFormat, checkGenesis } from './format.ts'
 export { type HeightFrame, keyOfBlock, keyOfFrame } from './frames.ts'
+export { carryToJoined } from './joined-store.ts'
 export type * from './key-value.ts'
 export { allOf, batchPlaceKey, heightKey, heightOfKey, metaKeys, poolBatchKey } from './keys.ts'
 export { LevelStore } from './level.ts'

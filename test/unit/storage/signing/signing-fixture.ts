@@ -84,3 +84,13 @@ export async function signatures(
 ): Promise<Uint8Array[]> {
   return (await record.signAll(requests)).signatures
 }
+
+/** Runs `act` on a record, and on one that was opened again from its file. */
+export async function nowAndAfterRestart(
+  file: MemoryRecordFile,
+  record: SigningRecord,
+  act: (record: SigningRecord) => Promise<void>,
+): Promise<void> {
+  await act(record)
+  await act(await openRecord(file))
+}

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
-import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { checkAgainstDatabase, type SigningRecord } from '../../../../src/storage/index.ts'
 import {
   aPoolCommitment,
   aProposal,
@@ -9,22 +7,12 @@ import {
   blockX,
   blockY,
   MemoryRecordFile,
+  nowAndAfterRestart,
   openRecord,
-  owner,
   refused,
   signatureOf,
   signatures,
 } from './signing-fixture.ts'
-
-/** Runs `act` on a record, and on one that was opened again from its file. */
-async function nowAndAfterRestart(
-  file: MemoryRecordFile,
-  record: SigningRecord,
-  act: (record: SigningRecord) => Promise<void>,
-): Promise<void> {
-  await act(record)
-  await act(await openRecord(file))
-}
 
 describe('SigningRecord: what may be signed', () => {
   it('signs what is new, in one durable append with running numbers', async () => {
@@ -294,184 +282,5 @@ describe('SigningRecord: what may be signed', () => {
     await nowAndAfterRestart(file, record, async (opened) => {
       assert.equal(opened.entries().at(-1)?.bytes.length, aPoolCommitment(12, 5, 6000).bytes.length)
     })
-  })
-})
-
-describe('SigningRecord: moving to another machine', () => {
-  async function anExport(): Promise<string> {
-    const record = await openRecord(new MemoryRecordFile())
-    await record.signAll([aPoolCommitment(8), aVote('notarize', 8, 0), aVote('finalize', 8, 0)])
-    return record.exportRecord()
-  }
-
-  it('signs on at once after an import, and keeps what the other home signed', async () => {
-    const file = new MemoryRecordFile()
-    const record = await openRecord(file)
-    await record.importRecord(await anExport())
-
-    await nowAndAfterRestart(file, record, async (opened) => {
-      assert.deepEqual([opened.number, opened.gap, opened.halted], [3, undefined, undefined])
-      await assert.rejects(signatures(opened, aPoolCommitment(8, 6)), refused('second-commitment'))
-      await assert.rejects(signatures(opened, aVote('notarize', 8, 0, blockY)), refused('second-in-view'))
-      await assert.rejects(signatures(opened, aVote('nullify', 8, 0)), refused('nullify-after-finalize'))
-      assert.equal((await opened.signAll([aVote('notarize', 8, 0)])).number, 3)
-    })
-  })
-
-  it('keeps the signatures of both records, and has a gap if the database knows of more', async () => {
-    const record = await openRecord(new MemoryRecordFile())
-    await record.signAll([aPoolCommitment(9), aVote('nullify', 8, 1)])
-    await record.importRecord(await anExport())
-    assert.equal(record.gap, undefined)
-    await assert.rejects(signatures(record, aPoolCommitment(9, 6)), refused('second-commitment'))
-    await assert.rejects(signatures(record, aVote('nullify', 8, 0)), refused('nullify-after-finalize'))
-    await assert.rejects(signatures(record, aVote('finalize', 8, 1)), refused('finalize-after-nullify'))
-
-    await record.importRecord(await anExport(), 40)
-    assert.equal(record.number, 40)
-    await assert.rejects(signatures(record, aPoolCommitment(20)), refused('gap'))
-  })
-
-  it('names the highest heights in an export, for programs that read them', async () => {
-    const { commitmentHeight, voteHeight } = JSON.parse(await anExport())
-    assert.deepEqual([commitmentHeight, voteHeight], [8, 8])
-  })
-
-  it('takes its own export back', async () => {
-    const record = await openRecord(new MemoryRecordFile())
-    await record.signAll([aPoolCommitment(8)])
-    await record.halt('exported')
-    await assert.rejects(signatures(record, aPoolCommitment(9)), refused('halted'))
-    await record.importRecord(record.exportRecord())
-    assert.deepEqual([record.halted, record.gap], [undefined, undefined])
-    await record.signAll([aPoolCommitment(9)])
-  })
-
-  it('refuses a text that is no export, or of another, and stays as it was', async () => {
-    const record = await openRecord(new MemoryRecordFile())
-    const text = await anExport()
-    const unreadable = { name: 'StorageError', code: 'record-unreadable' }
-    const changed = (change: (value: Record<string, unknown>) => void) => {
-      const value = JSON.parse(text)
-      change(value)
-      return JSON.stringify(value)
-    }
-    for (const bad of [
-      '',
-      '{}',
-      '[]',
-      text.slice(1),
-      changed((value) => delete value.entries),
-      changed((value) => Object.assign(value, { kept: 2 })),
-      changed((value) => Object.assign(value, { from: '8' })),
-      changed((value) => Object.assign(value, { entries: [{}, {}, {}] })),
-      text.replace('"notarize"', '"nullify"'),
-    ]) {
-      await assert.rejects(record.importRecord(bad), unreadable, bad)
-    }
-    const other = changed((value) => Object.assign(value, { genesis: '33'.repeat(32) }))
-    await assert.rejects(record.importRecord(other), { code: 'record-of-another' })
-    const later = changed((value) => Object.assign(value, { version: 4 }))
-    await assert.rejects(record.importRecord(later), { code: 'format-too-new' })
-
-    await record.signAll([aPoolCommitment(1)])
-  })
-})
-
-describe('SigningRecord: a gap', () => {
-  it('is open until something that names it closes it, also after a restart', async () => {
-    const file = new MemoryRecordFile()
-    const record = await openRecord(file)
-    await record.signAll([aVote('notarize', 8, 0)])
-    await record.openGap(70)
-    const name = record.gap?.name ?? ''
-
-    await nowAndAfterRestart(file, record, async (opened) => {
-      assert.equal(checkAgainstDatabase({ recordNumber: opened.number, databaseNumber: 70 }), undefined)
-      await assert.rejects(signatures(opened, aPoolCommitment(90)), refused('gap'))
-      assert.equal(opened.lacks(aPoolCommitment(90)), false)
-      assert.equal(await opened.closeGap({ name: 'another', from: 3 }), false)
-      assert.equal(opened.gap?.name, name)
-    })
-    await record.openGap()
-    assert.equal(await record.closeGap({ name, from: 3 }), false, 'it is a new one')
-    assert.equal(await record.closeGap({ name: record.gap?.name ?? '', from: 12 }), true)
-    await nowAndAfterRestart(file, record, async (opened) => {
-      await assert.rejects(signatures(opened, aPoolCommitment(11)), refused('forgotten'))
-      assert.equal(opened.lacks(aPoolCommitment(11)), false)
-      assert.equal(opened.lacks(aPoolCommitment(12)), true)
-    })
-    await record.signAll([aPoolCommitment(12)])
-  })
-
-  it('is closed with the signatures that others hold; those that turn up later prove no other process', async () => {
-    const file = new MemoryRecordFile()
-    const record = await openRecord(file)
-    await record.signAll([aVote('notarize', 8, 0)])
-    await record.openGap()
-    const heard = [aVote('notarize', 8, 0, blockY), aVote('finalize', 8, 0), aPoolCommitment(9)]
-    const held = heard.map(({ kind, bytes }) => ({ kind, bytes, signature: signatureOf(kind, bytes) }))
-    await record.closeGap({ name: record.gap?.name ?? '', from: 8, held })
-
-    await nowAndAfterRestart(file, record, async (opened) => {
-      await assert.rejects(signatures(opened, aVote('nullify', 8, 0)), refused('nullify-after-finalize'))
-      await assert.rejects(signatures(opened, aPoolCommitment(9, 6)), refused('second-commitment'))
-      assert.deepEqual(await signatures(opened, aVote('notarize', 8, 0)), [
-        signatureOf('notarize', aVote('notarize', 8, 0).bytes),
-      ])
-      assert.equal(opened.lacks(aVote('nullify', 9, 0)), false)
-      assert.equal(opened.lacks(aVote('nullify', 10, 0)), true)
-    })
-  })
-})
-
-describe('SigningRecord: records of older releases', () => {
-  const head = {
-    record: 'diseq-signing-record',
-    version: 1,
-    genesis: owner.genesisHash,
-    votingKey: owner.votingKey,
-  }
-  const marks = { commitmentHeight: 9, voteHeight: 8, signFrom: 0, awaitsFloor: false }
-
-  /** A file as releases up to version 2 wrote it. */
-  function oldFile(
-    fields: object,
-    requests = [aPoolCommitment(8), aVote('notarize', 8, 0), aPoolCommitment(9)],
-  ) {
-    const lines = requests.map(({ kind, bytes }, at) => {
-      const signature = Buffer.from(signatureOf(kind, bytes)).toString('base64')
-      return { number: at + 5, kind, bytes: Buffer.from(bytes).toString('base64'), signature }
-    })
-    const all = [{ ...head, number: 6, kept: 2, ...marks, ...fields }, ...lines].map((line) =>
-      JSON.stringify(line),
-    )
-    const sum = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
-    return new MemoryRecordFile(Buffer.from(all.map((text) => `${text} ${sum(text)}\n`).join('')))
-  }
-
-  it('are taken up with all signatures, and written in the new form with the first one', async () => {
-    const file = oldFile({ commitmentHeight: 8 })
-    const record = await openRecord(file)
-    assert.deepEqual([record.number, record.first, record.gap], [7, 8, undefined])
-    await assert.rejects(signatures(record, aVote('notarize', 8, 0, blockY)), refused('second-in-view'))
-    await assert.rejects(signatures(record, aPoolCommitment(9, 6)), refused('second-commitment'))
-    await assert.rejects(signatures(record, aVote('notarize', 7, 0)), refused('forgotten'))
-    await record.signAll([aVote('finalize', 8, 0)])
-    assert.deepEqual([file.appends, file.replaces], [0, 1])
-    assert.match(Buffer.from(file.content ?? []).toString(), /^{"record":"diseq-signing-record","version":3/)
-    assert.equal((await openRecord(file)).entries().length, 4)
-  })
-
-  it('sign nothing at a height that they know from a mark alone', async () => {
-    const record = await openRecord(oldFile({ number: 4, kept: 0, commitmentHeight: 12, voteHeight: 11 }, []))
-    assert.equal(record.first, 13)
-  })
-
-  it('have a gap where they waited for a floor, and stay halted', async () => {
-    const waiting = await openRecord(oldFile({ commitmentHeight: 8, awaitsFloor: true }))
-    assert.match(waiting.gap?.name ?? '', /^[0-9a-f]{16}$/)
-    const halted = await openRecord(oldFile({ commitmentHeight: 8, version: 2, halted: 'exported' }))
-    assert.equal(halted.halted, 'exported')
   })
 })
