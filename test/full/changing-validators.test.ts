@@ -13,6 +13,14 @@ interface LeavingStatus {
   readonly membership?: { readonly mayStop: boolean }
 }
 
+/** Whether the node is connected to all others of `nodes`, and has their status. */
+async function hasHeardAll(node: NodeProcess, nodes: readonly NodeProcess[]): Promise<boolean> {
+  const { peers } = await node.json<{ peers: { peerId: string; finalHeight: number | null }[] }>('/v1/peers')
+  const isHeard = ({ p2pAddress }: NodeProcess) =>
+    peers.some(({ peerId, finalHeight }) => p2pAddress.endsWith(peerId) && finalHeight !== null)
+  return nodes.every((other) => other === node || isHeard(other))
+}
+
 async function trustIn(node: NodeProcess) {
   const trust = trustGenesis((await node.get('/v1/genesis')).text)
   assert(trust.ok)
@@ -104,6 +112,9 @@ test('a dead newcomer is refused, and so is the removal of a live validator whil
   assert.equal(refused.code, 1)
   assert.match(refused.err, /newcomers have to send what "diseq validators ready" prints: node4/)
 
+  // A node may be ready only thanks to the one that is killed next, and commands refuse a node that is not ready.
+  for (const node of validators)
+    await network.until(`${node.name} has heard the other two`, () => hasHeardAll(node, validators))
   // Each of the three that would be left is needed, and one of them is down.
   await network.node(3).kill()
   const leaving = await operators.propose(first, '--remove', 'node0')
@@ -168,6 +179,8 @@ test('messages of a chain with eras expire, and are the same ones at every node 
       duplicates?: number[]
     }
   const sent = await send(first, { data: 'YWZ0ZXI=' })
+  // A quorum can do without the second node, which calls a message a duplicate only if it has it.
+  await network.until('both have the message', () => isSettled([first, second], 1))
   assert.deepEqual(await send(second, { data: 'YWZ0ZXI=' }), { ...sent, duplicates: [0] })
   assert.deepEqual((await send(second, { data: 'YmVmb3Jl' })).duplicates, [0])
   const late = await first.post('/v1/messages', { data: 'bGF0ZQ==', expiresAt: 100_000 })

@@ -1,7 +1,6 @@
 // Runs every example against a real network, through the package's own exports.
 import assert from 'node:assert/strict'
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -18,6 +17,8 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 interface Running {
   readonly child: ChildProcessWithoutNullStreams
   readonly output: () => string
+  /** The exit code, once all output is read. Some may still come after the event `exit`. */
+  readonly ended: Promise<number | null>
 }
 
 function run(example: string, args: readonly string[]): Running {
@@ -31,7 +32,7 @@ function watch(child: ChildProcessWithoutNullStreams): Running {
   }
   child.stdout.on('data', take)
   child.stderr.on('data', take)
-  return { child, output: () => output }
+  return { child, output: () => output, ended: new Promise((resolve) => child.once('close', resolve)) }
 }
 
 async function untilSaid({ child, output }: Running, pattern: RegExp): Promise<void> {
@@ -39,11 +40,6 @@ async function untilSaid({ child, output }: Running, pattern: RegExp): Promise<v
     assert.equal(child.exitCode, null, output())
     await pause(50)
   }
-}
-
-async function untilEnded({ child }: Running): Promise<number | null> {
-  if (child.exitCode === null) await once(child, 'exit')
-  return child.exitCode
 }
 
 test('the examples run', { timeout: 120_000 }, async (t) => {
@@ -75,12 +71,14 @@ test('the examples run', { timeout: 120_000 }, async (t) => {
 
   await t.test('counter: its state follows from its namespace alone', async () => {
     const namespace = 'counter'
+    // Messages go to each node in turn, so the first one's status may lack the last block.
+    let finalHeight = 0
     for (const text of ['add 5', 'nonsense', 'set 40', 'add 2']) {
-      await client.send([{ namespace, data: bytes(text) }], { isFinalAwaited: true })
+      const [state] = await client.send([{ namespace, data: bytes(text) }], { isFinalAwaited: true })
+      finalHeight = state?.height ?? assert.fail(`${text} is in no block`)
     }
-    const { finalHeight } = await client.status()
     const rollup = run('counter-rollup', ['--genesis', genesis, ...nodes, '--until', String(finalHeight)])
-    assert.equal(await untilEnded(rollup), 0, rollup.output())
+    assert.equal(await rollup.ended, 0, rollup.output())
     assert.match(rollup.output(), new RegExp(`\\{"height":${finalHeight},"counter":42,"applied":3\\}`))
   })
 
@@ -89,11 +87,13 @@ test('the examples run', { timeout: 120_000 }, async (t) => {
     const kept = await verified.send([{ data: bytes('promised') }, { data: bytes('also promised') }])
     const receipts = join(folder, 'receipts.jsonl')
     writeFileSync(receipts, `${JSON.stringify(kept.proof)}\n{"type":"diseq/1/receipt"}\n`)
-    await client.wait(kept.ids[1] ?? '')
-    const { finalHeight } = await client.status()
+    const states = await Promise.all(kept.ids.map((id) => client.wait(id)))
+    const finalHeight = Math.max(
+      ...states.map(({ id, height }) => height ?? assert.fail(`${id} is in no block`)),
+    )
     const args = ['--genesis', genesis, ...nodes, '--receipts', receipts, '--until', String(finalHeight)]
     const auditor = run('auditor', args)
-    assert.equal(await untilEnded(auditor), 0, auditor.output())
+    assert.equal(await auditor.ended, 0, auditor.output())
     assert.match(auditor.output(), /^line 2: no receipt \(malformed\)$/m)
     for (const id of kept.ids) assert.match(auditor.output(), new RegExp(`^${id}: final, \\d+/\\d+$`, 'm'))
     assert.match(auditor.output(), /one chain, 2 of 2 messages looked after$/m)
@@ -126,12 +126,12 @@ test('the examples run', { timeout: 120_000 }, async (t) => {
     try {
       await untilSaid(counter, /counter 42$/m)
       for (const expected of [47, 52]) {
-        assert.equal(await untilEnded(start(/diseq send/)), 0)
+        assert.equal(await start(/diseq send/).ended, 0)
         await untilSaid(counter, new RegExp(`counter ${expected}$`, 'm'))
       }
       chat.child.stdin.write('one\u2028line\n')
       await untilSaid(chat, /ann: one line$/m)
-      assert.equal(await untilEnded(start(/^curl/)), 0)
+      assert.equal(await start(/^curl/).ended, 0)
       const auditor = start(/auditor\.ts/)
       await untilSaid(auditor, /^[0-9a-f]{64}: final, \d+\/\d+$/m)
       auditor.child.kill()

@@ -11,8 +11,8 @@ import {
   sighting,
   statusOf,
 } from '../support/chains.ts'
-import { startLoad } from '../support/load.ts'
 import { freePorts } from '../support/free-ports.ts'
+import { startLoad } from '../support/load.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { NodeProcess, TestNetwork } from '../support/processes.ts'
 
@@ -70,6 +70,11 @@ test('a validator that starts long after the rest, with one address, syncs, vote
   await network.until('it votes', sighting(network.node(0), startedAt + 1, hasFinalized(3)))
   const isLedBy3 = ({ header }: BlockSummary) => header.leader === 3
   await network.until('it leads', sighting(network.node(0), startedAt + 1, isLedBy3))
+  // Two connections are enough to vote and to lead.
+  await network.until(
+    'it knows the others',
+    async () => (await validatorsKnownTo(network.node(3))).length >= 3,
+  )
   assert.deepEqual(await validatorsKnownTo(network.node(3)), [0, 1, 2])
   await load.stop()
   await network.until('all have all', () => isSettled(network.nodes, 1))
@@ -122,7 +127,8 @@ test('a node joins by the checkpoint of another operator, and stops at a block t
   await joining.start()
   await network.until('it has the chain', async () => (await heightOf(joining)) >= height)
   assert.equal((await joining.json<{ id: string }>(`/v1/blocks/${height}`)).id, id)
-  await stopping.start()
+  // It syncs while its HTTP server starts, so it may stop before it serves. The log has to give the reason either way.
+  await stopping.start().catch(() => undefined)
   await network.until('it stops by itself', () => !stopping.isRunning)
   assert.match(
     stopping.log.join('\n'),
