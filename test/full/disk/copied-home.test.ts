@@ -6,13 +6,16 @@ import { test } from 'node:test'
 import { Client } from '../../../src/client/index.ts'
 import { loadConfig } from '../../../src/home/config.ts'
 import { createLogger } from '../../../src/node/log.ts'
-import { startNode } from '../../../src/node/node.ts'
+import { type RunningNode, startNode } from '../../../src/node/node.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { aLocalNetwork, until, untilReady } from '../../support/local-network.ts'
 
 test('of two nodes with one key one stops signing, says so, and stays silent over a restart', {
   timeout: 240_000,
 }, async (context) => {
+  let copy: RunningNode | undefined
+  // Hooks run in the order of these calls, and the network's removes the home of the copy.
+  context.after(() => copy?.stop())
   const network = await aLocalNetwork(context)
   await network.stop(2)
   const home = join(network.folder, 'copy')
@@ -21,8 +24,7 @@ test('of two nodes with one key one stops signing, says so, and stays silent ove
   const flags = { logLevel: 'silent', http: `127.0.0.1:${port}`, p2p: `/ip4/127.0.0.1/tcp/${port + 1}` }
   const config = loadConfig({ home, flags, env: {} })
   const startCopy = () => startNode({ home, config, log: createLogger(config) })
-  let copy = await startCopy()
-  context.after(() => copy.stop())
+  copy = await startCopy()
   await network.start(2)
   const addresses = [copy.httpAddress, network.addresses[2] ?? '']
   await Promise.all(addresses.map(untilReady))

@@ -8,7 +8,7 @@ import { homePaths, makeHome } from '../../../src/home/home.ts'
 import { publicKeysOf, writeKeys } from '../../../src/home/keys.ts'
 import { LevelStore } from '../../../src/storage/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
-import { blocksOf, statusOf } from '../../support/chains.ts'
+import { blocksOf } from '../../support/chains.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { until } from '../../support/local-network.ts'
 import { NodeProcess } from '../../support/node-process.ts'
@@ -18,10 +18,13 @@ const height = 160
 
 test('a running node fetches damaged blocks again when they are read', { timeout: 300_000 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'diseq-live-damage-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const nodes: NodeProcess[] = []
+  t.after(async () => {
+    await Promise.all(nodes.map((node) => node.stop()))
+    rmSync(folder, { recursive: true })
+  })
   const first = await freePorts(4)
   const p2pOf = (at: number) => `/ip4/127.0.0.1/tcp/${first + 2 * at + 1}`
-  const nodes: NodeProcess[] = []
   for (const at of [0, 1]) {
     const home = join(folder, String(at))
     const store = await LevelStore.open(homePaths(home).database)
@@ -38,11 +41,13 @@ test('a running node fetches damaged blocks again when they are read', { timeout
     makeHome({ home, genesis: chain.genesis, config: { http, p2p: [p2pOf(at)], bootstrap } })
     nodes.push(new NodeProcess({ name: `node ${at}`, home, httpPort, p2pAddress: p2pOf(at) }))
   }
-  t.after(() => Promise.all(nodes.map((node) => node.stop())))
   const [damaged, whole] = nodes
   assert(damaged && whole)
   await Promise.all(nodes.map((node) => node.start()))
-  await until(async () => (await statusOf(damaged)).peerCount === 1)
+  // Only a peer that has sent its status is asked for blocks. `peerCount` has it earlier, this code does not.
+  await until(
+    async () => (await damaged.json<{ reasonCode?: string }>('/v1/status')).reasonCode === 'no-quorum',
+  )
 
   const { database } = homePaths(damaged.home)
   const tables = readdirSync(database).filter((name) => name.endsWith('.ldb'))

@@ -36,7 +36,11 @@ test('a node repairs a damaged database from its own blocks, and forgets neither
   timeout: 300_000,
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'diseq-repair-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const nodes: NodeProcess[] = []
+  t.after(async () => {
+    await Promise.all(nodes.map((node) => node.stop()))
+    rmSync(folder, { recursive: true })
+  })
   const home = join(folder, 'home')
   const { database, damagedDatabase } = homePaths(home)
   const store = await LevelStore.open(database)
@@ -63,7 +67,7 @@ test('a node repairs a damaged database from its own blocks, and forgets neither
   })
   await store.close()
   const node = new NodeProcess({ name: 'node', home, httpPort, p2pAddress: p2p })
-  t.after(() => node.stop())
+  nodes.push(node)
 
   const damages = {
     'pages of the trie are damaged': () => spoil(largest(join(database, 'pages'), '.pages')),
@@ -85,7 +89,11 @@ test('so does one that let go of former eras, although no peer has the blocks be
   timeout: 300_000,
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'diseq-repair-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const nodes: NodeProcess[] = []
+  t.after(async () => {
+    await Promise.all(nodes.map((node) => node.stop()))
+    rmSync(folder, { recursive: true })
+  })
   const home = join(folder, 'home')
   const { database, damagedDatabase } = homePaths(home)
   const { chain } = await makeEraHome(home, { eraBlocks: 100, height: 260 })
@@ -104,7 +112,7 @@ test('so does one that let go of former eras, although no peer has the blocks be
   })
   writeFileSync(join(database, 'CURRENT'), 'MANIFEST-999999\n')
   const node = new NodeProcess({ name: 'node', home, httpPort, p2pAddress: p2p })
-  t.after(() => node.stop())
+  nodes.push(node)
   await node.start()
   await until(async () => (await heightOf(node).catch(() => 0)) === tip && !existsSync(damagedDatabase))
   const status = await node.json<{ firstHeight: number; finalBlockId: string }>('/v1/status')
