@@ -21,7 +21,9 @@ const lasting: readonly (readonly [RegExp, RegExp])[] = [
 ]
 
 /** Commands that change nothing. */
-const looking = /^((npx )?diseq (status|block|pool|validators list)|curl -s http)\b/
+const looking = /^((npx )?diseq (status|block|pool|validators list)|curl -s(N --max-time \d+)? '?http)\b/
+/** Words of `diseq attest` while the validators still sign their first list. */
+const notYet = 'have not signed their list yet; try again in some seconds'
 
 interface Program {
   readonly child: ChildProcess
@@ -73,6 +75,11 @@ export class Machine {
     return /peers at (\/\S+\/p2p\/\w+)/.exec(this.printed)?.[1]
   }
 
+  /** HTTP addresses that its nodes printed, alone or as a local network. */
+  get nodeUrls(): readonly string[] {
+    return this.printed.match(/(?<=^Running: HTTP at |^ {2}node\d+ {2})http:[^\s,]+/gm) ?? []
+  }
+
   /** Address that the running signer printed for nodes elsewhere. */
   get signerAddress(): string | undefined {
     return /tls:\/\/[\w.:]+\/\w+/.exec(this.printed)?.[0]
@@ -116,7 +123,8 @@ export class Machine {
     if (ready === undefined) {
       await program.ended
       // People look again when something is not there yet, and less often the longer it takes.
-      if (lacks().length > 0 && looking.test(text) && performance.now() < until) {
+      const isEarly = looking.test(text) || program.printed.includes(notYet)
+      if (lacks().length > 0 && isEarly && performance.now() < until) {
         await pause(Math.min(3_000, (timeoutMs - (until - performance.now())) / 4))
         return this.type(text, { shown, place, until })
       }

@@ -4,9 +4,10 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePorts } from '../free-ports.ts'
 import type { TestScope } from '../processes.ts'
 import { Machine, portsOfMachine } from './machine.ts'
-import { freePorts } from '../free-ports.ts'
+import { untilCaughtUp, untilPostedIsFinal } from './pace.ts'
 import { type Step, stepsOf } from './steps.ts'
 import { installTools } from './tools.ts'
 
@@ -96,7 +97,9 @@ export class Manual {
           const commands = this.#withAddresses(this.#withoutAbsent(inOwnName(step.text), machine))
           const shown = step.output.map(inOwnName)
           const before = machine.letters
-          await machine.type(commands, { shown, place: step.place })
+          await untilCaughtUp(commands, machine, this.machines)
+          const printed = await machine.type(commands, { shown, place: step.place })
+          await untilPostedIsFinal(printed, machine)
           this.#send(machine, before)
         }),
     )
