@@ -1,7 +1,7 @@
 // Networks other than four equal validators: a single one, many of unequal power, and the crash fault model.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assertOneSequence, blocksOf, heightOf, isSettled } from '../support/chains.ts'
+import { assertOneSequence, blocksOf, hasListed, heightOf, isSettled, sighting } from '../support/chains.ts'
 import { startLoad } from '../support/load.ts'
 import { TestNetwork } from '../support/processes.ts'
 
@@ -30,19 +30,19 @@ test('seven validators of unequal power: the lightest may all be away, the heavi
   await Promise.all([3, 4, 5, 6].map((index) => network.node(index).kill()))
   const height = await heightOf(heaviest)
   await network.until('12 of 16 go on', async () => (await heightOf(heaviest)) >= height + 3)
+
+  await network.node(2).kill()
+  // One more block may have its last vote, and become final at any time. No later one can: each needs the heaviest.
+  const stuckAt = (await heightOf(heaviest)) + 1
+  const accepted = load.accepted.size
+  await network.until('messages wait', () => load.accepted.size > accepted + 40)
+  assert.ok((await heightOf(heaviest)) <= stuckAt, '10 of 16 are no quorum')
   for (const { finalization } of await blocksOf(heaviest, height + 2)) {
     assert.deepEqual(
       finalization.signatures.map(({ validator }) => validator),
       [0, 1, 2],
     )
   }
-
-  await network.node(2).kill()
-  const accepted = load.accepted.size
-  await network.until('messages wait', () => load.accepted.size > accepted + 20)
-  const stuckAt = await heightOf(heaviest)
-  await network.until('more wait', () => load.accepted.size > accepted + 40)
-  assert.equal(await heightOf(heaviest), stuckAt, '10 of 16 are no quorum')
   await network.start([2, 3, 4, 5, 6])
   await network.until('all go on', async () => (await heightOf(heaviest)) > stuckAt + 2)
   await load.stop()
@@ -59,6 +59,10 @@ test('three validators under the crash model go on with two', async (t) => {
   const height = await heightOf(first)
   await network.until('two go on', async () => (await heightOf(first)) >= height + 5)
   await network.start([1])
+  // Its return makes up to two blocks without any message (protocol K3). They must not come while chains are compared.
+  await network.until('a block has its commitment', sighting(first, height + 5, hasListed(1)))
+  const backAt = await heightOf(first)
+  await network.until('another block follows', async () => (await heightOf(first)) > backAt)
   await load.stop()
   await network.until('all have all', () => isSettled(network.nodes, 1))
   await assertOneSequence(network.nodes, load.accepted)

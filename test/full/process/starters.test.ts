@@ -37,6 +37,8 @@ async function started(context: TestContext, words: readonly string[], env: Node
   for await (const line of createInterface({ input: child.stdout })) if (line.includes('"ready"')) break
   // The rest of the output needs a reader: without one the network would end.
   child.stdout.resume()
+  // A node writes this file after it has begun to answer.
+  await until(() => existsSync(pidFile) || child.exitCode !== null)
   const node = nodeId()
   assert(node !== undefined)
   return { child, ended, node, address: `http://127.0.0.1:${port}` }

@@ -90,6 +90,8 @@ test('a node says what became of each message: pending, then final, expired or r
     )
     assert.equal(final?.state, 'final')
     assert((final?.height ?? 0) > finalHeight && final?.index !== undefined)
+    // The first node may have saved the block before the one that is asked here.
+    await until(async () => (await rest.message(final.id))?.state === 'final')
     assert.deepEqual(await rest.message(final?.id ?? ''), final)
   }
   await settled()
