@@ -11,7 +11,8 @@ import { createLogger } from '../../src/node/log.ts'
 import { startNode } from '../../src/node/node.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import { freePorts } from '../support/free-ports.ts'
-import { aLocalNetwork } from '../support/local-network.ts'
+import { aLocalNetwork, until } from '../support/local-network.ts'
+import { diseq } from '../support/operators.ts'
 
 for (const [moment, failAfterStart] of [
   ['while its replica starts', false],
@@ -59,4 +60,7 @@ test('a part that never stops does not keep a node from ending', async (t) => {
   await node.stop()
   assert.equal(await node.stopped, undefined)
   held.resolve()
+  // The other parts stop only now, and have to leave the home before it is removed.
+  const home = network.testnet.nodes[0]?.home ?? ''
+  await until(async () => (await diseq(['inspect', '--home', home])).code === 0)
 })

@@ -1,7 +1,7 @@
 // Validators that move, and that lose their signing record, by the commands of the manual.
 import assert from 'node:assert/strict'
 import { existsSync, rmSync } from 'node:fs'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { homePaths } from '../../src/home/home.ts'
 import { heightOf, statusOf } from '../support/chains.ts'
@@ -17,13 +17,14 @@ async function run(...args: readonly string[]): Promise<string> {
 }
 
 /** Stops a node, moves its home, and starts it there at its old addresses. */
-async function move(node: NodeProcess, context: TestContext): Promise<NodeProcess> {
+async function move(node: NodeProcess, network: TestNetwork): Promise<NodeProcess> {
   await node.stop()
   const home = `${node.home}-moved`
   await run('move', node.home, home)
   const { name, url, p2pAddress } = node
   const moved = new NodeProcess({ name, home, httpPort: Number(new URL(url).port), p2pAddress })
-  context.after(() => moved.stop())
+  // The network stops its nodes before it removes their homes.
+  network.nodes.push(moved)
   await moved.start()
   return moved
 }
@@ -54,7 +55,7 @@ test('one of three validators moves while clients send, and signs at the next he
     }
   })
   await network.until('blocks come', async () => (await heightOf(second)) > 5)
-  const moved = await move(first, t)
+  const moved = await move(first, network)
   const before = await heightOf(second)
   await network.until('blocks come again', async () => (await heightOf(second)) > before + 2, {
     timeoutMs: 20_000,
@@ -71,7 +72,7 @@ test('the only validator moves, and back', { timeout }, async (t) => {
   const network = await TestNetwork.running(t, { powers: [1] })
   const only = network.node(0)
   await demandFinal(only, 'before')
-  const moved = await move(only, t)
+  const moved = await move(only, network)
   await demandFinal(moved, 'after')
   await moved.stop()
   await run('move', moved.home, only.home)

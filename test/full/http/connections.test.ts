@@ -13,16 +13,17 @@ const openFilesMax = 400
 test('a validator goes on while more connections are held than it may have open files', {
   skip,
 }, async (t) => {
+  const held: Socket[] = []
+  t.after(() => {
+    for (const socket of held) socket.destroy()
+  })
   const network = await TestNetwork.make(t, { powers: [1] })
   const { home, url, p2pAddress } = network.node(0)
   const httpPort = Number(new URL(url).port)
   const launcher = ['prlimit', `--nofile=${openFilesMax}:${openFilesMax}`]
   const node = new NodeProcess({ name: 'limited', home, httpPort, p2pAddress, launcher })
-  const held: Socket[] = []
-  t.after(async () => {
-    for (const socket of held) socket.destroy()
-    await node.stop()
-  })
+  // The network stops its nodes before it removes their homes.
+  network.nodes.push(node)
   await node.start()
   while (held.length < openFilesMax + 50) {
     const socket = connect(httpPort, '127.0.0.1')

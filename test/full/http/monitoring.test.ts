@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { dashboardQueries } from '../../support/programs/dashboards.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { aLocalNetwork, type LocalNetwork, until } from '../../support/local-network.ts'
+import { dashboardQueries } from '../../support/programs/dashboards.ts'
 
 const config = fileURLToPath(new URL('../../../config', import.meta.url))
 const isThere = ['prometheus', 'promtool'].every((name) => spawnSync(name, ['--version']).status === 0)
@@ -68,7 +68,7 @@ test('promtool finds nothing wrong with the rules and the scrape config', { skip
  *  queries its API. */
 async function aPrometheus(
   context: TestContext,
-  { addresses, folder }: LocalNetwork,
+  { addresses }: LocalNetwork,
 ): Promise<(path: string) => Promise<unknown>> {
   const home = mkdtempSync(join(tmpdir(), 'diseq-prometheus-'))
   cpSync(join(config, 'prometheus'), home, { recursive: true })
@@ -77,7 +77,7 @@ async function aPrometheus(
     text = text.replace(`node${index}:8080`, address.replace('http://', ''))
   writeFileSync(join(home, 'prometheus.yml'), text)
   const port = await freePorts(1)
-  const args = [`--config.file=${home}/prometheus.yml`, `--storage.tsdb.path=${folder}/tsdb`]
+  const args = [`--config.file=${home}/prometheus.yml`, `--storage.tsdb.path=${home}/tsdb`]
   const child = spawn('prometheus', [...args, `--web.listen-address=127.0.0.1:${port}`], { stdio: 'ignore' })
   context.after(async () => {
     await ended(child)
