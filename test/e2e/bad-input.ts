@@ -11,7 +11,7 @@ import { createNode, type Libp2pNode } from '../../src/network/transport/libp2p.
 import { readRecords, sendRecord } from '../../src/network/transport/streams.ts'
 import type { PeerId } from '../../src/types/index.ts'
 import { aBlockId, aChain, type Chain, flipped, seedOf } from '../unit/network/signed-frames.ts'
-import { isFullMesh, startedNodes, stopAll, type TestNode, until } from './network-nodes.ts'
+import { canPublish, isFullMesh, startedNodes, stopAll, type TestNode, until } from './network-nodes.ts'
 
 export const chain = aChain()
 /** The same keys with another genesis. */
@@ -178,25 +178,32 @@ export async function withStranger(
   })
   await node.start()
   try {
-    await answer(node, 'status', [status()])
+    await answer(node, 'status', () => [status()])
     for (const channel of ['messages', 'proposals', 'commitments'] as const)
       node.services.pubsub.subscribe(topicOf(chainId, channel))
     const [address = ''] = victim().network.addresses()
     const connection = await node.dial(multiaddr(address))
     const peer = node.peerId.toString() as PeerId
     await until('it is greeted', () => victim().network.chainPeers().includes(peer), { nodes })
+    await until('it has gossip', () => canPublish(node, topicOf(chainId, 'messages')), { nodes })
     await act({ node, peer, connection })
   } finally {
     await node.stop()
   }
 }
 
-/** Answers every request of a protocol with these records. */
-export async function answer(node: Libp2pNode, name: string, records: readonly Uint8Array[]): Promise<void> {
+/** Answers every request of a protocol with the records that `replyTo` returns for it. */
+export async function answer(
+  node: Libp2pNode,
+  name: string,
+  replyTo: (request: Uint8Array) => readonly Uint8Array[],
+): Promise<void> {
   await node.unhandle(`/diseq/${chainId}/${name}/1`)
   await node.handle(`/diseq/${chainId}/${name}/1`, async (stream) => {
-    for await (const _ of readRecords(stream, { maxBytes: 5 * MiB })) break
-    for (const record of records) sendRecord(stream, record)
+    for await (const request of readRecords(stream, { maxBytes: 5 * MiB })) {
+      for (const record of replyTo(request)) sendRecord(stream, record)
+      break
+    }
     await stream.close()
   })
 }

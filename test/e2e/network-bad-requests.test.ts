@@ -128,12 +128,21 @@ test('replies that are none are errors, and counted', async () => {
   await withStranger(async ({ node, peer }) => {
     const { network } = victim()
     const block = encodeFrame({ kind: 'block', block: chain.block({ height: here }) })
-    const asks: Record<string, [reply: Uint8Array[], ask: () => Promise<unknown>]> = {
-      status: [[Uint8Array.of(1, 2, 3)], () => network.ask(peer, 'status', victim().handler.status())],
-      view: [[block], () => network.ask(peer, 'view', { holding, pushed: [] })],
-      batches: [[new Uint8Array(9 * MiB)], () => network.ask(peer, 'batches', { wanted: [], pushed: [] })],
+    // The node also asks for the status by itself, at any time, and gets good replies.
+    const marked = { ...victim().handler.status(), finalHeight: final - 1 }
+    const isMarked = (request: Uint8Array) => Buffer.compare(request, encodeStatus(marked)) === 0
+    const asks: Record<string, [reply: Parameters<typeof answer>[2], ask: () => Promise<unknown>]> = {
+      status: [
+        (request) => [isMarked(request) ? Uint8Array.of(1, 2, 3) : status()],
+        () => network.ask(peer, 'status', marked),
+      ],
+      view: [() => [block], () => network.ask(peer, 'view', { holding, pushed: [] })],
+      batches: [
+        () => [new Uint8Array(9 * MiB)],
+        () => network.ask(peer, 'batches', { wanted: [], pushed: [] }),
+      ],
       blocks: [
-        [block],
+        () => [block],
         async () => {
           for await (const _ of network.ask(peer, 'blocks', { from: 1, count: 1 })) assert.fail('a block')
         },
@@ -141,8 +150,10 @@ test('replies that are none are errors, and counted', async () => {
     }
     // A node asks new peers for addresses soon after it met them.
     await assertCounted('a reply to peers', 'replies_invalid_peers', () =>
-      answer(node, 'peers', [Uint8Array.of(0, 1, 9)]),
+      answer(node, 'peers', () => [Uint8Array.of(0, 1, 9)]),
     )
+    // It asks again and again, and would cut the stranger off before a slow test ends.
+    await node.unhandle(`/diseq/${chainId}/peers/1`)
     for (const [name, [reply, ask]] of Object.entries(asks)) {
       await answer(node, name, reply)
       await assertCounted(`a reply to ${name}`, `replies_invalid_${name}`, () =>

@@ -24,16 +24,19 @@ function nodeAt(index: number): TestNode {
   return node
 }
 
+/** Streams open some time after the greeting, and earlier frames may be lost. Publishes a vote of this view to find out. */
+function untilDirect(index: number, view: number): Promise<void> {
+  const { network } = nodeAt(index)
+  return until('direct streams are open', () => {
+    const before = network.counters().direct_out ?? 0
+    network.publish({ kind: 'vote', vote: chain.vote({ kind: 'nullify', height: 1, view }, index) })
+    return (network.counters().direct_out ?? 0) === before + 3
+  })
+}
+
 test('a batch published at one node arrives once at all others', async () => {
   const others = nodes.slice(1)
-  await until('direct streams are open', () => {
-    const before = nodeAt(0).network.counters().direct_out ?? 0
-    nodeAt(0).network.publish({
-      kind: 'vote',
-      vote: chain.vote({ kind: 'nullify', height: 1, view: 899 }, 0),
-    })
-    return (nodeAt(0).network.counters().direct_out ?? 0) === before + 3
-  })
+  await untilDirect(0, 899)
   nodeAt(0).network.publish({ kind: 'batch', batch: chain.batch({ text: 'to all' }) })
   await until('the batch is everywhere', () => others.every((node) => received(node, 'batch') === 1), {
     nodes,
@@ -115,11 +118,7 @@ test('publishing the same frame again, or a block, harms nobody', () => {
 
 test('a vote takes direct streams alone where they reach every peer', async () => {
   const sender = nodeAt(0)
-  await until('direct streams are open', () => {
-    const before = sender.network.counters().direct_out ?? 0
-    sender.network.publish({ kind: 'vote', vote: chain.vote({ kind: 'nullify', height: 1, view: 900 }, 0) })
-    return (sender.network.counters().direct_out ?? 0) === before + 3
-  })
+  await untilDirect(0, 900)
   const queued = () => sender.network.counters().gossip_queued_bytes
   await until('earlier votes have left', () => queued() === 0)
   const receiver = nodeAt(3)
@@ -185,6 +184,7 @@ test('the others find a node again that was restarted at another port', async ()
   nodes[3] = restarted
   await restarted.network.start()
   await until('it is back by the addresses it had saved', () => isFullMesh(nodes), { nodes })
+  await untilDirect(3, 902)
 
   const batch = chain.batch({ author: 3, text: 'after restart' })
   restarted.network.publish({ kind: 'batch', batch })

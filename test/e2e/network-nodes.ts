@@ -7,8 +7,10 @@ import {
   type FinalBlock,
   type PeerStatus,
 } from '../../src/codec/index.ts'
+import { hasGossip } from '../../src/network/gossip/gossip.ts'
 import type { KnownPeer, NetworkLogger, VerifiedFrame } from '../../src/network/index.ts'
 import { Network, type NetworkHandler, type NetworkOptions } from '../../src/network/index.ts'
+import type { Libp2pNode } from '../../src/network/transport/libp2p.ts'
 import type { BlockId, Height, PeerId } from '../../src/types/index.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { aBlockId, type Chain } from '../unit/network/signed-frames.ts'
@@ -150,6 +152,13 @@ export async function until(
     }
     await new Promise((resolve) => setTimeout(resolve, 10))
   }
+}
+
+/** Whether the messages of a stranger on a topic reach its one peer. It may learn of the subscription before its own
+ *  stream is open, and gossip drops messages until then. */
+export function canPublish(stranger: Libp2pNode, topic: string): boolean {
+  const { pubsub } = stranger.services
+  return pubsub.getSubscribers(topic).length > 0 && hasGossip(pubsub, stranger.getConnections())
 }
 
 /** Whether every node has greeted every other. */

@@ -7,8 +7,16 @@ import { topicOf } from '../../../src/network/frames/topics.ts'
 import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
 import { createNode, type Libp2pNode } from '../../../src/network/transport/libp2p.ts'
 import { sendRecord } from '../../../src/network/transport/streams.ts'
+import {
+  aNode,
+  canPublish,
+  isFullMesh,
+  startedNodes,
+  stopAll,
+  type TestNode,
+  until,
+} from '../../e2e/network-nodes.ts'
 import { aChain, flipped, seedOf } from '../../unit/network/signed-frames.ts'
-import { aNode, isFullMesh, startedNodes, stopAll, type TestNode, until } from '../../e2e/network-nodes.ts'
 
 const chain = aChain()
 let nodes: TestNode[] = []
@@ -73,7 +81,7 @@ test('a peer that gossips garbage is cut off and refused; the others are unharme
     await stranger.dial(addressOf(victim()))
     const topic = topicOf(chain.genesis.chainId, 'messages')
     const { pubsub } = stranger.services
-    await until('it is in the mesh', () => pubsub.getSubscribers(topic).length > 0, { nodes })
+    await until('it is in the mesh', () => canPublish(stranger, topic), { nodes })
     for (let index = 0; index < 30; index++) {
       const frame = encodeFrame({ kind: 'batch', batch: chain.batch({ text: `garbage ${index}` }) })
       await pubsub.publish(topic, flipped(frame, frame.length - 1))
@@ -99,7 +107,7 @@ test('frames on the wrong topic count as garbage', async () => {
     await stranger.dial(addressOf(victim()))
     const topic = topicOf(chain.genesis.chainId, 'commitments')
     const { pubsub } = stranger.services
-    await until('it is in the mesh', () => pubsub.getSubscribers(topic).length > 0, { nodes })
+    await until('it is in the mesh', () => canPublish(stranger, topic), { nodes })
     for (let index = 0; index < 12; index++) {
       const frame = encodeFrame({ kind: 'batch', batch: chain.batch({ text: `misplaced ${index}` }) })
       await pubsub.publish(topic, frame)
