@@ -9,9 +9,9 @@ import {
   isSettled,
   sighting,
 } from '../support/chains.ts'
-import { crashAllInMidLoad } from '../support/programs/crash-rounds.ts'
 import { startLoad } from '../support/load.ts'
 import { TestNetwork } from '../support/processes.ts'
+import { crashAllInMidLoad } from '../support/programs/crash-rounds.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'
 import { WireListener } from '../support/wire-listener.ts'
 
@@ -39,17 +39,17 @@ test('one validator of four killed: the rest go on; it comes back, catches up an
   }
 
   await Promise.all([network.node(2).kill(), network.node(3).kill()])
-  // A block in progress may still become final, because its finalization may have been sent already.
-  const heightsOfTwo = () => Promise.all([heightOf(network.node(0)), heightOf(network.node(1))])
-  await network.until('messages wait at both', async () => {
-    const before = load.accepted.size
-    await network.until('more are accepted', () => load.accepted.size > before + 40)
-    return true
-  })
-  const stuckAt = await heightsOfTwo()
+  const ofKilled = new SignatureLedger()
+  for (const index of [2, 3]) ofKilled.addRecordOf(network.node(index).home, index)
   const before = load.accepted.size
-  await network.until('a second of messages is accepted', () => load.accepted.size > before + 40)
-  assert.deepEqual(await heightsOfTwo(), stuckAt, 'a block was made without a quorum')
+  await network.until('two seconds of messages are accepted', () => load.accepted.size > before + 80)
+  const stuckAt = await Promise.all([heightOf(network.node(0)), heightOf(network.node(1))])
+  // A block for which one of the killed had voted may become final at any later time, but no other.
+  const from = Math.max(...stuckAt)
+  assert.ok(
+    [2, 3].some((validator) => ofKilled.hasSigned({ validator, kind: 'finalize', from })),
+    `block ${from} was made without a quorum`,
+  )
 
   await network.node(3).start()
   await network.until('three go on', reaches(0, Math.max(...stuckAt) + 3))

@@ -39,7 +39,9 @@ test('devnet takes messages, outlives a node, stops at Ctrl-C and goes on later'
   assert.deepEqual([block.event, block.height, block.messageCount], ['block', 1, 1])
 
   const { peers } = first
-  process.kill(peers[3] ?? 0, 'SIGKILL')
+  const fourth = peers.find(({ command }) => command.includes(join(output, 'node3')))
+  assert.ok(fourth)
+  process.kill(fourth.pid, 'SIGKILL')
   assert.match(send(first.ready.nodes.slice(0, 3), 'second'), /^[0-9a-f]{64} 2 0$/)
 
   const refused = diseq(['devnet', '--output', output])
@@ -47,7 +49,7 @@ test('devnet takes messages, outlives a node, stops at Ctrl-C and goes on later'
   assert.match(refused.stderr, /is taken, perhaps by a network that still runs/)
 
   assert.equal(await first.stop(), 0)
-  for (const pid of peers) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
+  for (const { pid } of peers) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
 
   const second = await startDevnet([])
   assert.equal(second.ready.height, 2)
@@ -113,9 +115,11 @@ function diseq(args: readonly string[]) {
   return spawnSync(process.execPath, [main, ...args], { encoding: 'utf8' })
 }
 
-/** Process ids in the order of their start. */
-function childrenOf(pid: number): number[] {
-  const { stdout } = spawnSync('ps', ['-A', '-o', 'pid=,ppid='], { encoding: 'utf8' })
-  const rows = stdout.split('\n').map((row) => row.trim().split(/\s+/).map(Number))
-  return rows.filter(([, parent]) => parent === pid).map(([child = 0]) => child)
+/** In no fixed order, because process ids begin again when they reach their limit. */
+function childrenOf(pid: number): { pid: number; command: string }[] {
+  const { stdout } = spawnSync('ps', ['-A', '-ww', '-o', 'pid=,ppid=,args='], { encoding: 'utf8' })
+  return stdout.split('\n').flatMap((row) => {
+    const [, child, parent, command = ''] = /^\s*(\d+)\s+(\d+)\s+(.*)/.exec(row) ?? []
+    return Number(parent) === pid ? [{ pid: Number(child), command }] : []
+  })
 }

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { decodeBatch, encodeBatchBody } from '../../../src/codec/index.ts'
 import { createSigner, sha256, signingInput } from '../../../src/crypto/native/index.ts'
 import type { Batch, Genesis } from '../../../src/types/index.ts'
-import { assertOneSequence, heightOf, isSettled, statusOf } from '../../support/chains.ts'
+import { assertOneSequence, heightOf, isSettled } from '../../support/chains.ts'
 import { type NodeProcess, TestNetwork } from '../../support/processes.ts'
 import { SignatureLedger } from '../../support/signature-ledger.ts'
 import { WireListener } from '../../support/wire-listener.ts'
@@ -33,9 +33,11 @@ test('a peer that floods the pools with batches of ever new authors keeps no mes
   spam.stop()
   // A follower keeps batches of the flood that no validator accepted: it lists nothing, so nobody requests them.
   const validators = nodes.filter((node) => node !== follower)
-  await network.until('validators have all', () => isSettled(validators, 1))
-  const { finalHeight } = await statusOf(network.node(0))
-  await network.until('so has the follower', async () => (await heightOf(follower)) === finalHeight)
+  // Spam that is still on its way may make another block, so the follower's height is no fixed aim.
+  await network.until('validators have all, and so has the follower', async () => {
+    const height = await heightOf(follower)
+    return (await isSettled(validators, 1)) && (await heightOf(network.node(0))) === height
+  })
   await assertOneSequence(network.nodes, ids.flat())
 })
 
