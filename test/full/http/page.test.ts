@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
-import { aLocalNetwork, until } from '../../support/local-network.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
+import { aLocalNetwork, until } from '../../support/local-network.ts'
+import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const bytes = (text) => new TextEncoder().encode(text)
@@ -23,7 +23,13 @@ test('the page at a node', { skip: noBrowser, timeout: 600_000 }, async (t) => {
     await page.goto(`${address}/${hash}`)
     return page
   }
-  const send = (...messages) => client.send(messages, { isFinalAwaited: true })
+  /** The client takes the nodes in turn, and most views ask the page's node only once. So this waits for that node. */
+  const send = async (...messages) => {
+    const states = await client.send(messages, { isFinalAwaited: true })
+    const last = Math.max(...states.map(({ height }) => height))
+    await until(async () => (await (await fetch(`${node}/v1/status`)).json()).finalHeight >= last)
+    return states
+  }
   const seen = (page, text) => page.getByText(text).first().waitFor()
 
   await t.test('an empty chain is shown as one', async () => {
@@ -319,6 +325,8 @@ test('the page at a node', { skip: noBrowser, timeout: 600_000 }, async (t) => {
     await page.getByRole('heading', { name: 'Keys' }).waitFor()
     await page.getByLabel('Use the keys / and ?').press('Space')
     await page.keyboard.press('Escape')
+    // The box of the closed dialog keeps the focus until the browser draws the page again.
+    await until(async () => (await page.evaluate('document.activeElement?.tagName')) === 'BODY')
     await page.keyboard.press('?')
     await page.keyboard.press('/')
     assert.equal(await page.evaluate('document.activeElement?.tagName'), 'BODY')
@@ -328,8 +336,12 @@ test('the page at a node', { skip: noBrowser, timeout: 600_000 }, async (t) => {
     await page.keyboard.press('ArrowLeft')
     await page.getByRole('heading', { name: /^Block \d+/ }).waitFor()
     const height = Number(new URL(page.url()).hash.split('/').at(-1))
+    // The keys learn of a new view after it is drawn, together with the title.
+    const untilTitled = (at) => until(async () => (await page.title()).startsWith(`Block ${at} `))
+    await untilTitled(height)
     await page.keyboard.press('ArrowLeft')
     await page.getByRole('heading', { name: `Block ${height - 1}` }).waitFor()
+    await untilTitled(height - 1)
     await page.keyboard.press('ArrowRight')
     await page.getByRole('heading', { name: `Block ${height}` }).waitFor()
     for (let presses = 0; presses < 30; presses += 1) {
