@@ -1,7 +1,7 @@
 // Keys of the page, and the list of them. Who dictates to a computer may set off a key with a word, so those of a single
 // character can be switched off.
 import { signal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
 import { choiceOf, choose } from '../choices.ts'
 import type { Place } from '../logic/places.ts'
 import { hasBlock, live } from '../node/feed.ts'
@@ -21,7 +21,8 @@ const keys = [
 
 /** Arrow keys move between blocks; `?` shows the keys. */
 export function useKeys(place: Place): void {
-  useEffect(() => {
+  // Before the view is drawn: a key that is pressed at once must not act on the view before.
+  useLayoutEffect(() => {
     const press = (event: KeyboardEvent): void => {
       const { key, target } = event
       if (isField(target) || event.metaKey || event.ctrlKey || event.altKey || dialog()?.open) return
