@@ -88,11 +88,14 @@ test('a peer that gossips garbage is cut off and refused; the others are unharme
     }
     await cutOff(stranger)
     assert.equal(victim().network.counters().peers_cut_off, 1)
-    await assert.rejects(async () => {
-      await stranger.dial(addressOf(victim()))
-      await until('the door is shut', () => stranger.getConnections().length === 0, { timeoutMs: 1_000 })
-      throw new Error('let in and put out')
+    // The dialling side may finish its handshake before the victim knows who it is.
+    let isLetIn = false
+    stranger.addEventListener('peer:identify', () => {
+      isLetIn = true
     })
+    await stranger.dial(addressOf(victim())).catch(() => undefined)
+    await cutOff(stranger)
+    assert.equal(isLetIn, false)
     for (const { network } of nodes.slice(1))
       assert.equal(network.counters()['rejected_bad-signature'] ?? 0, 0)
     await assertUnharmed('after garbage')
