@@ -56,13 +56,12 @@ test('a block costs a validator few packets, checks and repeated frames, and no 
     assert.ok(costs.again <= againMax, `${costs.again} frames came again ${when}`)
   }
 
-  /** Gossip brings copies until all direct streams are open, which may be after the first blocks. Other work on the machine
-   *  adds packets too. Both only add, so the cheapest stretch tells what a block needs. */
+  /** Gossip brings copies until all direct streams are open, which may be after the first blocks. */
   async function settledCosts(when: string): Promise<Counts> {
     for (let left = measurementsMax - 1; ; left--) {
       const costs = await costsOf(network.addresses)
       t.diagnostic(`${when}: ${JSON.stringify(costs)}`)
-      if (left === 0 || (costs.again <= againMax && costs.packets <= packetsMax)) return costs
+      if (left === 0 || costs.again <= againMax) return costs
     }
   }
 })
