@@ -4,6 +4,7 @@
 import { decodeEvidence, type FrameContext } from '../codec/index.ts'
 import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/index.ts'
 import { checked } from './checked-store.ts'
+import { checksumFault, unseal } from './checksummed.ts'
 import { isDamage, unlessDamaged } from './errors.ts'
 import { type HeightFrame, openFrame, placeOf } from './frames.ts'
 import { describeKey, kindOf } from './key-names.ts'
@@ -22,7 +23,6 @@ import { decodeVersion } from './migrations/migrate.ts'
 import { peersInDatabase } from './peers.ts'
 import { decodeNumber, decodePoolBatch, messagePlaceBytes } from './records.ts'
 import { readRefusal, readRefusalOrder } from './refused-messages.ts'
-import { checksumFault, unseal } from './sealed.ts'
 import { readStoredBatch } from './stored-block.ts'
 
 export interface AuditOptions {

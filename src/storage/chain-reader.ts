@@ -36,6 +36,7 @@ import {
   type StoredBlock,
 } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
+import { unseal } from './checksummed.ts'
 import { corrupted, isDamage } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
@@ -56,7 +57,6 @@ import {
   type MessagePlace,
   spanAt,
 } from './records.ts'
-import { unseal } from './sealed.ts'
 import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
 
 /** Both are decoded when they are asked for. */

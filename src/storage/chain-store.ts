@@ -20,6 +20,7 @@ import type {
 import { encodeStoredBatch, putBlock, putConvictions, type SequencedBlock } from './block-records.ts'
 import { ChainReader } from './chain-reader.ts'
 import { checked, heightOfBlockKey } from './checked-store.ts'
+import { putSealed, unseal } from './checksummed.ts'
 import { corrupted, isDamage, type StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { begin, checkGenesis, readFormat } from './format.ts'
@@ -45,7 +46,6 @@ import {
   type Tip,
 } from './records.ts'
 import { defaultRefusalsMax, RefusalLog } from './refused-messages.ts'
-import { putSealed, unseal } from './sealed.ts'
 import { putSet } from './set-records.ts'
 
 /** The latest root and those of this many blocks before it can be used for proofs (protocol §5). */

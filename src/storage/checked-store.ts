@@ -1,17 +1,17 @@
 // A store whose every value has a checksum. Values that nothing else verifies are sealed by those who write them
-// (sealed.ts). All others follow from the blocks, but a reader compares them with nothing, and one changed bit gave another
+// (checksummed.ts). All others follow from the blocks, but a reader compares them with nothing, and one changed bit gave another
 // answer. This wrapper seals them too. Databases of formats 5 and 6 have them without checksums, and open as they are: what
 // such a database had when this release first wrote to it may stay so.
 import { decodeAnySet } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height } from '../types/index.ts'
+import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, seal } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
 import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys } from './keys.ts'
 import { encodeVersion } from './migrations/migrate.ts'
 import type { PageLog } from './pages/page-log.ts'
-import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, seal } from './sealed.ts'
 
 /** Kinds whose values are sealed by those who write them. */
 type SealedKind = 'poolBatch' | 'frame' | 'evidence' | 'refusal' | 'refusalOrder' | 'messageFilter'

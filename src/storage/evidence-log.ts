@@ -2,10 +2,10 @@
 // it. Known evidence is indexed in memory; its content is read only at the start.
 import { decodeEvidence, encodeEvidence } from '../codec/index.ts'
 import type { Evidence, Height, ValidatorIndex } from '../types/index.ts'
+import { putSealed, unseal } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, evidenceKey } from './keys.ts'
-import { putSealed, unseal } from './sealed.ts'
 
 /** Most contradictions kept for one validator. One convicts it, and the others are for people. */
 const evidencePerValidator = 16

@@ -1,13 +1,13 @@
 // The format of a database and the network that it belongs to, which decide whether this release can read it.
 import type { Genesis } from '../types/index.ts'
 import { checked, putFormat } from './checked-store.ts'
+import { checksumFault } from './checksummed.ts'
 import { corrupted, StorageError } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { formatVersion, metaKeys, oldestFormat } from './keys.ts'
 import { migrations as knownMigrations } from './migrations/index.ts'
 import { decodeVersion, noLongerRead } from './migrations/migrate.ts'
 import { decodeHash, encodeHash } from './records.ts'
-import { checksumFault } from './sealed.ts'
 
 /** Begins an empty database. */
 export async function begin(store: KeyValueStore, genesis: Genesis, version: number): Promise<void> {

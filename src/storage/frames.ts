@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto'
 import { decodeFrame, encodeFrame, type Frame, type FrameContext } from '../codec/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
+import { putSealed, unseal } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
 import { type FramePlace, frameKey, heightOfKey } from './keys.ts'
-import { putSealed, unseal } from './sealed.ts'
 
 /** Frames that are kept by height. Batches are in the pool, and evidence has its own place. */
 export type HeightFrame = Exclude<Frame, { readonly kind: 'batch' } | { readonly kind: 'evidence' }>

@@ -8,7 +8,7 @@ export const formatVersion = 7
  *  newest. 6 was 5 with kinds that begin with the chain's first request for another validator set. */
 export const oldestFormat = 5
 
-// Values marked "sealed" end in a checksum (sealed.ts). All others follow from the blocks, and get one from checked-store.ts.
+// Values marked "sealed" end in a checksum (checksummed.ts). All others follow from the blocks, and get one from checked-store.ts.
 export const kinds = {
   /** name (ASCII) → see `metaKeys`. */
   meta: 0x01,

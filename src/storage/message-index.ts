@@ -6,6 +6,7 @@
 // `ChainStore` owns the index and reports every block as it is written.
 import type { Height, MessageId } from '../types/index.ts'
 import { checked } from './checked-store.ts'
+import { putSealed, unseal } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
@@ -18,7 +19,6 @@ import {
   type MessagePlace,
   placeUpTo,
 } from './records.ts'
-import { putSealed, unseal } from './sealed.ts'
 
 /** Messages from which a part is full; the block that reaches the number still belongs to it. A start reads the ids of
  *  the last part, which are fewer. Each part's filter takes 192 KiB of memory, 1.5 bytes a message; at 100 million

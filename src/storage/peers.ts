@@ -3,10 +3,10 @@
 // node.
 import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
+import { unseal } from './checksummed.ts'
 import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { metaKeys } from './keys.ts'
-import { unseal } from './sealed.ts'
 import { replaceFile } from './whole-file.ts'
 
 export interface KnownPeer {

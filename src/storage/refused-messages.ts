@@ -1,6 +1,7 @@
 // Reasons why messages can never be in the chain, for `GET /v1/messages/{id}`. Only the latest are kept, because anyone
 // can cause more.
 import type { MessageId } from '../types/index.ts'
+import { putSealed, unseal } from './checksummed.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, numberOfRefusalOrderKey, refusalKey, refusalOrderKey } from './keys.ts'
 import {
@@ -11,7 +12,6 @@ import {
   type NumberedRefusal,
   type Refusal,
 } from './records.ts'
-import { putSealed, unseal } from './sealed.ts'
 
 /** About 250 bytes each: 5 MB in all. */
 export const defaultRefusalsMax = 20_000

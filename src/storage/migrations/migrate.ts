@@ -1,9 +1,10 @@
 // Migrates an older database to the present format, step by step. Runs once when the store is opened, before anything
 // else reads it.
+
+import { putSealed } from '../checksummed.ts'
 import { StorageError } from '../errors.ts'
 import type { KeyValueStore, WriteOperation } from '../key-value.ts'
 import { metaKeys } from '../keys.ts'
-import { putSealed } from '../sealed.ts'
 
 export interface Migration {
   /** Version from which it starts. It leads to the next. */

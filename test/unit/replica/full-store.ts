@@ -1,4 +1,6 @@
 // A node's store with every kind of key, and helpers for tests of `diseq check`.
+
+import { putSealed } from '../../../src/storage/checksummed.ts'
 import {
   type HeightFrame,
   type KeyValueStore,
@@ -6,7 +8,6 @@ import {
   type WriteOperation,
 } from '../../../src/storage/index.ts'
 import { encodePeers } from '../../../src/storage/peers.ts'
-import { putSealed } from '../../../src/storage/sealed.ts'
 import { nextPageId, type StoredPage } from '../../../src/trie/index.ts'
 import type { Block, PeerId } from '../../../src/types/index.ts'
 import { pieceOf } from '../../contract/page-log.ts'
