@@ -29,6 +29,7 @@ COPY --from=build /app/package.json /app/
 COPY --from=build /app/node_modules /app/node_modules
 COPY --from=build /app/dist /app/dist
 COPY contracts /app/contracts
+COPY python /app/python
 COPY LICENSE /app/
 RUN ln -s /app/dist/cli/main.js /usr/local/bin/diseq \
     # The home of the node; a volume that is mounted here for the first time takes its owner over.

@@ -9,31 +9,32 @@ import { aLocalNetwork } from '../support/local-network.ts'
 import { tempDir } from '../support/scope.ts'
 
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
-const script = path('../interop/verify.py')
+const verifier = path('../../python/diseq_verify.py')
+const runner = path('../interop/vectors.py')
 const scratch = tempDir()
 
 const isPythonThere = spawnSync('python3', ['--version']).status === 0
 const options = { skip: isPythonThere ? false : 'python3 is not installed' }
 
 function python(...args: string[]): { status: number | null; output: string } {
-  const { status, stdout, stderr } = spawnSync('python3', [script, ...args], { encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync('python3', args, { encoding: 'utf8' })
   return { status, output: `${stdout}${stderr}` }
 }
 
 test('the verifier in Python agrees on every proof vector', options, () => {
   for (const vectors of ['proofs', 'synchronous']) {
-    const { status, output } = python('--vectors', path(`../vectors/${vectors}.json`))
+    const { status, output } = python(runner, '--vectors', path(`../vectors/${vectors}.json`))
     assert.equal(status, 0, output)
   }
 })
 
 test('it agrees on every proof of a chain whose validators change', options, () => {
-  const { status, output } = python('--vectors', path('../vectors/set-proofs.json'))
+  const { status, output } = python(runner, '--vectors', path('../vectors/set-proofs.json'))
   assert.equal(status, 0, output)
 })
 
 test('it agrees on which genesis files are invalid', options, () => {
-  const { status, output } = python('--genesis', path('../vectors/genesis.json'))
+  const { status, output } = python(runner, '--genesis', path('../vectors/genesis.json'))
   assert.equal(status, 0, output)
 })
 
@@ -41,18 +42,18 @@ test(
   'it agrees on signatures with torsion, small orders and encodings that are not canonical',
   options,
   () => {
-    const { status, output } = python('--signatures', path('../vectors/ed25519-strict.json'))
+    const { status, output } = python(runner, '--signatures', path('../vectors/ed25519-strict.json'))
     assert.equal(status, 0, output)
   },
 )
 
 test('it agrees on who sent each signed message', options, () => {
-  const { status, output } = python('--senders', path('../vectors/signed-messages.json'))
+  const { status, output } = python(runner, '--senders', path('../vectors/signed-messages.json'))
   assert.equal(status, 0, output)
 })
 
 test('it makes the same keys for Ethereum, and finds the same signers', options, () => {
-  const { status, output } = python('--ethereum', path('../vectors/ethereum.json'))
+  const { status, output } = python(runner, '--ethereum', path('../vectors/ethereum.json'))
   assert.equal(status, 0, output)
 })
 
@@ -82,7 +83,7 @@ test('it checks the proofs of a running network', options, async (t) => {
   for (const proof of proofs) {
     const file = join(scratch, 'proof.json')
     writeFileSync(file, JSON.stringify(proof))
-    const { status, output } = python(genesis, file)
+    const { status, output } = python(verifier, genesis, file)
     assert.equal(status, 0, output)
   }
 })
