@@ -1,0 +1,105 @@
+// The three forms of `data` that sealed messages use (docs/sealed-messages.md). Consensus does not interpret them.
+import type { BlockId, Message, MessageId, PublicKey, TimeMs, ValidatorIndex } from '../types/index.ts'
+import { highestLimits } from './genesis.ts'
+import { decodeMessage, encodeMessage } from './message.ts'
+import { type ByteReader, DecodeError, decodeAll } from './reader.ts'
+import { ByteWriter } from './writer.ts'
+
+/** Largest sealed message, as encoded for its id. */
+export const sealedMaxBytes = 64 * 1024
+
+const kinds = ['sealed', 'call', 'answer'] as const
+export type SealedKind = (typeof kinds)[number]
+
+const tagOf = (kind: SealedKind) => new ByteWriter().text(`diseq/1/${kind}`).finish()
+const tags = { sealed: tagOf('sealed'), call: tagOf('call'), answer: tagOf('answer') }
+
+/** Sealed data, without its signature. */
+export interface SealedData {
+  readonly setNumber: number
+  readonly opensAt: TimeMs
+  /** The message's one-time key. */
+  readonly key: PublicKey
+  /** For each point, from 1 on: its encrypted share and the hash of the plain one, 32 bytes each. */
+  readonly points: readonly { readonly share: Uint8Array; readonly check: Uint8Array }[]
+  readonly body: Uint8Array
+}
+
+/** A validator's decrypted shares, 32 bytes each, or its signed statement that they were dealt wrongly. */
+export type SharesOrComplaint = { readonly shares: Uint8Array } | { readonly complaint: Uint8Array }
+
+export type SealedAnswer = SharesOrComplaint & {
+  readonly id: MessageId
+  /** The block of the call. */
+  readonly blockId: BlockId
+  readonly validator: ValidatorIndex
+}
+
+/** The form that data claims to have, by its first bytes alone. Unwrap a signed message first. */
+export function sealedKindOf(data: Uint8Array): SealedKind | undefined {
+  return kinds.find((kind) => tags[kind].every((byte, at) => data[at] === byte))
+}
+
+/** The bytes before the signature. */
+export function encodeSealed({ setNumber, opensAt, key, points, body }: SealedData): Uint8Array {
+  const writer = new ByteWriter().raw(tags.sealed).u32(setNumber).u64(opensAt).hex(key, 32).u8(points.length)
+  for (const { share, check } of points) writer.raw(share).raw(check)
+  return writer.bytes(body).finish()
+}
+
+/** Undefined for data of any other form. Does not verify the signature. */
+export function decodeSealed(
+  data: Uint8Array,
+): (SealedData & { readonly signature: Uint8Array }) | undefined {
+  return decodeKind('sealed', data, (reader) => ({
+    setNumber: reader.u32(),
+    opensAt: reader.u64(),
+    key: reader.hex<PublicKey>(32),
+    points: reader.list({ count: reader.u8(), maxCount: 255, itemBytes: 64 }, () => ({
+      share: reader.raw(32),
+      check: reader.raw(32),
+    })),
+    body: reader.bytes(sealedMaxBytes),
+    signature: reader.raw(64),
+  }))
+}
+
+/** A request to open a sealed message. One without a message only makes an idle chain produce a block. */
+export function encodeCall(message?: Message): Uint8Array {
+  const writer = new ByteWriter().raw(tags.call)
+  return (message === undefined ? writer : writer.raw(encodeMessage(message))).finish()
+}
+
+/** The message in a call; undefined for an empty call, and for data of any other form. */
+export function decodeCall(data: Uint8Array): Message | undefined {
+  if (sealedKindOf(data) !== 'call') return undefined
+  const limits = { ...highestLimits, maxMessageBytes: sealedMaxBytes }
+  const decoded = decodeMessage(data.subarray(tags.call.length), limits)
+  return decoded.ok ? decoded.value : undefined
+}
+
+export function encodeAnswer(answer: SealedAnswer): Uint8Array {
+  const { id, blockId, validator } = answer
+  const writer = new ByteWriter().raw(tags.answer).hex(id, 32).hex(blockId, 32).u16(validator)
+  return ('shares' in answer ? writer.u8(1).raw(answer.shares) : writer.u8(0).raw(answer.complaint)).finish()
+}
+
+/** Undefined for data of any other form. Anybody can send an answer, so `validator` is only a claim. */
+export function decodeAnswer(data: Uint8Array): SealedAnswer | undefined {
+  return decodeKind('answer', data, (reader) => {
+    const head = { id: reader.hex<MessageId>(32), blockId: reader.hex<BlockId>(32), validator: reader.u16() }
+    const hasShares = reader.u8()
+    if (hasShares > 1) throw new DecodeError('neither shares nor a complaint')
+    if (hasShares === 0) return { ...head, complaint: reader.raw(64) }
+    return { ...head, shares: reader.raw(data.length - reader.offset) }
+  })
+}
+
+function decodeKind<T>(kind: SealedKind, data: Uint8Array, read: (reader: ByteReader) => T): T | undefined {
+  if (sealedKindOf(data) !== kind) return undefined
+  const decoded = decodeAll(data, (reader) => {
+    reader.raw(tags[kind].length)
+    return read(reader)
+  })
+  return decoded.ok ? decoded.value : undefined
+}
