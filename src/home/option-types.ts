@@ -43,11 +43,16 @@ export function integer({ min, max }: { min: number; max: number }): OptionType<
   }
 }
 
+/** A value as a keyword: in lower case, with `on` for true and `off` for false, whether those are booleans or text. */
+export function keywordOf(value: unknown): string | undefined {
+  if (typeof value !== 'string' && typeof value !== 'boolean') return undefined
+  const word = String(value).toLowerCase()
+  return word === 'true' ? 'on' : word === 'false' ? 'off' : word
+}
+
 export function oneOf<const T extends string>(choices: readonly T[]): OptionType<T> {
   const check = (value: unknown): Read<T> => {
-    const choice = choices.find(
-      (known) => known === (typeof value === 'string' ? value.toLowerCase() : value),
-    )
+    const choice = choices.find((known) => known === keywordOf(value))
     return choice === undefined ? { needed: `one of ${choices.join(', ')} is needed` } : { value: choice }
   }
   return { form: choices.join('|'), fromYaml: check, fromText: check, toYaml: (value) => value }
@@ -64,8 +69,7 @@ export const hostPort: OptionType<HostPort> = {
 /** HOST:PORT, or `off`. */
 export const hostPortOrOff: OptionType<HostPort | undefined> = {
   form: 'HOST:PORT|off',
-  // YAML 1.1 reads `off` as false, so both are accepted.
-  fromYaml: (value) => (value === false ? { value: undefined } : readHostPortOrOff(value)),
+  fromYaml: readHostPortOrOff,
   fromText: readHostPortOrOff,
   toYaml: (value) => (value === undefined ? 'off' : formatHostPort(value)),
 }
@@ -134,7 +138,7 @@ function isHostName(text: string): boolean {
 }
 
 function readHostPortOrOff(value: unknown): Read<HostPort | undefined> {
-  if (typeof value === 'string' && value.toLowerCase() === 'off') return { value: undefined }
+  if (keywordOf(value) === 'off') return { value: undefined }
   const read = readHostPort(typeof value === 'string' ? value : '')
   return 'needed' in read ? { needed: 'HOST:PORT, such as 127.0.0.1:8090, or off is needed' } : read
 }

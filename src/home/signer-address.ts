@@ -1,6 +1,13 @@
 // Address of a validator's signer as an option: the path of its socket on this machine, or host, port and key of a signer
 // on another one.
-import { formatHostPort, type HostPort, hostPort, type OptionType, type Read } from './option-types.ts'
+import {
+  formatHostPort,
+  type HostPort,
+  hostPort,
+  keywordOf,
+  type OptionType,
+  type Read,
+} from './option-types.ts'
 import { plainHex, plainValue, withHomeFolder } from './text.ts'
 
 export type SignerAddress =
@@ -18,9 +25,8 @@ const needed =
 /** A signer apart, or `off` for the home's own keys. */
 export const signerAddressOrOff: OptionType<SignerAddress | undefined> = {
   form: 'PATH|tls://HOST:PORT/KEY|off',
-  // YAML 1.1 reads `off` as false, so both are accepted.
   fromYaml: (value) =>
-    value === false ? { value: undefined } : typeof value === 'string' ? readAddress(value) : { needed },
+    readAddress(typeof value === 'string' || typeof value === 'boolean' ? String(value) : ''),
   fromText: readAddress,
   toYaml: (value) => (value === undefined ? 'off' : formatSignerAddress(value)),
 }
@@ -31,7 +37,9 @@ export function formatSignerAddress(address: SignerAddress): string {
 
 function readAddress(given: string): Read<SignerAddress | undefined> {
   const text = plainValue(given)
-  if (text.toLowerCase() === 'off') return { value: undefined }
+  if (keywordOf(text) === 'off') return { value: undefined }
+  // Otherwise `signer: true` would name a socket.
+  if (keywordOf(text) === 'on') return { needed }
   if (text.toLowerCase().startsWith(scheme)) {
     const [place = '', keyText = '', ...rest] = text.slice(scheme.length).split('/')
     const read = hostPort.fromText(place)

@@ -52,6 +52,26 @@ test('an unknown variable with our prefix is named, with the one that was probab
   })
 })
 
+test('every option that takes on or off takes true or false, as a flag, as a variable and in YAML', () => {
+  withFile('')
+  const cases = optionKeys.flatMap((key) =>
+    Object.entries({ on: 'true', off: 'false' })
+      .filter(([word]) => optionOf(key).type.form.split('|').includes(word))
+      .map(([word, boolean]) => ({ key, word, boolean })),
+  )
+  assert.ok(cases.length >= 4)
+  for (const { key, word, boolean } of cases) {
+    const expected = loadConfig({ home, env: {}, flags: { [key]: word } })[key]
+    for (const text of [boolean, boolean.toUpperCase(), `"${boolean}"`]) {
+      assert.equal(loadConfig({ home, env: {}, flags: { [key]: text } })[key], expected)
+      assert.equal(loadConfig({ home, env: { [environmentNameOf(key)]: text } })[key], expected)
+      assert.deepEqual(readConfigFile(`${key}: ${text}`, 'a.yaml'), { [key]: expected })
+    }
+  }
+  for (const line of ['signer: true', 'signer: on', 'blobApi: true', 'history: false', 'attest: 1'])
+    assert.throws(() => readConfigFile(line, 'a.yaml'), /is needed/, line)
+})
+
 test('variables of the command line and of others are left alone', () => {
   withFile('')
   const env = { DISEQ_HOME: '/a', DISEQ_NODE: 'http://b', OTHER: 'c' }
