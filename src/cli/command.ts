@@ -80,7 +80,7 @@ export function nodeOption(): Option {
 
 /** For commands that take several nodes, and are given none. */
 export function defaultNode(env: Terminal['env']): string {
-  return nodeAddress(env.DISEQ_NODE ?? 'http://127.0.0.1:8080')
+  return nodeAddress(env.DISEQ_NODE || 'http://127.0.0.1:8080')
 }
 
 /** A folder's path, without the quotes that an env file left around it. */

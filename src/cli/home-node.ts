@@ -1,4 +1,4 @@
-// Commands with `--home` talk to that home's node, unless `--node` or DISEQ_NODE names another.
+// Commands with `--home` talk to that home's node, unless `--node` names another.
 import { existsSync, readFileSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { Client, ClientError } from '../client/index.ts'
@@ -12,26 +12,27 @@ import { demandHome } from './home-folder.ts'
 /** The command itself reports a node that is slower. */
 const timeoutMs = 3_000
 
-/** Call for a command that has both options. */
+/** Call for a command that has both options. It needs the home for its keys, so DISEQ_NODE may name any node. */
 export function askNodeOfHome(command: Command): Command {
   return command.hook('preAction', async (called) => {
     const { home } = called.opts<{ readonly home?: string }>()
     if (home === undefined || called.getOptionValueSource('node') !== 'default') return
-    const address = addressOfHome(home)
-    called.setOptionValue('node', address)
-    await demandOwnNode(address, home)
+    await useNodeOfHome(called, home)
   })
 }
 
 /** Adds `--home` to a command that needs a home only to find its node. DISEQ_HOME does not count, because scripts that set
- *  it expect the default address. */
+ *  it expect the default address. The flag overrides DISEQ_NODE, unless that is another address of the same node. */
 export function addHomeOfNode(command: Command): Command {
   const option = new Option('--home <dir>', 'ask the node of this home').argParser(folder)
-  command.addOption(option).hook('preAction', (called) => {
-    const { home } = called.opts<{ readonly home?: string }>()
-    if (home !== undefined) demandHome(home)
+  return command.addOption(option).hook('preAction', async (called) => {
+    const { home, node } = called.opts<{ readonly home?: string; readonly node: string }>()
+    if (home === undefined) return
+    demandHome(home)
+    const source = called.getOptionValueSource('node')
+    if (source === 'cli' || (source === 'env' && (await isNodeOf(home, node)) === true)) return
+    await useNodeOfHome(called, home)
   })
-  return askNodeOfHome(command)
 }
 
 /** The address at which the node runs, or else that of its config.
@@ -43,18 +44,24 @@ export function addressOfHome(home: string, env: Readonly<Record<string, string 
   return url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')
 }
 
-/** While a node is stopped, another one may have its port. A home in which no node ever ran, such as one with keys alone,
- *  may ask any node. @throws Failure */
-async function demandOwnNode(address: string, home: string): Promise<void> {
+/** While a node is stopped, another one may have its port. @throws Failure */
+async function useNodeOfHome(command: Command, home: string): Promise<void> {
+  const address = addressOfHome(home)
+  command.setOptionValue('node', address)
+  if ((await isNodeOf(home, address)) === false)
+    throw new Failure(
+      `${address}: another node than that of ${home} answers there; start that one, or name a node with --node`,
+    )
+}
+
+/** Undefined if no node responds, and for a home in which no node ever ran, such as one with only keys. */
+async function isNodeOf(home: string, address: string): Promise<boolean | undefined> {
   const { database, nodeSeed } = homePaths(home)
-  if (!existsSync(database) || !existsSync(nodeSeed)) return
+  if (!existsSync(database) || !existsSync(nodeSeed)) return undefined
   const status = await new Client({ nodes: [address], timeoutMs, busyTimeoutMs: 0 })
     .status()
     .catch((error: unknown) => {
       if (!(error instanceof ClientError)) throw error
     })
-  if (status !== undefined && status.peerId !== peerIdOfHome(home))
-    throw new Failure(
-      `${address}: another node than that of ${home} answers there; start that one, or name a node with --node`,
-    )
+  return status === undefined ? undefined : status.peerId === peerIdOfHome(home)
 }

@@ -1,11 +1,12 @@
 // The command line: runs a command, and turns its errors into a line and an exit code.
-import { Command, CommanderError } from 'commander'
+import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
 import type { Context } from './command.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
+import { TerminalCommand } from './terminal-command.ts'
 import { mistakeIn, plainWords } from './typed-words.ts'
 
 /** In the order of `--help`. A call loads its own command alone: all of them take twice as long to start. */
@@ -71,7 +72,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
 /** The command that is called, or else all of them, as for the help and the reference. */
 export async function makeProgram(context: Context, called?: string): Promise<Command> {
   const { terminal } = context
-  const program = new Command('diseq')
+  const program = new TerminalCommand('diseq', terminal.env)
   program.description(
     'A peer-to-peer message sequencer: validators agree on one order of messages that anyone can check.',
   )

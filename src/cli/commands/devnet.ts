@@ -161,7 +161,7 @@ async function watchNetwork(
 ): Promise<void> {
   const addresses = network.nodes.map((node) => `http://${formatHostPort(node.http)}`)
   const running = () => children.nodes.map((node) => `http://${formatHostPort(node.http)}`)
-  const height = await untilAllAnswer(running, signal)
+  const height = await untilAllAnswer(() => (children.haveStarted ? running() : []), signal)
   if (height === undefined) return
   if (isJson)
     terminal.print(

@@ -75,8 +75,11 @@ function initHome(
     warn()
     return
   }
-  const role =
-    validatorIndex === undefined ? 'follows the chain without voting' : `is validator ${validatorIndex}`
+  // Restored keys may belong to a validator that joined later, which only the chain shows.
+  const otherRole = isNew
+    ? 'follows the chain without voting'
+    : 'is not a genesis validator; it votes if a change request adds or has added its keys'
+  const role = validatorIndex === undefined ? otherRole : `is validator ${validatorIndex}`
   terminal.print(`Made ${home}: a node of "${genesis.chainId}" that ${role}.`)
   terminal.print(`The genesis hash is ${genesis.hash}: compare it with the other operators'.`)
   if (trusted !== undefined)

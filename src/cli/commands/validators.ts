@@ -143,9 +143,11 @@ async function propose(
   const file = requestFileOf(own.genesis.hash, request)
   for (const doubt of explain(file, own, terminal)) terminal.note(`${capital(doubt)}.`)
   terminal.print(requestToJson(file))
-  terminal.note(
-    'Each operator runs "diseq validators sign" with this file; newcomers run "diseq validators ready".',
-  )
+  const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
+  const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
+    ? '; incoming validators run "diseq validators ready"'
+    : ''
+  terminal.note(`Each operator runs "diseq validators sign" with this file${incoming}.`)
 }
 
 async function sign(path: string, { home, node, yes }: SignOptions, context: Context): Promise<void> {

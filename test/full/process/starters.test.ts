@@ -29,9 +29,8 @@ async function started(context: TestContext, words: readonly string[], env: Node
     },
   )
   await child.waitForOutput(/"ready"/)
-  // A node writes this file after it has begun to answer.
   const pidFile = join(output, 'node0', 'node.pid')
-  const node = await waitFor('the node has written its pid', () => Number(readFileSync(pidFile, 'utf8')))
+  const node = Number(readFileSync(pidFile, 'utf8'))
   return { child: child.process, ended: child.ended, node, address: `http://127.0.0.1:${port}` }
 }
 

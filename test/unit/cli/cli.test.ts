@@ -227,6 +227,10 @@ test('operators make a network out of their records', async () => {
   assert.match(readFileSync(join(scratch, 'b', 'config.yaml'), 'utf8'), /^http: 127\.0\.0\.1:8099$/m)
   const follower = await run(['init', '--home', join(scratch, 'c'), '--genesis', genesisFile])
   assert.match(follower.out, /follows the chain without voting/)
+  await run(['keys', '--home', join(scratch, 'restored')])
+  const restored = await run(['init', '--home', join(scratch, 'restored'), '--genesis', genesisFile])
+  assert.match(restored.out, /not a genesis validator; it votes if/)
+  assert.doesNotMatch(restored.out + restored.err, /without voting|not vote/)
   assert.ok(follower.out.includes(`The genesis hash is ${genesisHash}`))
   await assertWrongUsage(
     ['init', '--home', join(scratch, 'c'), '--genesis', genesisFile],

@@ -77,7 +77,14 @@ describe('a request', () => {
     assert.match(err, /^leaves +person 0 \(validator 0\), power 1 to 0, voting key [0-9a-f]{64}, node /m)
     assert.match(err, /^joins +person 4 \(validator 4\), power 1, /m)
     assert.match(err, /^after +4 validators with power 4; power 3 decides, and power 1 may fail$/m)
+    assert.match(err, /validators ready/)
     request = saved('change.json', out)
+  })
+
+  test('asks nobody to run "validators ready" if no validator joins', async () => {
+    const { err } = await run(['validators', 'propose', '--power', 'person 0=2'])
+    assert.match(err, /validators sign/)
+    assert.doesNotMatch(err, /validators ready/)
   })
 
   test('waits for a node that is still connecting or catching up, but not for one that has forked', async (t) => {

@@ -1,6 +1,6 @@
 // Nodes of `devnet` as child processes: starts them, keeps their logs, reports unexpected ends, and stops them all.
 import { type ChildProcess, spawn } from 'node:child_process'
-import { createWriteStream, type WriteStream } from 'node:fs'
+import { createWriteStream, existsSync, readFileSync, type WriteStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { environmentNameOf, optionKeys, optionOf } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'
@@ -44,6 +44,14 @@ export class ChildNodes {
   /** The running nodes. */
   get nodes(): readonly TestnetNode[] {
     return this.#children.map(({ node }) => node)
+  }
+
+  /** Whether every running node has written its `node.pid`, the last step of its start. A killed node leaves a stale one. */
+  get haveStarted(): boolean {
+    return this.#children.every(({ node, process }) => {
+      const { processId } = homePaths(node.home)
+      return existsSync(processId) && Number(readFileSync(processId, 'utf8')) === process.pid
+    })
   }
 
   start(nodes: readonly TestnetNode[], env: Readonly<Record<string, string | undefined>>): void {
