@@ -16,15 +16,15 @@ export async function openAttesterFile(
   try {
     const stored = JSON.parse(await readFile(path, 'utf8')) as Record<string, unknown>
     const bytes = Buffer.from(String(stored.content), 'base64')
-    if (stored.genesisHash !== genesisHash) throw new Error('it is of another chain')
-    if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is damaged')
+    if (stored.genesisHash !== genesisHash) throw new Error('it belongs to another chain')
+    if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is corrupted')
     const decoded = decodeCardsAndLists(bytes, Number.POSITIVE_INFINITY)
     if (!decoded.ok) throw new Error(decoded.reason)
     known = decoded.value
   } catch (error) {
     const { code, message: reason } = error as NodeJS.ErrnoException
     if (code !== 'ENOENT')
-      log.warn({ path, reason }, 'the lists of attesters cannot be read: asks other nodes for them')
+      log.warn({ path, reason }, 'cannot read the attester lists; requesting them from peers')
   }
   return {
     known,

@@ -63,12 +63,12 @@ export class ClockWatch {
     if (aheadMs !== undefined && Math.abs(aheadMs) > clockMaxMs) {
       const code = aheadMs > 0 ? 'clock-ahead' : 'clock-behind'
       const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`
-      const reason = `this machine's clock is ${off} the clocks of the other validators; set it by NTP`
+      const reason = `the local clock is ${off} the other validators' clocks; synchronize it with NTP`
       return { code, reason }
     }
     const behindMs = blockTime - this.#clocks.nowMs()
     if (behindMs <= clockMaxMs) return undefined
-    const reason = `this machine's clock is ${durationText(behindMs)} behind the time of the last block; set it by NTP, or, if it is right, tell the validators that their clocks are or were ahead`
+    const reason = `the local clock is ${durationText(behindMs)} behind the latest block time; synchronize it with NTP, or, if it is correct, notify the validators that their clocks are or were ahead`
     return { code: 'clock-behind', reason }
   }
 }

@@ -20,7 +20,7 @@ export function networkHandlerOf(options: {
   const { sets, store, peerFile, log, clocks } = options
   const replica = () => {
     const known = options.replica()
-    if (known === undefined) throw new Error('the network called before the replica was there')
+    if (known === undefined) throw new Error('the network called the replica before it was created')
     return known
   }
   const take = (frames: readonly VerifiedFrame[], from: PeerId) => {

@@ -137,7 +137,7 @@ class Node implements RunningNode {
     const failure = error instanceof Error ? error : new Error(String(error))
     const { core, head } = this.#replica ?? {}
     const state = { height: core?.context.height, view: core?.view, finalHeight: head?.state.height }
-    this.#options.log.error({ error: failure, ...state }, `the node stops: ${failure.message}`)
+    this.#options.log.error({ error: failure, ...state }, `shutting down: ${failure.message}`)
     void this.#parts.stop(failure)
   }
 }

@@ -43,7 +43,7 @@ export class Parts {
     await Promise.race([starting, this.stopped])
     if (!this.isStopping) return
     // It may have been stopped before it had started, so it is stopped again.
-    starting.then(stop).catch((error: unknown) => this.#log.debug({ error }, 'a part did not start'))
+    starting.then(stop).catch((error: unknown) => this.#log.debug({ error }, 'a component failed to start'))
     this.assertWanted()
   }
 
@@ -55,14 +55,14 @@ export class Parts {
       if (!this.isStopping) throw error
     })
     if (!this.isStopping) return
-    starting.catch((error: unknown) => this.#log.debug({ error }, 'the start was given up'))
+    starting.catch((error: unknown) => this.#log.debug({ error }, 'startup was aborted'))
     this.assertWanted()
   }
 
   /** @throws the reason of the stop, once the node has to stop. */
   assertWanted(): void {
     if (this.isStopping)
-      throw this.#reason ?? new DOMException('the node was stopped while it started', 'AbortError')
+      throw this.#reason ?? new DOMException('the node was stopped during startup', 'AbortError')
   }
 
   /** Stops all parts. @param reason if the node stops by itself. */
@@ -75,7 +75,10 @@ export class Parts {
   async #stop(): Promise<void> {
     const late = Promise.withResolvers<void>()
     const timer = setTimeout(() => {
-      this.#log.warn({ afterMs: stopTimeoutMs }, 'a part did not stop in time; the next start recovers')
+      this.#log.warn(
+        { afterMs: stopTimeoutMs },
+        'a component did not stop in time; the node will recover on the next start',
+      )
       late.resolve()
     }, stopTimeoutMs)
     await Promise.race([this.#stopAll(), late.promise])
@@ -93,7 +96,7 @@ export class Parts {
     try {
       await stop()
     } catch (error) {
-      this.#log.warn({ error }, 'a part did not stop cleanly')
+      this.#log.warn({ error }, 'a component did not stop cleanly')
     }
   }
 }

@@ -77,7 +77,7 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     corsOrigins,
     maxConnections: shares().small,
-    onFailure: (error, method) => log.error({ error, method }, 'a call of the blob API failed'),
+    onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
   })
   return { httpAddress, internalHttpAddress, blobApiAddress: await listen(blobApi, blobs, 'small') }
 }

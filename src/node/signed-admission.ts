@@ -31,20 +31,18 @@ export function takeSigned(
 ): SignedOutcome {
   const { genesis, sets, verifier, finalHeight, take } = options
   const index = sets.placeOf(signed.validator)
-  if (index === undefined) return rejected('the key is no validator’s')
+  if (index === undefined) return rejected('the key does not belong to a validator')
   const frame = frameOf(genesis, kind, { ...signed, index })
   if (typeof frame === 'string') return rejected(frame)
   const height = heightOf(frame)
-  if (height <= finalHeight) return rejected(`height ${height} is final already`)
+  if (height <= finalHeight) return rejected(`height ${height} is already final`)
   if (height > finalHeight + heightsAhead)
-    return rejected(`height ${height} is too far ahead: ${finalHeight} is final here`)
+    return rejected(`height ${height} is too far ahead of this node's final height ${finalHeight}`)
   const verified = verifier.verifyFrame(frame)
   if (!verified.ok) {
     const { rejected: why, detail } = verified
     return rejected(
-      why === 'bad-signature'
-        ? 'the signature does not hold for these bytes, this key and this chain'
-        : detail,
+      why === 'bad-signature' ? 'the signature is invalid for these bytes, this key and this chain' : detail,
     )
   }
   take(verified.value)

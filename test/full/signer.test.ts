@@ -49,7 +49,10 @@ test('a node signs through a signer on another machine, which may freeze, die an
   // Nobody else may open the record meanwhile.
   process.env.DISEQ_PASSPHRASE = secret.DISEQ_PASSPHRASE
   defer(t, () => delete process.env.DISEQ_PASSPHRASE)
-  await assert.rejects(new SignerProcess(t, owner.home).start([], secret), /a signer of .* runs already/)
+  await assert.rejects(
+    new SignerProcess(t, owner.home).start([], secret),
+    /a signer for .* is already running/,
+  )
   await assert.rejects(
     new SignerProcess(t, owner.home).start(['--socket', `${owner.home}/other`], secret),
     /another diseq process signs with/,

@@ -26,7 +26,7 @@ async function awayBy(node: NodeProcess): Promise<Record<'status' | 'list' | 'me
     new RegExp(`^diseq_network_validator_connected\\{validator="\\d+ ${name}"\\} 0$`, 'm').test(text)
   return {
     status: present.map(({ name }) => name).filter((name) => saysAway(health.sentence, name)),
-    list: present.filter(({ signing }) => signing.reason.startsWith('away for')).map(({ name }) => name),
+    list: present.filter(({ signing }) => signing.reason.startsWith('offline for')).map(({ name }) => name),
     metrics: present.map(({ name }) => name).filter(isConnected),
   }
 }
@@ -65,5 +65,5 @@ test('all views agree on who is away when validators are killed, move and leave'
   await last.stop()
   await agreeOn([])
   const { health } = await first.json<Status>('/v1/status')
-  assert.match(health.sentence, /All validators are here, and none may fail\.$/)
+  assert.match(health.sentence, /All validators online; one failure halts the chain\.$/)
 })

@@ -88,7 +88,7 @@ test('a validator signs again once its operator has put back the undamaged recor
     faults: [{ kind: 'flipped-record-byte', node: 0, atMs: 3_000, forMs: 1_000 }],
     submissions: [sent(1_000, 1), sent(8_000, 1)],
   })
-  assert.doesNotMatch(trace.findLast((line) => line.includes('node 0 is up')) ?? '', /signs nothing/)
+  assert.doesNotMatch(trace.findLast((line) => line.includes('node 0 is up')) ?? '', /not signing/)
 })
 
 test('an old record is detected, or not injected if a power loss took the last signing number (D3)', async () => {

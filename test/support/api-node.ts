@@ -56,7 +56,7 @@ export class FakeNode implements ApiPorts {
   refusal: SubmitRefusal | undefined
   outcome: SignedOutcome = { kind: 'accepted' }
   ready: Readiness = { isReady: true }
-  signing: SigningView = { isSigning: true, code: 'signing', reason: 'signs' }
+  signing: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
   warnings: WarningView[] = []
   root: StateRootView = { hash: null, left: null, right: null }
   /** Proofs of the trie's keys (hex), and of pending messages. */
@@ -304,7 +304,7 @@ export class FakeNode implements ApiPorts {
   }
 
   validators() {
-    const signing = { isSigning: true, code: 'signing', reason: 'signs' } as const
+    const signing = { isSigning: true, code: 'signing', reason: 'signing' } as const
     const activity = { signing, missedVotes: 0, lastSignedHeight: null }
     return {
       faultModel: 'byzantine',
@@ -388,7 +388,7 @@ export class FakeNode implements ApiPorts {
       view: 0,
       peerCount: 1,
       startedAt: genesisTime,
-      health: { state: 'well' as const, sentence: 'All validators are here.' },
+      health: { state: 'well' as const, sentence: 'All validators online.' },
       alarms: [],
       faultModel: 'byzantine' as const,
       rules: 1,

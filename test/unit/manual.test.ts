@@ -12,10 +12,7 @@ test('output is that of the page but for ids, times, sizes and heights', () => {
     [`${id} 1 0`, `${other} 27 3`],
     ['final by node0 after 23 ms', 'final by   node0 after 1.2 s'],
     ['voting key 46a51e455dcc18ac…', `voting key ${other}`],
-    [
-      'Blocks are final after 41 ms. All are here.',
-      'Nothing waits. The last block was 1.5 s ago. All are here.',
-    ],
+    ['Finality 41 ms. All are here.', 'Idle. Last block 1.5 s ago. All are here.'],
     ['{"id":1,"result":…', '{"id":1,"result":{"height":"2"}}'],
     ['18:40:26.292  1 block', '09:00:00.001  12 blocks'],
   ]

@@ -14,7 +14,7 @@ type Row = readonly [string, string]
 const timeoutMs = 10_000
 
 export function addStatusCommand(program: Command, context: Context): void {
-  addHomeOfNode(newCommand(program, 'status', 'say how the network is, and show the state of a node'))
+  addHomeOfNode(newCommand(program, 'status', 'show the health of the network and the status of a node'))
     .addOption(nodeOption())
     .action((options: Options) => printStatus(options, context))
 }
@@ -31,7 +31,7 @@ async function printStatus({ node, json }: Options, { terminal }: Context): Prom
 
 /** How the network is, then each alarm with its remedy. Nodes of earlier versions tell neither. */
 export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly string[] {
-  const problems = alarms.map(({ name, problem, remedy }) => `${name}: ${problem}\n  To do: ${remedy}`)
+  const problems = alarms.map(({ name, problem, remedy }) => `${name}: ${problem}\n  Action: ${remedy}`)
   return health === undefined
     ? []
     : [health.sentence, ...problems, ''].map((line) => line.split('\n').map(formatText).join('\n'))
@@ -40,9 +40,9 @@ export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly strin
 /** Labels and values for people. */
 export function rowsOf(status: NodeStatus): Row[] {
   const { validator, signing, membership, warnings = [], finalHeight, firstHeight = 1, synchrony } = status
-  const role = validator === null ? 'follows, without voting' : `validator ${validator}`
+  const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
   const ready = status.isReady ? 'ready' : `not ready: ${status.reason ?? 'starting'}`
-  const blockTime = finalHeight === 0 ? 'no block yet' : formatTime(status.finalBlockTime)
+  const blockTime = finalHeight === 0 ? 'no blocks yet' : formatTime(status.finalBlockTime)
   return [
     ['node', `${role}, version ${status.version}, ${ready}`],
     ...rowIf(validator !== null && signing !== undefined, 'voting key', signing?.reason),
@@ -50,7 +50,7 @@ export function rowsOf(status: NodeStatus): Row[] {
     ...warnings.map(({ reason }): Row => ['warning', reason]),
     ...(synchrony === undefined ? [] : [['delays', delaysText(synchrony)] as const]),
     ['final height', `${finalHeight} (${blockTime})`],
-    ...rowIf(firstHeight !== 1, 'first block', `${firstHeight}; older ones are on other nodes`),
+    ...rowIf(firstHeight !== 1, 'first block', `${firstHeight}; earlier blocks are not stored on this node`),
     ['next height', `${status.height}, view ${status.view}`],
     ['pool', `${status.pool.messageCount} messages, ${formatBytes(status.pool.sizeBytes)}`],
     ['peers', String(status.peerCount)],
@@ -74,7 +74,6 @@ function rulesText({ faultModel, rules, eraBlocks = 0 }: NodeStatus): string {
 
 function delaysText(delays: NonNullable<NodeStatus['synchrony']>): string {
   const { deltaMs, longestDelayMs, longestPauseMs, reachedPower, timesAway } = delays
-  const away =
-    timesAway === 0 ? '' : `; took itself for away ${timesAway === 1 ? 'once' : `${timesAway} times`}`
-  return `at most ${longestDelayMs} ms to a validator and back, of ${deltaMs} ms allowed; reaches power ${reachedPower}; own pauses up to ${longestPauseMs} ms${away}`
+  const away = timesAway === 0 ? '' : `; paused voting ${timesAway === 1 ? 'once' : `${timesAway} times`}`
+  return `max round trip to a validator ${longestDelayMs} ms (bound ${deltaMs} ms); reachable voting power ${reachedPower}; longest local pause ${longestPauseMs} ms${away}`
 }

@@ -11,18 +11,19 @@ import type { Checkpoint } from '../../types/index.ts'
 export function readCheckpoint(path: string, genesisText: string): Checkpoint {
   const wrong = (reason: string) => new HomeError('wrong-file', `${path}: ${reason}`)
   const trust = trustGenesis(genesisText)
-  if (!trust.ok) throw wrong(`the genesis beside it cannot be read: ${trust.reason}`)
+  if (!trust.ok) throw wrong(`cannot read the genesis file next to it: ${trust.reason}`)
   const verdict = trustCheckpoint({ trust: trust.value, checkpoint: readSentFile(path, 'checkpoint') })
   if (!verdict.ok) {
     const reason =
-      verdict.reason === 'other-chain' ? 'this checkpoint is of another chain' : 'this is no checkpoint'
+      verdict.reason === 'other-chain' ? 'this checkpoint belongs to another chain' : 'not a valid checkpoint'
     throw wrong(`${reason}: ${verdict.detail ?? verdict.reason}`)
   }
   const { checkpoint, sets, genesis } = verdict.trust
   const [first] = sets
-  if (checkpoint === undefined || first === undefined) throw new Error('a checkpoint without a block')
+  if (checkpoint === undefined || first === undefined) throw new Error('the checkpoint has no block')
   const { height, id } = checkpoint
-  if (height === 0 && id !== (genesis.hash as string)) throw wrong('block 0 has the genesis hash as its id')
+  if (height === 0 && id !== (genesis.hash as string))
+    throw wrong('the id of block 0 must be the genesis hash')
   return { height, blockId: id, from: first.from, set: first.set }
 }
 
@@ -39,6 +40,6 @@ export function checkpointOf(
   if (own === undefined || own === blockId) return checkpoint
   throw new HomeError(
     'contradiction',
-    `${path}: it names block ${blockId} at height ${height}, and the chain in this home has ${own}; ask somebody you know which is right, and remove this file or the folder "database"`,
+    `${path}: the checkpoint has block ${blockId} at height ${height}, but the local chain has ${own}; confirm the correct block with a trusted operator, then remove this file or the "database" directory`,
   )
 }

@@ -13,7 +13,7 @@ export class JoinedEra extends Error {
   readonly code = 'joined-era'
 
   constructor(height: Height) {
-    super(`goes on from block ${height}, the last one before the newest era`)
+    super(`state sync: resuming from block ${height}, the last before the latest era`)
     this.name = 'JoinedEra'
   }
 }

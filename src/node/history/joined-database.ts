@@ -38,7 +38,7 @@ export async function takeJoinedDatabase({
   if (existsSync(joiningDatabase)) {
     await rename(joiningDatabase, database)
     await syncDirectory(dirname(database))
-    log.info({}, 'took the database that begins at the newest era')
+    log.info({}, 'state sync: switched to the database that starts at the latest era')
   }
   await rm(leftDatabase, { recursive: true, force: true })
 }

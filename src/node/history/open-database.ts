@@ -44,14 +44,17 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   onOpen(() => level.close())
   if (level.droppedBytes > 0) {
     const about = { path: paths.database, bytes: level.droppedBytes }
-    log.warn(about, 'the last writes to the database were damaged and are lost; peers have the blocks')
+    log.warn(
+      about,
+      'discarded corrupted writes at the end of the database; the blocks will be fetched from peers',
+    )
   }
   const database = timedStore(level, onWrite)
   const store = await ChainStore.open({
     store: database,
     genesis,
     onMigration: ({ from, name }) =>
-      log.info({ format: from + 1, name }, 'bringing the database to a new format, which may take minutes'),
+      log.info({ format: from + 1, name }, 'migrating the database to a new format; this may take minutes'),
   })
   // The next start makes a new database of its blocks.
   store.onLost = onFailure
@@ -59,7 +62,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   if (old !== undefined) onOpen(() => old.close())
   const peerFile = new PeerFile(paths.peers)
   await movePeers(database, peerFile).catch((error: unknown) =>
-    log.warn({ error }, 'the list of known peers could not be moved to its file'),
+    log.warn({ error }, 'could not migrate the known peers to their own file'),
   )
   return { store, old, peerFile }
 }
@@ -72,6 +75,6 @@ function demandDisk(home: string, paths: HomePaths): void {
   if (database === link || [database, damagedDatabase, joiningDatabase].some(existsSync)) return
   throw new StorageError(
     'open-failed',
-    `${link}: this link leads to ${database}, and nothing is there; mount its disk, or make that folder for a new database`,
+    `${link}: the symlink target ${database} does not exist; mount its disk, or create that directory for a new database`,
   )
 }

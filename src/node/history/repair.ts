@@ -36,31 +36,34 @@ export async function prepareRepair({
   const pages = pagesDirectory(paths.database)
   // By the sentence, because errors of the trie's thread come as text.
   if (/\btrie page \d+/.test(message) && (await readdir(pages).catch(() => [])).length > 0) {
-    log.warn({ reason: message }, 'pages of the trie are damaged; they are made again from the blocks')
+    log.warn({ reason: message }, 'trie pages are corrupted; rebuilding them from the blocks')
     await rm(pages, { recursive: true })
     return true
   }
   if (existsSync(paths.damagedDatabase)) {
     const about = { reason: message, path: paths.damagedDatabase }
-    log.error(about, 'the database is damaged again while it is being repaired: is the disk failing?')
+    log.error(about, 'the database was corrupted again during repair; the disk may be failing')
     return false
   }
   const [neededBytes, { bavail, bsize }] = [await sizeOf(paths.database), await statfs(paths.database)]
   if (neededBytes > bavail * bsize) {
     const about = { reason: message, neededBytes, freeBytes: bavail * bsize }
-    log.error(about, 'the database is damaged, and the disk has no room to repair it')
+    log.error(about, 'the database is corrupted, and there is not enough disk space to repair it')
     return false
   }
   try {
     await rename(paths.database, paths.damagedDatabase)
   } catch (error) {
     const about = { reason: message, path: paths.database, cause: (error as Error).message }
-    log.error(about, 'the database is damaged, and cannot be put aside; no disk may be mounted at its folder')
+    log.error(
+      about,
+      'the database is corrupted and cannot be moved aside; its directory must not be a mount point',
+    )
     return false
   }
   log.warn(
     { reason: message, path: paths.damagedDatabase },
-    'the database is damaged; a new one is made of its blocks, and peers send those that cannot be read',
+    'the database is corrupted; rebuilding it from its readable blocks and fetching the rest from peers',
   )
   return true
 }
@@ -79,12 +82,12 @@ export async function openOldDatabase(options: {
   // A database of which nothing can be read may have known of signatures.
   await store.noteSigningNumber(old?.signingNumber ?? 1)
   if (old === undefined) {
-    log.warn({ path }, 'nothing of the damaged database can be read; peers send the chain')
+    log.warn({ path }, 'the corrupted database is unreadable; syncing the chain from peers')
     await rm(path, { recursive: true, force: true })
     return undefined
   }
   const batches = await old.carryOver(store)
-  log.info({ blocks: old.tipHeight, batches }, 'reads the blocks of the damaged database')
+  log.info({ blocks: old.tipHeight, batches }, 'recovering blocks from the corrupted database')
   return old
 }
 
@@ -95,8 +98,8 @@ export function endRepairWhenDone(
 ): void {
   const finish = () => {
     old.remove().then(
-      () => log.info({ height: old.tipHeight }, 'the database is repaired'),
-      (error: unknown) => log.warn({ error }, 'the damaged database could not be removed; delete it'),
+      () => log.info({ height: old.tipHeight }, 'database repaired'),
+      (error: unknown) => log.warn({ error }, 'could not remove the corrupted database; delete it manually'),
     )
   }
   if (replica.head.state.height >= old.tipHeight) {

@@ -38,45 +38,53 @@ function makerOf(registry: Registry) {
 function nodeInstruments({ gauge, counter }: Make) {
   return {
     // The node
-    info: gauge('diseq_node_info', 'Always 1; the labels say what runs', [
+    info: gauge('diseq_node_info', 'Always 1; the labels identify the build and the node', [
       'version',
       'chain',
       'peer',
       'validator',
     ]),
-    isReady: gauge('diseq_node_ready', '1 where /health/ready says so'),
-    isSigning: gauge('diseq_node_signing', '1 where this node votes: a validator whose record is in order'),
+    isReady: gauge('diseq_node_ready', '1 if /health/ready reports ready'),
+    isSigning: gauge('diseq_node_signing', '1 if this node is a validator that is able to sign'),
     keyUsedElsewhere: gauge(
       'diseq_node_key_used_elsewhere',
-      "1 where it stopped signing, since another process signs with its validator's key",
+      "1 if signing has stopped because another process is using this validator's key",
     ),
     clockAhead: gauge(
       'diseq_node_clock_ahead_seconds',
-      "How far its clock is ahead of the other validators'; below 0: behind; 0 too while there is nothing to tell by",
+      "Offset of the local clock from the other validators' (positive if ahead); 0 if unknown",
     ),
-    warning: gauge('diseq_node_warning', '1 where /v1/status has this warning', ['code']),
+    warning: gauge('diseq_node_warning', '1 if /v1/status reports this warning', ['code']),
 
     // Delays, only in the synchronous model
     delayBound: gauge(
       'diseq_delay_bound_seconds',
-      'The longest delay that genesis allows; 0 in the other models',
+      'Delay bound from the genesis file; 0 unless the fault model is synchronous',
     ),
-    delay: gauge('diseq_delay_longest_seconds', 'Longest round trip of a small frame in ten minutes', [
-      'validator',
-    ]),
+    delay: gauge(
+      'diseq_delay_longest_seconds',
+      'Longest round trip of a small frame in the last ten minutes',
+      ['validator'],
+    ),
     reachedPower: gauge(
       'diseq_delay_reached_power',
-      'Power that answers within the bound, this validator included',
+      'Voting power that responds within the delay bound, including this validator',
     ),
     pause: gauge(
       'diseq_delay_longest_pause_seconds',
-      'Longest time in ten minutes for which this node stood still',
+      'Longest pause of this process in the last ten minutes',
     ),
-    timesAway: counter('diseq_delay_times_away_total', 'How often this validator took itself for away'),
-    slowHeights: counter('diseq_delay_slow_heights_total', 'Heights that had to wait for twice the bound'),
+    timesAway: counter(
+      'diseq_delay_times_away_total',
+      'Times this validator paused voting after a stall or loss of connectivity',
+    ),
+    slowHeights: counter(
+      'diseq_delay_slow_heights_total',
+      'Heights that had to wait for twice the delay bound',
+    ),
     isForked: gauge(
       'diseq_chain_forked',
-      '1 where two blocks of one height are final and the operator has to choose',
+      '1 if two blocks are final at one height and the operator must resolve the fork',
     ),
   }
 }
@@ -84,100 +92,103 @@ function nodeInstruments({ gauge, counter }: Make) {
 function chainInstruments({ gauge, counter, histogram }: Make) {
   return {
     // The chain
-    finalHeight: gauge('diseq_chain_final_height', 'Height of the last final block'),
+    finalHeight: gauge('diseq_chain_final_height', 'Height of the latest final block'),
     bestKnownHeight: gauge(
       'diseq_chain_best_known_height',
-      'The highest height that validators say is final, more than may lie',
+      'Highest final height reported by more than the tolerated faulty voting power',
     ),
-    finalBlockTime: gauge('diseq_chain_final_block_time_seconds', 'Time of the last final block (Unix)'),
-    blocks: counter('diseq_chain_blocks_total', 'Blocks made final here: by voting, or by asking peers', [
+    finalBlockTime: gauge('diseq_chain_final_block_time_seconds', 'Unix timestamp of the latest final block'),
+    blocks: counter('diseq_chain_blocks_total', 'Blocks finalized on this node, by voting or by sync', [
       'way',
     ]),
-    messages: counter('diseq_chain_messages_total', 'Messages in those blocks'),
-    batches: counter('diseq_chain_batches_total', 'Batches in those blocks'),
-    batchBytes: counter('diseq_chain_batch_bytes_total', 'Bytes of those batches'),
+    messages: counter('diseq_chain_messages_total', 'Messages in finalized blocks'),
+    batches: counter('diseq_chain_batches_total', 'Batches in finalized blocks'),
+    batchBytes: counter('diseq_chain_batch_bytes_total', 'Bytes of batches in finalized blocks'),
     dropped: counter(
       'diseq_chain_dropped_messages_total',
-      'Accepted messages that can no longer be in the chain',
+      'Accepted messages that can no longer be included in the chain',
       ['state'],
     ),
     finality: histogram(
       'diseq_batch_finality_seconds',
-      'From the reception of a batch by this validator to its block on disk',
+      'Time from this validator receiving a batch until its block is on disk',
     ),
 
     // Consensus
-    height: gauge('diseq_consensus_height', 'Height under way'),
-    view: gauge('diseq_consensus_view', 'View under way; 0 unless leaders fail'),
-    views: counter(
-      'diseq_consensus_views_total',
-      'Views of the blocks made final: those that made them, and failed ones',
-      ['outcome'],
-    ),
-    timeouts: counter(
-      'diseq_consensus_timeouts_total',
-      'Timers that ran out: of a view, or of its finalization',
-      ['timer'],
-    ),
+    height: gauge('diseq_consensus_height', 'Current consensus height'),
+    view: gauge('diseq_consensus_view', 'Current view; 0 unless a leader has failed'),
+    views: counter('diseq_consensus_views_total', 'Successful and failed views of finalized blocks', [
+      'outcome',
+    ]),
+    timeouts: counter('diseq_consensus_timeouts_total', 'View and finalization timeouts', ['timer']),
     phase: histogram(
       'diseq_consensus_phase_seconds',
-      'Time of each phase of a height',
+      'Duration of each consensus phase',
       ['phase'],
       fineMilliseconds,
     ),
-    ownVotes: counter('diseq_consensus_signed_total', 'What this validator wanted to sign', ['kind']),
+    ownVotes: counter('diseq_consensus_signed_total', 'Signing attempts by this validator', ['kind']),
     signaturesRefused: counter(
       'diseq_consensus_signatures_refused_total',
-      'What its signing record refused to sign',
+      'Signing attempts rejected by the signing record (double-sign protection)',
     ),
     missedCommitments: counter(
       'diseq_consensus_missed_commitments_total',
-      "Blocks without this validator's pool commitment: it was down, slow or cut off",
+      "Blocks without this validator's pool commitment, because it was offline, slow or partitioned",
       ['validator'],
     ),
     missedVotes: counter(
       'diseq_consensus_missed_votes_total',
-      "Finalizations, as this node holds them, without this validator's vote; a quorum is enough, so some is normal",
+      "Locally stored finalizations without this validator's vote; some are normal, since a quorum suffices",
       ['validator'],
     ),
-    convicted: gauge('diseq_consensus_evidence_validators', 'Validators that were caught signing twice'),
+    convicted: gauge('diseq_consensus_evidence_validators', 'Validators with evidence of double-signing'),
   }
 }
 
 function poolInstruments({ gauge, counter }: Make) {
   return {
     // The pool
-    poolBatches: gauge('diseq_pool_batches', 'Batches that wait'),
-    poolMessages: gauge('diseq_pool_messages', 'Messages that wait'),
-    poolBytes: gauge('diseq_pool_size_bytes', 'Bytes of what waits'),
-    poolMaxBytes: gauge('diseq_pool_limit_bytes', 'The bound of it: what exceeds it is answered 503'),
+    poolBatches: gauge('diseq_pool_batches', 'Pending batches'),
+    poolMessages: gauge('diseq_pool_messages', 'Pending messages'),
+    poolBytes: gauge('diseq_pool_size_bytes', 'Size of the pool in bytes'),
+    poolMaxBytes: gauge(
+      'diseq_pool_limit_bytes',
+      'Pool capacity in bytes; submissions beyond it receive 503',
+    ),
     poolOldest: gauge(
       'diseq_pool_oldest_age_seconds',
-      'Age of the oldest batch that waits; 0 where none does',
+      'Age of the oldest pending batch; 0 if the pool is empty',
     ),
-    poolRefused: counter('diseq_pool_refused_total', 'Batches that the pool did not take', ['reason']),
-    batchesWanted: gauge('diseq_pool_batches_wanted', 'Batches that are being asked for'),
-    batchesDropped: counter('diseq_pool_batches_dropped_total', 'Batches dropped at the door, under load'),
+    poolRefused: counter('diseq_pool_refused_total', 'Batches rejected by the pool', ['reason']),
+    batchesWanted: gauge('diseq_pool_batches_wanted', 'Batches being fetched from peers'),
+    batchesDropped: counter('diseq_pool_batches_dropped_total', 'Batches dropped at admission to shed load'),
 
     // Peers
     peers: gauge('diseq_network_peers', 'Connected peers', ['kind']),
     connectedPower: gauge(
       'diseq_network_connected_power',
-      'Voting power of the connected validators and this one',
+      'Voting power of the connected validators, including this one',
     ),
-    quorumPower: gauge('diseq_network_quorum_power', 'Power that decides'),
-    validatorConnected: gauge('diseq_network_validator_connected', '1 where connected', ['validator']),
-    validatorScore: gauge('diseq_network_validator_score', 'Gossip score; below 0 is bad', ['validator']),
-    validatorLatency: gauge('diseq_network_validator_latency_seconds', 'Round trip', ['validator']),
+    quorumPower: gauge('diseq_network_quorum_power', 'Voting power required for a quorum'),
+    validatorConnected: gauge('diseq_network_validator_connected', '1 if the validator is connected', [
+      'validator',
+    ]),
+    validatorScore: gauge(
+      'diseq_network_validator_score',
+      'Gossip score; negative scores indicate misbehavior',
+      ['validator'],
+    ),
+    validatorLatency: gauge('diseq_network_validator_latency_seconds', 'Round-trip time', ['validator']),
     lowestScore: gauge(
       'diseq_network_lowest_score',
-      'Gossip score of the worst connected peer; 0 where there is none',
+      'Lowest gossip score among connected peers; 0 without peers',
     ),
-    invalid: gauge('diseq_network_invalid_frames', 'What connected peers sent that could not be valid'),
-    gossipQueue: gauge('diseq_network_gossip_queue_bytes', 'Bytes that wait to be sent by gossip'),
+    invalid: gauge('diseq_network_invalid_frames', 'Invalid data received from connected peers'),
+    gossipQueue: gauge('diseq_network_gossip_queue_bytes', 'Bytes queued for gossip'),
     signaturesVerified: counter(
       'diseq_network_signatures_verified_total',
-      'Signatures of frames and blocks that were checked',
+      'Frame and block signatures verified',
     ),
     network: Object.fromEntries(
       Object.entries(networkFamilies).map(([name, { help, labels }]) => [
@@ -191,34 +202,32 @@ function poolInstruments({ gauge, counter }: Make) {
 function machineInstruments({ gauge, counter, histogram }: Make) {
   return {
     // Sync
-    behind: gauge('diseq_sync_blocks_behind', 'Final blocks that peers have and this node has not'),
+    behind: gauge('diseq_sync_blocks_behind', 'Number of final blocks by which this node lags its peers'),
 
     // The disk
     write: histogram(
       'diseq_storage_write_seconds',
-      'Time of a write; synced ones are on disk when they end',
+      'Write duration, including fsync for synced writes',
       ['file', 'sync'],
       fineMilliseconds,
     ),
     databaseBytes: gauge('diseq_storage_database_size_bytes', 'Size of the database on disk'),
-    freeBytes: gauge('diseq_storage_free_bytes', "Free space on the disk of the node's home"),
+    freeBytes: gauge('diseq_storage_free_bytes', "Free space on the disk that holds the node's home"),
     daysLeft: gauge(
       'diseq_storage_days_left',
-      'Days until that disk is full at the present rate; infinite while its free space does not fall',
+      'Days until the disk is full at the current rate; infinite while free space is not shrinking',
     ),
 
     // HTTP
-    requests: counter('diseq_http_requests_total', 'Requests that were answered', [
-      'method',
+    requests: counter('diseq_http_requests_total', 'HTTP requests served', ['method', 'route', 'status']),
+    requestTime: histogram('diseq_http_request_seconds', 'HTTP request duration, excluding streams', [
       'route',
-      'status',
     ]),
-    requestTime: histogram('diseq_http_request_seconds', 'Time of requests, streams left out', ['route']),
-    streamReaders: gauge('diseq_http_stream_readers', 'Clients that follow the stream'),
-    streamBuffered: gauge('diseq_http_stream_buffered_bytes', 'Bytes of events that their connections hold'),
+    streamReaders: gauge('diseq_http_stream_readers', 'Connected stream clients'),
+    streamBuffered: gauge('diseq_http_stream_buffered_bytes', 'Bytes of events buffered for stream clients'),
     streamLetGo: counter(
       'diseq_http_stream_let_go_total',
-      'Clients that were let go because they took nothing',
+      'Stream clients disconnected because they stopped reading',
     ),
   }
 }

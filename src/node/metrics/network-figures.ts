@@ -11,22 +11,22 @@ interface Figure {
 export const networkFamilies = {
   diseq_network_frames_total: {
     labels: ['direction', 'kind'],
-    help: 'Frames (votes, batches, …) that were sent, or came in and were verified',
+    help: 'Frames (votes, batches, …) sent, or received and verified',
   },
   diseq_network_frames_refused_total: {
     labels: ['verdict', 'reason'],
-    help: 'Frames that came in and were ignored (harmless) or rejected (no honest node sends them)',
+    help: 'Inbound frames ignored (harmless) or rejected (never sent by an honest node)',
   },
   diseq_network_frames_dropped_total: {
     labels: ['reason'],
-    help: 'Frames that were not sent, for lack of room in a queue',
+    help: 'Outbound frames dropped because a queue was full',
   },
-  diseq_network_bytes_total: { labels: ['way'], help: 'Bytes of frames and replies, by the way they went' },
+  diseq_network_bytes_total: { labels: ['way'], help: 'Bytes of frames and replies, by path' },
   diseq_network_requests_total: {
     labels: ['event', 'protocol'],
-    help: 'Requests to peers (out, failed; invalid_reply: no honest peer gives it) and of peers (in, refused, unanswered; invalid: no honest peer sends it)',
+    help: 'Outbound requests (out, failed, invalid_reply) and inbound requests (in, refused, unanswered, invalid); honest peers never cause the invalid kinds',
   },
-  diseq_network_events_total: { labels: ['event'], help: 'All else that the network counts' },
+  diseq_network_events_total: { labels: ['event'], help: 'Other network events' },
 } as const
 
 export type NetworkFamily = keyof typeof networkFamilies

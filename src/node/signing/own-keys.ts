@@ -109,7 +109,7 @@ export async function openSigning(options: {
   else if (record.gap !== undefined) {
     log.warn(
       { path },
-      'the signing record may lack signatures: nothing is signed until others have told what they have of this validator',
+      "the signing record may be incomplete; signing is paused until peers report this validator's previous signatures",
     )
   }
   return { keys: own, attestingKey, signing: new Signing({ record, votingKey, sets, log }) }
@@ -119,6 +119,9 @@ export async function openSigning(options: {
 export function exportedElsewhere(home: string): HomeError {
   const why = 'its signing record was exported, so its key may be in use on another machine'
   const command = (name: string) => `"diseq signing ${name} --home ${home}"`
-  const goOn = `If a home that is gone for good has signed with the record, run ${command('start-over')}; if none has or ever will, run ${command('resume')}`
-  return new HomeError('exported', `${home}: ${why}; two nodes with one key convict the validator. ${goOn}`)
+  const goOn = `If the record was used by a home that is permanently lost, run ${command('start-over')}; if it never was and never will be used elsewhere, run ${command('resume')}`
+  return new HomeError(
+    'exported',
+    `${home}: ${why}; running two nodes with one key causes double-signing. ${goOn}`,
+  )
 }

@@ -30,7 +30,7 @@ export async function reachSigner(options: {
   if (genesis.faultModel === 'synchronous')
     throw new HomeError(
       'wrong-config',
-      'signer: validators of the synchronous fault model sign with the keys of their home, because a vote that comes late is not safe there',
+      "signer: the synchronous fault model does not support a remote signer, because late votes are unsafe; use the keys in the node's home",
     )
   const identity = tlsIdentityOf(keys.nodeSeed)
   const signer = new SignerClient({
@@ -46,10 +46,7 @@ export async function reachSigner(options: {
   const { votingKey, entries } = await signer.met
   // With a new database the node has to follow the chain first, to learn who joined.
   if (sets.placeOf(votingKey) === undefined)
-    log.warn(
-      { votingKey },
-      "the signer's key is no validator's as far as this node knows the chain: follows it",
-    )
+    log.warn({ votingKey }, "the signer's key is not in the known validator set; running as a follower")
   const { entriesMax } = decodingLimits(genesis)
   return {
     keys: { ...nodeKeysOf(basis), votingKey, proveVrf: (alpha) => signer.ask('prove', { alpha }) },
@@ -57,7 +54,7 @@ export async function reachSigner(options: {
       attestingKeyAt(signer).catch(({ message: reason }: Error) => {
         log.warn(
           { reason },
-          'votes, but does not attest: start the signer with --attest, and then this node again',
+          'voting but not attesting: start the signer with --attest, then restart this node',
         )
         return undefined
       }),
@@ -72,7 +69,7 @@ export async function reachSigner(options: {
       let timer: NodeJS.Timeout | undefined
       const renew = () => {
         timer = setTimeout(renew, sets.placeOf(votingKey) === undefined ? placeEveryMs : voucherEveryMs)
-        present().catch((error: unknown) => log.debug({ error }, 'got no voucher'))
+        present().catch((error: unknown) => log.debug({ error }, 'could not obtain a voucher'))
       }
       renew()
       return () => clearTimeout(timer)

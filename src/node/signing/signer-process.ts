@@ -70,8 +70,11 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
   const validator = genesis.validators.find((each) => each.votingKey === votingKey)
   // A validator that joined later is not in genesis, but has signed.
   if (validator === undefined ? !existsSync(paths.signingRecord) : validator.vrfKey !== vrf.publicKey) {
-    const reason = `${paths.keys}: these are no validator's keys of "${genesis.chainId}"`
-    throw new HomeError('wrong-keys', `${reason}; who joins signs with the keys of its node's home at first`)
+    const reason = `${paths.keys}: these keys do not belong to a validator of "${genesis.chainId}"`
+    throw new HomeError(
+      'wrong-keys',
+      `${reason}; an incoming validator must first sign with the keys in its node's home`,
+    )
   }
   await assertFree(socket, home)
   // Before the record is opened: a second signer would repair what the first one is writing. And before the socket is made:
@@ -144,9 +147,12 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
           if (strangers.size < strangersMax && !strangers.has(key)) {
             strangers.add(key)
             const about = { address: stream.remoteAddress, nodeKey: key }
-            log.warn(about, 'refused a node that --node does not name')
+            log.warn(about, 'rejected a node that is not listed in --node')
           }
-          server.refuse(stream, `the signer does not know this node: start it with --node ${key ?? 'KEY'}`)
+          server.refuse(
+            stream,
+            `this node is not authorized by the signer; start the signer with --node ${key ?? 'KEY'}`,
+          )
         },
       })
       remote.on('connection', keep)
@@ -159,7 +165,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
     }
     log.info(
       { votingKey, signatures: signatureCount(record.number), addresses },
-      'signs for the nodes that connect',
+      'signer ready for node connections',
     )
     return { addresses, stopped: stopped.promise, stop }
   } catch (error) {
@@ -175,17 +181,20 @@ async function assertFree(path: string, home: string): Promise<void> {
   const sizeBytes = Buffer.byteLength(path)
   const problem =
     sizeBytes > socketPathBytesMax
-      ? `a socket's path has at most ${socketPathBytesMax} bytes, and this one ${sizeBytes}`
+      ? `a socket path is limited to ${socketPathBytesMax} bytes, but this one has ${sizeBytes}`
       : existsSync(dirname(path))
         ? undefined
-        : 'there is no such folder'
+        : 'the directory does not exist'
   if (problem !== undefined)
     throw new HomeError('wrong-config', `${path}: ${problem}; choose another --socket`)
   const there = lstatSync(path, { throwIfNoEntry: false })
   if (there !== undefined && !there.isSocket())
-    throw new HomeError('wrong-config', `${path}: there is something else already; choose another --socket`)
+    throw new HomeError(
+      'wrong-config',
+      `${path}: a file that is not a socket already exists; choose another --socket`,
+    )
   if (await isAnswered(path))
-    throw new HomeError('exists', `${path}: a signer of ${home} runs already; stop that one first`)
+    throw new HomeError('exists', `${path}: a signer for ${home} is already running; stop it first`)
 }
 
 /** Listens on a socket that only this user can open. A signer that was killed leaves its socket behind. */

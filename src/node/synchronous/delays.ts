@@ -102,12 +102,12 @@ export class Delays {
     const near = those(deltaMs / 2)
     if (near.length === 0) return []
     const named = (late.length > 0 ? late : near).map(({ name, ms }) => `${name} (${ms} ms)`).join(', ')
-    const bound = `the ${deltaMs} ms that genesis allows`
+    const bound = `the ${deltaMs} ms delay bound`
     if (late.length > 0) {
-      const reason = `frames to ${named} and back took longer than ${bound}, so two blocks of one height could become final; see that these machines and their network are not overloaded, or make a network with a larger --delta-ms`
+      const reason = `round trips to ${named} exceeded ${bound}, so two blocks could become final at one height; reduce the load on these machines and their network, or create a chain with a larger --delta-ms`
       return [{ code: 'delays-above-bound', reason }]
     }
-    const reason = `frames to ${named} and back took more than half of ${bound}; see that these machines and their network are not overloaded`
+    const reason = `round trips to ${named} exceeded half of ${bound}; check that these machines and their network are not overloaded`
     return [{ code: 'delays-near-bound', reason }]
   }
 

@@ -85,7 +85,7 @@ export class NodeSynchrony {
   warnings(): readonly WarningView[] {
     const brokenAt = this.#options.replica()?.synchrony?.brokenAt
     if (brokenAt === undefined) return this.delays.warnings()
-    const reason = `votes of height ${brokenAt} show that messages took longer than the ${this.#deltaMs} ms that genesis allows, or that too many validators lie; the log names the blocks and who signed them`
+    const reason = `votes at height ${brokenAt} show that the ${this.#deltaMs} ms delay bound was exceeded, or that too many validators are Byzantine; the log lists the blocks and their signers`
     return [{ code: 'delays-above-bound', reason }]
   }
 

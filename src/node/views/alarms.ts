@@ -12,7 +12,7 @@ export interface Alarm {
 
 export const remedies = {
   DiseqChainStalled:
-    'start the validators that `diseq validators list` shows as away or not signing; a quorum of the voting power must be connected',
+    'start the validators that `diseq validators list` shows as offline or not signing; a quorum of the voting power must be connected',
   DiseqNodeBehind:
     'wait. If the gap does not shrink, check disk and CPU, and that peers respond (`diseq_network_requests_total`)',
   DiseqNoQuorum: "check this machine's network; if other nodes report the same, the validators are down",
@@ -22,7 +22,7 @@ export const remedies = {
   DiseqClockOff:
     "synchronize the clock by NTP. Block times and message order depend on the validators' clocks",
   DiseqGenesisTime: 'check the clock, then the genesis',
-  DiseqOutdated: 'install the current release and start the node again',
+  DiseqOutdated: 'install the latest release and restart the node',
   DiseqForked: 'see "Two final blocks of one height" in docs/run/models.md',
   DiseqDelaysNearBound:
     "reduce the load on the late validators' machines and links before the bound is exceeded",
@@ -77,7 +77,7 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     alarms.push({ name, problem, remedy: remedies[name] })
   }
   if (pool.messageCount > 0 && idleMs > stalledAfterMs)
-    raise('DiseqChainStalled', 'messages wait, and nothing became final for two minutes')
+    raise('DiseqChainStalled', 'messages are pending, but no block has been finalized for two minutes')
   if (!readiness.isReady)
     raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '')
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)
@@ -85,13 +85,13 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     raise('DiseqNotSigning', signing.reason)
   for (const { code, reason } of warnings) raise(alarmOfWarning[code], reason)
   if (caught.length > 0)
-    raise('DiseqValidatorCaught', `there is proof that ${caught.join(', ')} signed twice`)
+    raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
   if (pool.sizeBytes > poolShareMax * pool.maxBytes)
-    raise('DiseqPoolNearlyFull', 'the pool is over 80 % full; soon new messages are answered 503')
+    raise('DiseqPoolNearlyFull', 'the pool is over 80% full; new messages will soon be rejected with 503')
   if (disk.freeBytes < freeBytesMin || (disk.daysLeft !== null && disk.daysLeft < daysLeftMin))
     raise(
       'DiseqDiskNearlyFull',
-      `${Math.round(disk.freeBytes / 1024 / 1024)} MiB are free on the disk of the home`,
+      `only ${Math.round(disk.freeBytes / 1024 / 1024)} MiB free on the disk that holds the home`,
     )
   return alarms
 }

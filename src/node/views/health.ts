@@ -36,13 +36,13 @@ export function healthOf(facts: HealthFacts): HealthView {
   const away = validators.filter(({ awayMs }) => awayMs !== undefined)
   const silent = validators.filter(({ awayMs, isSilent }) => awayMs === undefined && isSilent === true)
   if (!readiness.isReady && readiness.code === 'forked')
-    return { state: 'halted', sentence: `Nothing becomes final at this node: ${readiness.reason}.` }
+    return { state: 'halted', sentence: `Halted: ${readiness.reason}.` }
   const present = powerOf(validators) - powerOf(away)
   if (present < quorum) {
-    const needs = `a quorum needs power ${quorum} of ${powerOf(validators)}`
+    const needs = `a quorum needs ${quorum} of ${powerOf(validators)} voting power`
     return {
       state: 'halted',
-      sentence: `Nothing becomes final at this node: ${absenceOf(away)}, and ${needs}.`,
+      sentence: `Halted: ${absenceOf(away)}; ${needs}.`,
     }
   }
   if (!readiness.isReady) return { state: 'behind', sentence: `This node is not ready: ${readiness.reason}.` }
@@ -51,14 +51,13 @@ export function healthOf(facts: HealthFacts): HealthView {
     ...(silent.length === 0 ? [] : [silenceOf(silent)]),
   ]
   if (waitingMs > standsStillAfterMs) {
-    const since = `Messages wait, and nothing has become final for ${durationOf(waitingMs)}.`
+    const since = `Stalled: messages are pending, but no block has been finalized for ${durationOf(waitingMs)}.`
     return { state: 'halted', sentence: [since, ...missing].join(' ') }
   }
   const pace = paceOf(facts)
   // The synchronous model is safe only while messages are in time.
   if (facts.warnings.some(({ code }) => code === 'delays-above-bound')) {
-    const late =
-      'But validators answer later than this network allows: do not rely on new blocks until that has passed.'
+    const late = "Delays exceed this network's bound; do not rely on new blocks until they recover."
     return { state: 'weak', sentence: `${pace} ${late}` }
   }
   const unseen = validators.filter(
@@ -70,34 +69,38 @@ export function healthOf(facts: HealthFacts): HealthView {
     return { state: missing.length === 0 ? 'well' : 'weak', sentence }
   }
   if (missing.length === 0) {
-    const spare = present === quorum && validators.length > 1 ? ', and none may fail' : ''
-    return { state: 'well', sentence: `${pace} All validators are here${spare}.` }
+    const spare = present === quorum && validators.length > 1 ? '; one failure halts the chain' : ''
+    return { state: 'well', sentence: `${pace} All validators online${spare}.` }
   }
   const spare = present - powerOf(silent) - quorum
   // The pace of the last blocks would promise more of them.
-  if (spare < 0) return { state: 'weak', sentence: [...missing, 'Too few sign to make a block.'].join(' ') }
+  if (spare < 0)
+    return {
+      state: 'weak',
+      sentence: [...missing, 'Too few validators are signing to reach a quorum.'].join(' '),
+    }
   return { state: 'weak', sentence: [pace, ...missing, spareOf(validators, spare)].join(' ') }
 }
 
 function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: HealthFacts): string {
-  if (finalHeight === 0) return 'There is no block yet: the first message makes one.'
+  if (finalHeight === 0) return 'No blocks yet; the first message creates one.'
   if (waitingMs === 0 && lastBlockAgeMs > standsStillAfterMs)
-    return `Nothing waits. The last block was ${durationOf(lastBlockAgeMs)} ago.`
+    return `Idle. Last block ${durationOf(lastBlockAgeMs)} ago.`
   const sorted = [...timesToFinal].sort((a, b) => a - b)
   const median = sorted[Math.floor(sorted.length / 2)]
-  return median === undefined ? 'Blocks become final.' : `Blocks are final after ${durationOf(median)}.`
+  return median === undefined ? 'Finalizing blocks.' : `Finality ${durationOf(median)}.`
 }
 
 function absenceOf(away: HealthFacts['validators']): string {
   const [only] = away
   if (away.length === 1 && only?.awayMs !== undefined)
-    return `${namesOf(away)} has been away for ${durationOf(only.awayMs)}`
-  return `${namesOf(away)} are away`
+    return `${namesOf(away)} has been offline for ${durationOf(only.awayMs)}`
+  return `${namesOf(away)} are offline`
 }
 
 function silenceOf(silent: HealthFacts['validators']): string {
   if (silent.some(({ contact = 'connected' }) => contact !== 'connected'))
-    return `The signatures of ${namesOf(silent)} are missing.`
+    return `Signatures from ${namesOf(silent)} are missing.`
   const [are, their] = silent.length === 1 ? ['is', 'its'] : ['are', 'their']
   return `${namesOf(silent)} ${are} connected, but ${their} signatures are missing.`
 }
@@ -105,12 +108,12 @@ function silenceOf(silent: HealthFacts['validators']): string {
 /** Number of further validators that may fail, if all have the same power; otherwise the power that may fail. */
 function spareOf(validators: HealthFacts['validators'], spare: number): string {
   const [first] = validators
-  if (spare === 0) return 'No other may fail.'
+  if (spare === 0) return 'One more failure halts the chain.'
   if (first === undefined || validators.some(({ power }) => power !== first.power))
-    return `Validators of power ${spare} more may fail.`
+    return `The chain tolerates losing ${spare} more voting power.`
   const count = Math.floor(spare / first.power)
-  if (count === 0) return 'No other may fail.'
-  return count === 1 ? 'One more may fail.' : `${count} more may fail.`
+  if (count === 0) return 'One more failure halts the chain.'
+  return count === 1 ? 'The chain tolerates 1 more failure.' : `The chain tolerates ${count} more failures.`
 }
 
 function namesOf(validators: readonly { readonly name: string }[]): string {

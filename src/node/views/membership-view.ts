@@ -34,17 +34,17 @@ export function membershipOf(sources: MembershipSources): MembershipView | undef
   if (leaving.mayStop && handover !== undefined) {
     const names = handover.notAttesting.map((at) => sets.newest.set.validators[at]?.name || `validator ${at}`)
     const who = names.length === 0 ? '' : ` (not attesting: ${names.join(', ')})`
-    const reason = `is no validator any more; keep it running until the new validators keep the list by which contracts on Ethereum follow them${who}`
+    const reason = `is no longer a validator; keep it running until the new validators have stored the attester list that Ethereum contracts need for the handover${who}`
     return { state: 'left', from, mayStop: false, reason }
   }
   return { state: 'left', from, mayStop: leaving.mayStop, reason: reasonOf(leaving) }
 }
 
 function reasonOf({ from, power, needed, waiting, mayStop }: NonNullable<Replica['leaving']>): string {
-  const left = 'is no validator any more'
-  if (mayStop) return `${left}, and may be switched off`
+  const left = 'is no longer a validator'
+  if (mayStop) return `${left} and can be shut down`
   if (power < needed) return `${left}; keep it running until enough validators have block ${from - 1}`
   if (waiting > 0)
-    return `${left}; keep it running until the messages that it took are final, and send new ones to other nodes`
-  return `${left}, unless newer blocks say so; keep it running until it has caught up`
+    return `${left}; keep it running until the messages it accepted are final, and send new ones to other nodes`
+  return `${left}, unless newer blocks change that; keep it running until it has caught up`
 }

@@ -114,7 +114,7 @@ export class OperatorLog {
     }
     for (const validator of before) {
       if (!this.#connected.has(validator))
-        log.info({ validator: this.#name(validator) }, 'lost the connection to a validator')
+        log.info({ validator: this.#name(validator) }, 'disconnected from a validator')
     }
   }
 
@@ -148,10 +148,10 @@ export class OperatorLog {
     this.#alarms = new Map(alarms.map(({ name }) => [name, (before.get(name) ?? 0) + 1]))
     for (const { name, problem, remedy } of alarms)
       if (this.#alarms.get(name) === unreadyAfterGlances)
-        log.warn({ alarm: name }, `${name}: ${problem}. To do: ${remedy}`)
+        log.warn({ alarm: name }, `${name}: ${problem}. Action: ${remedy}`)
     for (const [name, glances] of before)
       if (glances >= unreadyAfterGlances && !this.#alarms.has(name))
-        log.info({ alarm: name }, `${name} is over`)
+        log.info({ alarm: name }, `${name} resolved`)
   }
 
   #tellWarnings({ warnings }: NodeGlance): void {
@@ -162,7 +162,7 @@ export class OperatorLog {
       if (code === 'delays-above-bound') log.error({ code }, reason)
       else log.warn({ code }, reason)
     }
-    for (const code of this.#warned) if (!codes.has(code)) log.info({ code }, 'a warning no longer applies')
+    for (const code of this.#warned) if (!codes.has(code)) log.info({ code }, 'warning cleared')
     this.#warned = codes
   }
 
@@ -182,7 +182,7 @@ export class OperatorLog {
     const { log } = this.#options
     const wasStuck = this.#warnAfterMs > stuckAfterMs
     const hasMoved = finalHeight !== this.#height
-    if (hasMoved && wasStuck) log.info({ height: finalHeight }, 'blocks become final again')
+    if (hasMoved && wasStuck) log.info({ height: finalHeight }, 'finalization resumed')
     if (hasMoved || !isUnderWay) {
       this.#height = finalHeight
       this.#sinceMs = nowMs
@@ -199,7 +199,7 @@ export class OperatorLog {
       seconds,
       unheard: unheard.map((index) => this.#name(index)),
     }
-    log.warn(about, 'the current height makes no progress')
+    log.warn(about, 'consensus is stalled at the current height')
   }
 
   #tellSummary(): void {
@@ -212,7 +212,7 @@ export class OperatorLog {
         messages: this.#messages,
         failedViews: this.#failedViews,
       },
-      'blocks became final',
+      'finalized blocks',
     )
     this.#blocks = 0
     this.#messages = 0

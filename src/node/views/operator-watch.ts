@@ -25,8 +25,8 @@ export function watchForOperator(node: WatchedNode): () => void {
   const { genesis, replica, version, httpAddress, log } = node
   const { validator } = replica
   const about = { version, chain: genesis.chainId, genesis: genesis.hash, http: httpAddress }
-  if (validator === undefined) log.info(about, 'runs, follows the chain and does not vote')
-  else log.info({ ...about, validator }, 'runs as a validator')
+  if (validator === undefined) log.info(about, 'running as a follower (non-voting)')
+  else log.info({ ...about, validator }, 'running as a validator')
   const operatorLog = new OperatorLog({
     log,
     clock: systemClock,

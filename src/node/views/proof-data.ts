@@ -14,7 +14,7 @@ export function leafData(store: ProofStore, leaf: LeafNode, sha256: Sha256): Pro
   return store.mended(height, async () => {
     const data = store.dataOf(leaf.reference)
     if (data !== undefined && Buffer.compare(keyOf(data, sha256), leaf.key) === 0) return data
-    throw corrupted(`block ${height}`, 'a message of it is not the one that was stored')
+    throw corrupted(`block ${height}`, 'one of its messages does not match its stored hash')
   })
 }
 
@@ -24,7 +24,7 @@ export function finalizationAt(store: ProofStore, height: Height): Promise<Final
     const finalization = store.readFinalization(height)
     const [own] = await store.readHeaders(height, 1)
     if (finalization !== undefined && finalization.blockId === own?.id) return finalization
-    throw corrupted(`block ${height}`, 'its finalization is of another block')
+    throw corrupted(`block ${height}`, 'its finalization belongs to another block')
   })
 }
 
@@ -53,6 +53,6 @@ function headerOf(store: ProofStore, height: Height, blockId: BlockId): Promise<
   return store.mended(height, async () => {
     const [found] = await store.readHeaders(height, 1)
     if (found?.id === blockId) return found.header
-    throw corrupted(`block ${height}`, 'its header is not the one that was stored')
+    throw corrupted(`block ${height}`, 'its header does not match its stored hash')
   })
 }

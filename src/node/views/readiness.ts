@@ -35,26 +35,26 @@ export function readinessOf(sources: ReadinessSources): Readiness {
     const behindTold = blocksBehind({ head: replica.head, bestKnownHeight: told })
     return behindTold > 0 ? catchingUp(behindTold) : { isReady: true }
   }
-  const [others, included] = validator === undefined ? ['', ''] : ['other ', ', itself included']
+  const [others, included] = validator === undefined ? ['', ''] : ['other ', ' (including itself)']
   if (connected.length === 0)
     return notReady(
       'no-validators',
-      `connected to no ${others}validator, so it cannot tell whether there are new blocks`,
+      `not connected to any ${others}validator, so it cannot detect new blocks`,
     )
-  const reached = `connected to validators of power ${power} of ${powerTotal}${included}`
-  return notReady('no-quorum', `${reached}, and ${quorum} are needed to make a block`)
+  const reached = `connected to ${power} of ${powerTotal} voting power${included}`
+  return notReady('no-quorum', `${reached}; a quorum needs ${quorum}`)
 }
 
 /** The sentence for a node that met a fork (protocol X1). */
 export function forkedAt(height: Height): string {
-  return `two blocks of height ${height} are final; stop this node, run "diseq fork" with its home, and agree with the other operators`
+  return `fork detected: two blocks are final at height ${height}; stop this node, run "diseq fork" on its home, and coordinate with the other operators`
 }
 
 /** Warning of a node whose release does not know the rules that the chain has, or will have (protocol U4). */
 export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules'>): WarningView | undefined {
   if (newerRules === undefined) return undefined
   const { from, protocol, known } = newerRules
-  const reason = `from height ${from} on the chain goes by protocol ${protocol}, and this release knows none after ${known}; install the current release and start this node again`
+  const reason = `the chain uses protocol ${protocol} from height ${from}, but this release supports only up to protocol ${known}; install the latest release and restart this node`
   return { code: 'outdated', reason }
 }
 

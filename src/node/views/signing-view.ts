@@ -36,17 +36,16 @@ const blocksToTell = 4
 /** A validator that runs is connected sooner after a start. */
 const awayForLongMs = 10_000
 
-const does: SigningView = { isSigning: true, code: 'signing', reason: 'signs' }
+const does: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
 const standsBy: SigningView = {
   isSigning: true,
   code: 'stands-by',
-  reason: 'stands by: its signer serves another node first',
+  reason: 'standby: its signer is serving another node',
 }
 const leadsNoMore: SigningView = {
   isSigning: true,
   code: 'convicted',
-  reason:
-    'signs, but leads no more: the chain holds evidence that its key signed two things that contradict each other',
+  reason: 'signing, but no longer chosen as leader: the chain holds evidence that it double-signed',
 }
 
 /** This node's own. */
@@ -54,7 +53,7 @@ export function ownSigning(sources: SigningSources): SigningView {
   const { replica, validator, signing } = sources
   const obstacle = obstacleOf(sources)
   if (validator === undefined) {
-    const follows = not('follows', 'this node is no validator, it follows the chain')
+    const follows = not('follows', 'this node is a follower, not a validator')
     const late = signing === undefined ? undefined : obstacleToJoin(replica.head.state.height, signing)
     if (obstacle !== undefined) return { ...follows, obstacle: obstacle.reason, obstacleCode: obstacle.code }
     return late === undefined ? follows : { ...follows, obstacle: late, obstacleCode: 'awaits-height' }
@@ -71,20 +70,20 @@ export function ownSigning(sources: SigningSources): SigningView {
   if (signedHeight > replica.bestKnownHeight)
     return not(
       'blocks-missing',
-      `it signed up to block ${signedHeight}, and its database ends at block ${height}; start a node that has the chain, or see "No other node has the blocks" in docs/run/backup.md`,
+      `it signed up to block ${signedHeight}, but its database ends at block ${height}; start a node that has the chain, or see "No other node has the blocks" in docs/run/backup.md`,
     )
   if (height + 1 < signing.firstHeight)
     return not(
       'awaits-height',
-      `it begins at block ${signing.firstHeight}, and ${wayToFirst(sources, validator)}`,
+      `it starts signing at block ${signing.firstHeight}, and ${wayToFirst(sources, validator)}`,
     )
   if (replica.lacksOwnBatches)
     return not(
       'awaits-others',
-      'it asks the others for messages that it listed and lost, and goes on without them after a minute',
+      'it is fetching lost messages from its own pool commitment, and will continue without them after a minute',
     )
   if (away?.reason !== undefined)
-    return not('away', 'it did not run or reach the others for a while, and asks them first')
+    return not('away', 'it was paused or disconnected, and is checking with the other validators first')
   if (replica.head.state.convicted.has(validator)) return leadsNoMore
   return signing.signerState === 'stands-by' ? standsBy : does
 }
@@ -95,9 +94,9 @@ function wayToFirst({ replica, presence, signing }: SigningSources, self: Valida
   const { powers, thresholds } = replica.sets.newest
   const running = [...powers.keys()].filter((each) => each !== self && !isAway(presence, each))
   if (isQuorum(thresholds, powerOf(powers, running)))
-    return 'the others make those before it, for which a quorum of them has to run'
+    return 'a quorum of the other validators must be online to produce the earlier blocks'
   const remedy = remedyOf(signing, needsAll({ powers, thresholds }, self) ? '' : ' --now')
-  return `too few others run to make those before it; if no more will, and no other process has its key, ${remedy}`
+  return `too few other validators are online to produce the earlier blocks; if they will not return and no other process is using this key, ${remedy}`
 }
 
 /** The highest block that the signing record shows to be final. A validator votes only above a final block, and after the vote
@@ -123,7 +122,7 @@ function obstacleToJoin(
   { firstHeight }: { readonly firstHeight: Height },
 ): string | undefined {
   if (firstHeight <= height + 3) return undefined
-  return `its signing record lets it begin at height ${firstHeight}: wait for ${firstHeight - height - 3} more blocks, which any message brings`
+  return `its signing record allows signing only from height ${firstHeight}: wait for ${firstHeight - height - 3} more blocks (any message creates one)`
 }
 
 /** The part of the record, or of the signer, that keeps a node from signing wherever it is a validator. */
@@ -132,15 +131,18 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
   const remedy = remedyOf(signing)
   if (signing === undefined) {
     return signingProblem?.code === 'record-older'
-      ? not('record-older', `its signing record is an old copy; ${remedy}`)
+      ? not('record-older', `its signing record is stale; ${remedy}`)
       : not('record-missing', `its signing record is missing; ${remedy}`)
   }
   if (signing.signerState === 'signer-away')
-    return not('signer-away', 'its signer cannot be reached; see that "diseq signer" runs, and the log')
+    return not(
+      'signer-away',
+      'its signer is unreachable; check that "diseq signer" is running, and see the log',
+    )
   if (signing.signerState === 'record-older')
-    return not('record-older', `the record of its signer is missing or an old copy; ${remedy}`)
+    return not('record-older', `its signer's record is missing or stale; ${remedy}`)
   if (signing.halted !== undefined) {
-    const first = 'another process may have its key; see that this one alone has it'
+    const first = 'another process may be using its key; make sure that only this one has it'
     return not('used-elsewhere', `${first}, then ${remedy}`)
   }
   return waitOf(sources, signing)
@@ -155,8 +157,8 @@ function waitOf(
   const awaited = witnesses?.awaited ?? []
   if (gap === undefined && awaited.length === 0) return undefined
   const names = awaited.map((each) => sets.newest.set.validators[each]?.name ?? `validator ${each}`)
-  const others = names.length === 0 ? 'the others' : new Intl.ListFormat('en').format(names)
-  const asks = `it asks ${others} what it signed before`
+  const others = names.length === 0 ? 'the other validators' : new Intl.ListFormat('en').format(names)
+  const asks = `it is asking ${others} for its previous signatures`
   if (gap === undefined) return not('awaits-others', asks)
   // A node that reaches nobody has another problem, and must not be told to go on alone.
   const hasAnswers = () =>
@@ -168,9 +170,9 @@ function waitOf(
     return not('awaits-others', isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks)
   const why =
     names.length === 0
-      ? 'no other validator can tell what it signed; if'
-      : `${others} cannot tell what it signed; if they never will,`
-  const known = `no node has a block after ${head.state.height} and no other process has its key`
+      ? 'no other validator can report its previous signatures; if'
+      : `${others} cannot report its previous signatures; if they will not return,`
+  const known = `no node has a block after ${head.state.height} and no other process is using this key`
   return not(
     'awaits-others',
     `its signing record was lost, and ${why} ${known}, ${remedyOf(signing, ' --now')}`,
@@ -181,10 +183,10 @@ function waitOf(
 export function signingOf(validator: ValidatorIndex, sources: SigningSources): SigningView {
   if (validator === sources.validator) return ownSigning(sources)
   const { replica, attendance, presence } = sources
-  if (replica.sets.next.powers[validator] === 0) return not('follows', 'it is no validator any more')
+  if (replica.sets.next.powers[validator] === 0) return not('follows', 'it is no longer a validator')
   const awayMs = presence.awayMs(validator)
   if (awayMs !== undefined)
-    return { isSigning: false, code: 'absent', reason: `away for ${durationOf(awayMs)}` }
+    return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(awayMs)}` }
   const missed = attendance.missedInARow(validator)
   const isNew = attendance.lastSignedBy(validator) === undefined
   const contact = presence.contactOf(validator)
@@ -192,10 +194,9 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   const chances = contact.kind === 'connected' ? replica.head.state.height - contact.since : missed
   const isMissing = isNew || missed >= absentAfterBlocks
   if (isMissing && Math.min(missed, chances) >= blocksToTell)
-    return not('absent', `none of the last ${missed} blocks has a signature of it`)
-  if (contact.kind === 'unseen')
-    return unknown('this node has no connection to it, and has seen no new vote of it')
-  if (isMissing) return unknown('is here; there are too few blocks yet to tell whether it signs')
+    return not('absent', `its signature is missing from the last ${missed} blocks`)
+  if (contact.kind === 'unseen') return unknown('not connected to this node, and no recent votes seen')
+  if (isMissing) return unknown('online; too few blocks so far to tell whether it is signing')
   return replica.head.state.convicted.has(validator) ? leadsNoMore : does
 }
 
@@ -204,7 +205,7 @@ function unknown(reason: string): SigningView {
 }
 
 function not(code: SigningView['code'], why: string): SigningView {
-  return { isSigning: false, code, reason: `signs nothing: ${why}` }
+  return { isSigning: false, code, reason: `not signing: ${why}` }
 }
 
 function isAway(presence: SigningSources['presence'], validator: ValidatorIndex): boolean {
@@ -214,5 +215,5 @@ function isAway(presence: SigningSources['presence'], validator: ValidatorIndex)
 /** The command belongs to the home that has the record, which is the signer's if there is one. */
 function remedyOf(signing: SigningSources['signing'], flags = ''): string {
   const keeper = signing !== undefined && 'signerState' in signing ? 'the signer' : 'this node'
-  return `stop ${keeper}, run "diseq signing resume${flags}" with its home, and start it`
+  return `stop ${keeper}, run "diseq signing resume${flags}" on its home, and restart it`
 }

@@ -20,7 +20,7 @@ async function afterLoss(t: TestContext, blocks: number) {
   await only.start()
   const { code, reason } = (await statusOf(only)).signing
   assert.equal(code, 'blocks-missing')
-  assert.match(reason, new RegExp(`signed up to block ${blocks}, and its database ends at block 0`))
+  assert.match(reason, new RegExp(`signed up to block ${blocks}, but its database ends at block 0`))
   return { network, only, follower }
 }
 

@@ -54,8 +54,8 @@ test('a node repairs a damaged database from its own blocks, and forgets neither
   const node = await aNodeProcess(t, { home, genesis: chain.genesis })
 
   const damages = {
-    'pages of the trie are damaged': () => spoil(largest(join(database, 'pages'), '.pages')),
-    'the database is damaged': () => writeFileSync(join(database, 'CURRENT'), 'MANIFEST-999999\n'),
+    'trie pages are corrupted': () => spoil(largest(join(database, 'pages'), '.pages')),
+    'the database is corrupted': () => writeFileSync(join(database, 'CURRENT'), 'MANIFEST-999999\n'),
   }
   for (const [line, damage] of Object.entries(damages)) {
     damage()

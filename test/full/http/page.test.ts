@@ -39,7 +39,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
 
   await t.test('an empty chain is shown as one', async () => {
     const page = await open()
-    await seen(page, 'There is no block yet: the first message makes one.')
+    await seen(page, 'No blocks yet; the first message creates one.')
     await seen(page, 'waits for a message')
     await page.close()
   })
@@ -64,7 +64,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     const page = await open()
     await send({ data: bytes('one more'), namespace: 'page' })
     await page.getByRole('link', { name: /✓ [2-9] blocks checked here/ }).waitFor()
-    await seen(page, /(Blocks are final after|Nothing waits).* All validators are here\./)
+    await seen(page, /(Finality|Idle).* All validators online\./)
     await page.close()
   })
 
@@ -320,7 +320,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await seen(page, /signed it, of 4 in all\. Power 1 may fail or lie\./)
     await seen(page, 'No validator is known to have contradicted itself.')
     await page.goto(`${node}/#/pool`)
-    await seen(page, 'Nothing waits')
+    await seen(page, 'Idle')
     await page.goto(`${node}/#/compare`)
     await page.getByLabel('Address').fill(other.replace('http://', ''))
     await page.getByRole('button', { name: 'Compare' }).click()
@@ -422,11 +422,11 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     'a dead validator is named; without a quorum the page says that nothing becomes final',
     async () => {
       const page = await open()
-      await seen(page, /All validators are here/)
+      await seen(page, /All validators online/)
       await network.stop(3)
-      await seen(page, /node3 has been away for .* No other may fail\./)
+      await seen(page, /node3 has been offline for .* One more failure halts the chain\./)
       await network.stop(2)
-      await seen(page, /Nothing becomes final at this node: .* a quorum needs power 3 of 4/)
+      await seen(page, /Halted: .*; a quorum needs 3 of 4 voting power/)
       await network.stop(0)
       await seen(page, 'The node does not answer. This page shows what it said last.')
       await page.close()

@@ -4,7 +4,7 @@
 /** Each has to match the text that stands in the page too. */
 const varying = [
   // The status of a network that was busy a moment ago, or is quiet
-  '(?:Blocks are final after .+? \\w+\\.|Blocks become final\\.|Nothing waits\\. The last block was .+? ago\\.)(?= )',
+  '(?:Finality .+? \\w+\\.|Finalizing blocks\\.|Idle\\. Last block .+? ago\\.)(?= )',
   // "e066…c6 1 0": the place of a message
   '(?<=[0-9a-f]{64} )\\d+ \\d+',
   '\\b[0-9a-fA-F]{12,}(?:…|\\b)',

@@ -84,7 +84,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     // A node reads this file only at its start.
     writeFileSync(join(machine.folder, 'home/database/CURRENT'), 'MANIFEST-999999\n')
     await manual.follow(backup, 'The database on another disk', { words: { dan: unlucky } })
-    await clients.untilStatus(machine, () => machine.printed.includes('the database is damaged'))
+    await clients.untilStatus(machine, () => machine.printed.includes('the database is corrupted'))
     await clients.untilStatus(machine, () => !existsSync(`${database}.damaged`))
   },
 

@@ -264,8 +264,11 @@ test('init takes a checkpoint of its own chain only, as mail delivers it', async
     '--checkpoint',
     file,
   ]
-  await assertWrongUsage(init(fileOf({ genesis: 'cd'.repeat(32) })), /this checkpoint is of another chain/)
-  await assertWrongUsage(init(fileOf({ height: 0 })), /block 0 has the genesis hash as its id/)
+  await assertWrongUsage(
+    init(fileOf({ genesis: 'cd'.repeat(32) })),
+    /this checkpoint belongs to another chain/,
+  )
+  await assertWrongUsage(init(fileOf({ height: 0 })), /the id of block 0 must be the genesis hash/)
   await assertWrongUsage(init(genesisFile), /this is a genesis, and a checkpoint is needed/)
   const made = await run(init(fileOf({})))
   assert.match(made.out, /takes no other block at height 7 than abab/)

@@ -93,10 +93,10 @@ test('--home finds a node that flags gave another address, and refuses a strange
 test('the list of validators ends with the sentence of the status while one is missing', async () => {
   assert.equal((await run('validators', 'list')).err, '')
   const all = other.validators()
-  const signing = { isSigning: false, code: 'absent', reason: 'away for 40 s' } as const
+  const signing = { isSigning: false, code: 'absent', reason: 'offline for 40 s' } as const
   other.validators = () => ({ ...all, validators: all.validators.map((each) => ({ ...each, signing })) })
   const { out, err } = await run('validators', 'list', '--node', 'http://127.0.0.1:9997')
-  assert.match(out, /away for 40 s\nPower .* may fail\.$/)
+  assert.match(out, /offline for 40 s\nPower .* may fail\.$/)
   assert.equal(err, `Now: ${other.status().health.sentence}`)
 })
 

@@ -47,7 +47,7 @@ test('an exported home whose record has signed elsewhere asks the others before 
   const home = aHome(context)
   await run('signing', 'export', '--home', home)
   const { err } = await run('start', '--home', home, '--log-level', 'silent')
-  const command = /has signed with the record, run "diseq (.*?)"/.exec(err)?.[1] ?? ''
+  const command = /is permanently lost, run "diseq (.*?)"/.exec(err)?.[1] ?? ''
   assert.match((await run(...command.split(' '))).out, /signs again once others have told/)
   assert.equal(await withSigningRecord(home, async ({ record }) => record.halted), undefined)
   assert.notEqual(await gapOf(home), undefined)

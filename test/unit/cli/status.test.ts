@@ -23,7 +23,7 @@ test('status says of a validator that is ready and signs nothing that it does no
   const signing = {
     isSigning: false,
     code: 'record-missing',
-    reason: 'signs nothing: its signing record is missing',
+    reason: 'not signing: its signing record is missing',
   }
   assert.deepEqual(rowOf('voting key', { signing }), [signing.reason])
   assert.deepEqual(rowOf('voting key', { signing, validator: null }), [], 'a node that follows has none')
@@ -31,11 +31,11 @@ test('status says of a validator that is ready and signs nothing that it does no
 })
 
 test('status begins with how the network is, and with the remedy of each alarm', () => {
-  const health = { state: 'weak', sentence: 'Nothing waits. node3 has been away for 40 s.' } as const
-  const alarms = [{ name: 'DiseqClockOff', problem: 'the clock is wrong', remedy: 'set it by NTP' }]
+  const health = { state: 'weak', sentence: 'Idle. node3 has been offline for 40 s.' } as const
+  const alarms = [{ name: 'DiseqClockOff', problem: 'the clock is wrong', remedy: 'synchronize it with NTP' }]
   assert.deepEqual(headlinesOf({ ...status, health, alarms }), [
     health.sentence,
-    'DiseqClockOff: the clock is wrong\n  To do: set it by NTP',
+    'DiseqClockOff: the clock is wrong\n  Action: synchronize it with NTP',
     '',
   ])
   assert.deepEqual(headlinesOf(status), [], 'a node of an earlier version does not tell')
@@ -47,7 +47,7 @@ test('status shows each warning, and no time for a block that is not there', () 
     { code: 'genesis-in-past', reason: 'the genesis' },
   ]
   assert.deepEqual(rowOf('warning', { warnings }), ['the clock', 'the genesis'])
-  assert.deepEqual(rowOf('final height', {}), ['0 (no block yet)'])
+  assert.deepEqual(rowOf('final height', {}), ['0 (no blocks yet)'])
 })
 
 test('a command that waits tells once why its node is not ready, and that it is again', async () => {

@@ -26,7 +26,7 @@ test('a home whose keys genesis does not have signs, and may have a signer, once
   const start = () => startSigner({ home, socket: join(scratch, 'signer'), nodes: [], log })
   await assert.rejects(
     start(),
-    /no validator's keys of "test"; who joins signs with the keys of its node's home/,
+    /keys do not belong to a validator of "test"; an incoming validator must first sign with the keys in its node's home/,
   )
   await assert.rejects(
     withSigningRecord(home, async () => {}),

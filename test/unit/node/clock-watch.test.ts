@@ -35,8 +35,8 @@ test('a clock within ten seconds of the others gives no warning, however late so
 
 test('a clock that is further off is told, with the direction and how far', () => {
   for (const [aheadMs, code, words] of [
-    [-40_000, 'clock-behind', /40 seconds behind the clocks of the other validators/],
-    [3 * 3_600_000, 'clock-ahead', /3 hours ahead of the clocks of the other validators/],
+    [-40_000, 'clock-behind', /40 seconds behind the other validators' clocks/],
+    [3 * 3_600_000, 'clock-ahead', /3 hours ahead of the other validators' clocks/],
   ] as const) {
     const { watch, hear } = aMachine(aheadMs)
     for (const height of [1, 2]) hear(height)
@@ -74,7 +74,7 @@ test('without commitments the time of the last block tells that a clock is behin
   assert.equal(watch.problem(startMs + 10_000), undefined)
   const warning = watch.problem(startMs + 200_000)
   assert.equal(warning?.code, 'clock-behind')
-  assert.match(warning?.reason ?? '', /3 minutes behind the time of the last block/)
+  assert.match(warning?.reason ?? '', /3 minutes behind the latest block time/)
 })
 
 test('a machine that slept while the chain was idle has no wrong clock', () => {

@@ -51,7 +51,7 @@ test('a database behind a link is repaired on its own disk, which has to be ther
   }
   await assert.rejects(open, {
     code: 'open-failed',
-    message: /this link leads to .*data, and nothing is there/,
+    message: /the symlink target .*data does not exist/,
   })
   assert.deepEqual(readdirSync(disk), [])
 

@@ -41,7 +41,7 @@ test('a node with an empty database follows the chain though its signer’s vali
     await role.signing?.signAll([{ kind: 'vote', body: { kind: 'nullify', height: 1, view: 0 } }]),
     [],
   )
-  assert.match(warnings.join(), /no validator's as far as this node knows/)
+  assert.match(warnings.join(), /not in the known validator set/)
   assert.equal(await role.attestingKey(), undefined, 'a signer attests only if its operator allows it')
   assert.match(warnings.join(), /start the signer with --attest/)
 })

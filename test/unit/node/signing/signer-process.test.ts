@@ -31,17 +31,22 @@ async function aHome(t: TestContext) {
 test('a signer leaves a file alone that is in the place of its socket', async (t) => {
   const { socket, start } = await aHome(t)
   writeFileSync(socket, 'precious')
-  await assert.rejects(start(), { code: 'wrong-config', message: /something else already; choose another/ })
+  await assert.rejects(start(), {
+    code: 'wrong-config',
+    message: /not a socket already exists; choose another/,
+  })
   assert.equal(readFileSync(socket, 'utf8'), 'precious')
 })
 
 test('a socket that cannot be made is refused with the reason', async (t) => {
   const { home, start } = await aHome(t)
   const missing = join(home, 'missing', 'socket')
-  await assert.rejects(start({ socket: missing }), { message: /there is no such folder; choose another/ })
+  await assert.rejects(start({ socket: missing }), {
+    message: /the directory does not exist; choose another/,
+  })
   const long = join(home, 'x'.repeat(108))
   await assert.rejects(start({ socket: long }), {
-    message: /a socket's path has at most \d+ bytes, and this/,
+    message: /a socket path is limited to \d+ bytes, but this/,
   })
 })
 
@@ -75,10 +80,10 @@ test('a node that the signer refuses again and again is in its log once', async 
   for (let times = 0; times < 3; times++) {
     const stream = connectTls({ host: '127.0.0.1', port: Number(port), signerKey, identity })
     const [reply] = await once(stream, 'data')
-    assert.match(String(reply), /does not know this node: start it with --node/)
+    assert.match(String(reply), /not authorized by the signer; start the signer with --node/)
     stream.destroy()
   }
-  assert.deepEqual(warnings, ['refused a node that --node does not name'])
+  assert.deepEqual(warnings, ['rejected a node that is not listed in --node'])
 })
 
 test('a signer that stops keeps its lock until a running write has ended', async (t) => {

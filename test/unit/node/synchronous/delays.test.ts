@@ -81,13 +81,13 @@ test('warns from half the bound on and reports an error above it, with the names
   await run(3_000)
   const [near] = delays.warnings()
   assert.equal(near?.code, 'delays-near-bound')
-  assert.match(near.reason, /^frames to ben \(501 ms\) and back took more than half/)
+  assert.match(near.reason, /^round trips to ben \(501 ms\) exceeded half/)
   echoMs.p2 = 1_001
   await run(3_000)
   const [above, ...others] = delays.warnings()
   assert.deepEqual(others, [])
   assert.equal(above?.code, 'delays-above-bound')
-  assert.match(above.reason, /^frames to validator 2 \(1001 ms\) and back took longer than the 1000 ms/)
+  assert.match(above.reason, /^round trips to validator 2 \(1001 ms\) exceeded the 1000 ms/)
 })
 
 test('reaches who answers within the bound, even by refusing, and nobody who is silent for longer or gone', async () => {

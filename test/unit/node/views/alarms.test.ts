@@ -6,7 +6,7 @@ import { Disk, Disks } from '../../../../src/node/views/disk-forecast.ts'
 
 const well = {
   readiness: { isReady: true },
-  signing: { isSigning: true, code: 'signing', reason: 'signs' },
+  signing: { isSigning: true, code: 'signing', reason: 'signing' },
   warnings: [],
   caught: [],
   pool: { messageCount: 5, sizeBytes: 10, maxBytes: 100 },

@@ -20,23 +20,29 @@ const away = { awayMs: 240_000 }
 test('says that all is well, and how fast blocks are', () => {
   assert.deepEqual(healthOf(facts()), {
     state: 'well',
-    sentence: 'Blocks are final after 24 ms. All validators are here.',
+    sentence: 'Finality 24 ms. All validators online.',
   })
 })
 
 test('says if none may fail though all are here, and nothing of that to the only validator', () => {
-  assert.match(healthOf(facts({ quorum: 4 })).sentence, / All validators are here, and none may fail\.$/)
-  assert.match(healthOf(facts({ quorum: 1, validators: here('a') })).sentence, / All validators are here\.$/)
+  assert.match(
+    healthOf(facts({ quorum: 4 })).sentence,
+    / All validators online; one failure halts the chain\.$/,
+  )
+  assert.match(healthOf(facts({ quorum: 1, validators: here('a') })).sentence, / All validators online\.$/)
 })
 
 test('names who is away, since when, and how many more may fail', () => {
   const health = healthOf(facts({ validators: here('abcd', { d: away }) }))
   assert.deepEqual(
     [health.state, health.sentence],
-    ['weak', 'Blocks are final after 24 ms. d has been away for 4 minutes. No other may fail.'],
+    ['weak', 'Finality 24 ms. d has been offline for 4 minutes. One more failure halts the chain.'],
   )
   const seven = here('abcdefg', { d: away })
-  assert.match(healthOf(facts({ validators: seven, quorum: 5 })).sentence, /One more may fail\.$/)
+  assert.match(
+    healthOf(facts({ validators: seven, quorum: 5 })).sentence,
+    /The chain tolerates 1 more failure\.$/,
+  )
 })
 
 test('names who is connected and does not sign, and does not count on it', () => {
@@ -44,12 +50,12 @@ test('names who is connected and does not sign, and does not count on it', () =>
   assert.deepEqual(healthOf(facts({ validators: here('abcd', { b: isSilent }) })), {
     state: 'weak',
     sentence:
-      'Blocks are final after 24 ms. b is connected, but its signatures are missing. No other may fail.',
+      'Finality 24 ms. b is connected, but its signatures are missing. One more failure halts the chain.',
   })
   const both = here('abcd', { b: isSilent, c: isSilent, d: { ...away, ...isSilent } })
   assert.match(
     healthOf(facts({ validators: both })).sentence,
-    /^d has been away for 4 minutes\. b and c are connected, but their signatures are missing\. Too few sign to make a block\.$/,
+    /^d has been offline for 4 minutes\. b and c are connected, but their signatures are missing\. Too few validators are signing to reach a quorum\.$/,
   )
 })
 
@@ -57,10 +63,7 @@ test('says that nothing becomes final without a quorum, though the node is not r
   const readiness = { isReady: false, code: 'no-quorum', reason: 'connected to power 2 of 4' } as const
   const health = healthOf(facts({ validators: here('abcd', { c: away, d: away }), readiness }))
   assert.equal(health.state, 'halted')
-  assert.equal(
-    health.sentence,
-    'Nothing becomes final at this node: c and d are away, and a quorum needs power 3 of 4.',
-  )
+  assert.equal(health.sentence, 'Halted: c and d are offline; a quorum needs 3 of 4 voting power.')
 })
 
 test('says that the chain stands still when messages wait, though all validators are connected', () => {
@@ -70,7 +73,7 @@ test('says that the chain stands still when messages wait, though all validators
     {
       state: 'halted',
       sentence:
-        'Messages wait, and nothing has become final for 40 s. b is connected, but its signatures are missing.',
+        'Stalled: messages are pending, but no block has been finalized for 40 s. b is connected, but its signatures are missing.',
     },
   )
 })
@@ -79,7 +82,7 @@ test('a node that met a fork says so before all else', () => {
   const readiness = { isReady: false, code: 'forked', reason: 'two blocks of height 9 are final' } as const
   assert.deepEqual(healthOf(facts({ readiness, validators: here('abcd', { c: away, d: away }) })), {
     state: 'halted',
-    sentence: 'Nothing becomes final at this node: two blocks of height 9 are final.',
+    sentence: 'Halted: two blocks of height 9 are final.',
   })
 })
 
@@ -96,15 +99,15 @@ test('counts power where validators differ in it', () => {
     { name: 'small', power: 1, ...away },
     { name: 'other', power: 4 },
   ]
-  assert.match(healthOf(facts({ validators, quorum: 7 })).sentence, /power 2 more may fail/)
+  assert.match(healthOf(facts({ validators, quorum: 7 })).sentence, /tolerates losing 2 more voting power/)
 })
 
 test('tells an idle network, a young one and one that is behind apart', () => {
   assert.match(
     healthOf(facts({ lastBlockAgeMs: 180_000 })).sentence,
-    /^Nothing waits\. The last block was 3 minutes ago\. All validators are here\./,
+    /^Idle\. Last block 3 minutes ago\. All validators online\./,
   )
-  assert.match(healthOf(facts({ finalHeight: 0 })).sentence, /no block yet/)
+  assert.match(healthOf(facts({ finalHeight: 0 })).sentence, /No blocks yet/)
   const readiness = { isReady: false, code: 'catching-up', reason: 'catching up: 7 blocks behind' } as const
   assert.deepEqual(healthOf(facts({ readiness })), {
     state: 'behind',
@@ -118,6 +121,6 @@ test('calls nobody here or connected of whom this node has not heard', () => {
   for (const contact of ['unseen', 'through-others'])
     assert.match(
       sentenceOf({ contact, isSilent: true }),
-      /ms\. The signatures of d are missing\. No other may fail\.$/,
+      /ms\. Signatures from d are missing\. One more failure halts the chain\.$/,
     )
 })

@@ -44,14 +44,14 @@ test('a leaver runs on until others have what it knows, and its messages are fin
   assert.match(gone({ power: 1, mayStop: false })?.reason ?? '', /until enough validators have block 8$/)
   assert.match(
     gone({ waiting: 3, mayStop: false })?.reason ?? '',
-    /until the messages that it took are final, /,
+    /until the messages it accepted are final, /,
   )
   assert.match(gone({ behind: 5, mayStop: false })?.reason ?? '', /until it has caught up$/)
   assert.deepEqual(gone({}), {
     state: 'left',
     from: 9,
     mayStop: true,
-    reason: 'is no validator any more, and may be switched off',
+    reason: 'is no longer a validator and can be shut down',
   })
 })
 

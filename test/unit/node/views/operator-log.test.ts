@@ -12,7 +12,7 @@ function anObservedNode() {
   let next: (() => void) | undefined
   const node = {
     readiness: notReady as NodeGlance['readiness'],
-    health: { state: 'well', sentence: 'All validators are here.' } as NodeGlance['health'],
+    health: { state: 'well', sentence: 'All validators online.' } as NodeGlance['health'],
     warnings: [] as NodeGlance['warnings'],
     alarms: [] as NodeGlance['alarms'],
     absent: [] as number[],
@@ -56,7 +56,7 @@ test('tells of validators that come and go, once each', () => {
   assert.deepEqual(told, [
     'info connected to a validator {"validator":"1 b"}',
     'info connected to a validator {"validator":"2"}',
-    'info lost the connection to a validator {"validator":"1 b"}',
+    'info disconnected from a validator {"validator":"1 b"}',
   ])
 })
 
@@ -78,18 +78,18 @@ test('says in the words of the status how the network is, when that lasts', () =
   const { node, lines, pass } = anObservedNode()
   node.readiness = { isReady: true }
   const { health } = node
-  node.health = { state: 'weak', sentence: 'd has been away for 9 s.' }
+  node.health = { state: 'weak', sentence: 'd has been offline for 9 s.' }
   pass(9)
   node.health = health
   pass(1)
   assert.equal(lines.length, 1, 'an absence of nine seconds')
-  node.health = { state: 'weak', sentence: 'd has been away for 10 s.' }
+  node.health = { state: 'weak', sentence: 'd has been offline for 10 s.' }
   pass(30)
   node.health = health
   pass(30)
   assert.deepEqual(lines.slice(1), [
-    'warn d has been away for 10 s. {"height":0}',
-    'info All validators are here. {"height":0}',
+    'warn d has been offline for 10 s. {"height":0}',
+    'info All validators online. {"height":0}',
   ])
 })
 
@@ -110,12 +110,12 @@ test('warns of a height without progress, ever more rarely, and says when blocks
   const about = '"height":1,"view":3'
   const missing = '"unheard":["0 a","3 d"]'
   assert.deepEqual(lines.slice(1), [
-    `warn the current height makes no progress {${about},"seconds":15,${missing}}`,
-    `warn the current height makes no progress {${about},"seconds":60,${missing}}`,
+    `warn consensus is stalled at the current height {${about},"seconds":15,${missing}}`,
+    `warn consensus is stalled at the current height {${about},"seconds":60,${missing}}`,
   ])
   node.finalHeight = 1
   pass(1)
-  assert.equal(lines.at(-1), 'info blocks become final again {"height":1}')
+  assert.equal(lines.at(-1), 'info finalization resumed {"height":1}')
 })
 
 test('an idle chain is nothing to warn of', () => {
@@ -134,12 +134,12 @@ test('sums up once a minute what became final, and at the end', () => {
   node.finalHeight = 2
   pass(120)
   assert.deepEqual(lines.slice(1), [
-    'info blocks became final {"height":2,"blocks":2,"messages":7,"failedViews":2}',
+    'info finalized blocks {"height":2,"blocks":2,"messages":7,"failedViews":2}',
   ])
   operatorLog.onFinal({ messageCount: 1, failedViews: 0 })
   node.finalHeight = 3
   operatorLog.stop()
-  assert.equal(lines.at(-1), 'info blocks became final {"height":3,"blocks":1,"messages":1,"failedViews":0}')
+  assert.equal(lines.at(-1), 'info finalized blocks {"height":3,"blocks":1,"messages":1,"failedViews":0}')
   assert.equal(isWaiting(), false)
 })
 
@@ -153,7 +153,7 @@ test('tells each warning when it begins, and when it ends', () => {
   pass(2)
   assert.deepEqual(lines, [
     'warn the clock is 20 seconds ahead {"code":"clock-ahead"}',
-    'info a warning no longer applies {"code":"clock-ahead"}',
+    'info warning cleared {"code":"clock-ahead"}',
   ])
 })
 
@@ -163,10 +163,10 @@ test('tells once when a validator joins, leaves or may be switched off', () => {
     Object.assign(node, { membership: reason === undefined ? undefined : { reason } })
     pass(2)
   }
-  for (const reason of ['becomes a validator at height 9', undefined, 'may be switched off']) tell(reason)
+  for (const reason of ['becomes a validator at height 9', undefined, 'can be shut down']) tell(reason)
   assert.deepEqual(
     lines.filter((line) => line.includes('this node')).map((line) => line.replace(/ {.*/, '')),
-    ['info this node becomes a validator at height 9', 'info this node may be switched off'],
+    ['info this node becomes a validator at height 9', 'info this node can be shut down'],
   )
 })
 
@@ -190,7 +190,7 @@ test('tells an alarm that lasts with its remedy, once, and its end', () => {
     pass(2)
   }
   assert.deepEqual(lines.slice(1), [
-    'warn Full: no room. To do: make room {"alarm":"Full"}',
-    'info Full is over {"alarm":"Full"}',
+    'warn Full: no room. Action: make room {"alarm":"Full"}',
+    'info Full resolved {"alarm":"Full"}',
   ])
 })

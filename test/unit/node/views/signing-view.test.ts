@@ -47,9 +47,14 @@ function note(
 
 test('a node says whether its validator signs, else why not', () => {
   const cases: [SigningSources, boolean, string, RegExp][] = [
-    [sources(), true, 'signing', /^signs$/],
-    [sources({ convicted: [2] }), true, 'convicted', /^signs, but leads no more/],
-    [sources({ signing: { ...inOrder, signerState: 'stands-by' } }), true, 'stands-by', /another node first/],
+    [sources(), true, 'signing', /^signing$/],
+    [sources({ convicted: [2] }), true, 'convicted', /^signing, but no longer chosen as leader/],
+    [
+      sources({ signing: { ...inOrder, signerState: 'stands-by' } }),
+      true,
+      'stands-by',
+      /serving another node/,
+    ],
     [sources({ signing: { ...inOrder, signerState: 'signer-away' } }), false, 'signer-away', /diseq signer/],
     [
       sources({ signing: { ...inOrder, signerState: 'record-older' } }),
@@ -57,13 +62,13 @@ test('a node says whether its validator signs, else why not', () => {
       'record-older',
       /signing resume/,
     ],
-    [sources({ validator: undefined, signing: undefined }), false, 'follows', /no validator/],
+    [sources({ validator: undefined, signing: undefined }), false, 'follows', /not a validator/],
     [sources({ signing: undefined }), false, 'record-missing', /diseq signing resume/],
     [
       sources({ signing: undefined, signingProblem: { code: 'record-older', reason: '' } }),
       false,
       'record-older',
-      /old copy/,
+      /is stale/,
     ],
     [
       sources({ signing: { ...inOrder, halted: 'used-elsewhere' }, behind: 5 }),
@@ -75,22 +80,22 @@ test('a node says whether its validator signs, else why not', () => {
       sources({ signing: { ...inOrder, gap: { name: 'a', isDecided: false } } }),
       false,
       'awaits-others',
-      /asks the others what it signed before/,
+      /asking the other validators for its previous signatures/,
     ],
     [sources({ behind: 2 }), false, 'catching-up', /2 blocks behind/],
-    [sources({ behind: 1 }), true, 'signing', /^signs$/],
+    [sources({ behind: 1 }), true, 'signing', /^signing$/],
     [
       sources({ signing: { ...inOrder, firstHeight: 11 } }),
       false,
       'awaits-height',
-      /begins at block 11, and the others make/,
+      /starts signing at block 11, and a quorum of the other validators must be online/,
     ],
   ]
   for (const [given, isSigning, code, words] of cases) {
     const view = ownSigning(given)
     assert.deepEqual([view.isSigning, view.code], [isSigning, code])
     assert.match(view.reason, words)
-    if (!isSigning) assert.match(view.reason, /^signs nothing: /)
+    if (!isSigning) assert.match(view.reason, /^not signing: /)
   }
 })
 
@@ -102,7 +107,7 @@ test('a node that is no validator says what would keep it from signing', () => {
   assert.match(obstacle({ ...inOrder, firstHeight: 14 }) ?? '', /height 14: wait for 2 more blocks/)
   assert.match(
     obstacle({ ...inOrder, gap: { name: 'a', isDecided: false } }) ?? '',
-    /asks the others what it signed before/,
+    /asking the other validators for its previous signatures/,
   )
   assert.match(obstacle(undefined) ?? '', /record is missing/)
 })
@@ -166,7 +171,7 @@ test('a validator that is away is said to be, though no block was made since', (
   const attendance = new Attendance()
   note(attendance, 9, { leader: 0, listed: [0, 1, 2, 3], voted: [0, 1, 3] })
   const seen = sources({ attendance, presence })
-  assert.deepEqual(signingOf(1, seen), { isSigning: false, code: 'absent', reason: 'away for 40 s' })
+  assert.deepEqual(signingOf(1, seen), { isSigning: false, code: 'absent', reason: 'offline for 40 s' })
   assert.equal(signingOf(3, seen).isSigning, true)
 })
 
@@ -183,14 +188,14 @@ test('a validator names those whom it waits for, and the command where only its 
     } as unknown as SigningSources)
   }
   assert.equal(waiting([]).code, 'signing')
-  assert.equal(waiting([1, 2]).reason, 'signs nothing: it asks two and three what it signed before')
+  assert.equal(waiting([1, 2]).reason, 'not signing: it is asking two and three for its previous signatures')
   assert.match(
     waiting([2], true, { ...inOrder, gap }).reason,
-    /three cannot tell what it signed.*resume --now/,
+    /three cannot report its previous signatures.*resume --now/,
   )
   assert.match(
     waiting([], true, { ...inOrder, gap }).reason,
-    /no other validator can tell what it signed; if no node has a block after 9 and no other process has its key, stop this node/,
+    /no other validator can report its previous signatures; if no node has a block after 9 and no other process is using this key, stop this node/,
   )
 })
 
@@ -224,9 +229,9 @@ test('a validator with a lost record names the way out when only absent validato
     const replica = { ...given.replica, sets, witnesses: { awaited, needsDecision: false } }
     return ownSigning({ ...given, replica } as unknown as SigningSources).reason
   }
-  assert.match(reasonOf([3], 10_000), /it asks dan what it signed before$/)
-  assert.match(reasonOf([3], 10_001), /dan cannot tell what it signed.*resume --now/)
-  assert.match(reasonOf([0, 1, 3], 10_001), /it asks anna, ben, and dan what it signed before$/)
+  assert.match(reasonOf([3], 10_000), /it is asking dan for its previous signatures$/)
+  assert.match(reasonOf([3], 10_001), /dan cannot report its previous signatures.*resume --now/)
+  assert.match(reasonOf([0, 1, 3], 10_001), /it is asking anna, ben, and dan for its previous signatures$/)
   assert.match(reasonOf([3], 10_001, true), /which may take a minute$/)
   assert.match(reasonOf([], 0), /which may take a minute$/)
 })
@@ -238,10 +243,10 @@ test('a validator names the way out when the others cannot make the blocks befor
     Object.assign(given.replica.sets, { newest: setOf(powers) })
     return ownSigning(given).reason
   }
-  assert.match(reasonOf([1, 1, 1, 1]), /the others make those before it/)
-  assert.match(reasonOf([1, 1, 1, 1], 3), /too few others run.*"diseq signing resume --now"/)
-  assert.match(reasonOf([1, 1, 1]), /too few others run.*"diseq signing resume"/)
-  assert.match(reasonOf([1]), /too few others run.*"diseq signing resume --now"/)
+  assert.match(reasonOf([1, 1, 1, 1]), /must be online to produce the earlier blocks/)
+  assert.match(reasonOf([1, 1, 1, 1], 3), /too few other validators are online.*"diseq signing resume --now"/)
+  assert.match(reasonOf([1, 1, 1]), /too few other validators are online.*"diseq signing resume"/)
+  assert.match(reasonOf([1]), /too few other validators are online.*"diseq signing resume --now"/)
 })
 
 test('a node with a signer sends its operator to the signer’s home', () => {
@@ -265,6 +270,6 @@ test('blocks that a validator missed while it was away do not count when it is b
 test('old blocks do not show that a validator signs: neither one that has left, nor one that was never seen', () => {
   const attendance = new Attendance()
   note(attendance, 9, { leader: 0, listed: [0, 1, 3, 4], voted: [0, 1, 3, 4] })
-  assert.equal(signingOf(4, sources({ attendance })).reason, 'signs nothing: it is no validator any more')
+  assert.equal(signingOf(4, sources({ attendance })).reason, 'not signing: it is no longer a validator')
   assert.equal(signingOf(3, sources({ attendance, presence: inContact({ kind: 'unseen' }) })).code, 'unknown')
 })
