@@ -20,7 +20,7 @@ import { Counters } from './counters.ts'
 import { messageOf, NetworkError } from './errors.ts'
 import { Admission } from './frames/admission.ts'
 import { FrameVerifier } from './frames/verify.ts'
-import { DirectStreams } from './gossip/direct.ts'
+import { bothStreams, DirectStreams } from './gossip/direct.ts'
 import { Gossip } from './gossip/gossip.ts'
 import { gossipOptions } from './gossip/gossip-options.ts'
 import { Outgoing, type SentFrame } from './gossip/outgoing.ts'
@@ -52,6 +52,7 @@ interface Running {
   readonly listening: Listening
   readonly gossip: Gossip
   readonly direct: DirectStreams
+  readonly directBatches: DirectStreams
   readonly outgoing: Outgoing
   readonly requests: Requests
   readonly protocols: Protocols
@@ -154,6 +155,7 @@ export class Network {
     const { node, listening, gossip, direct, protocols, peers } = running
     try {
       await direct.start()
+      await running.directBatches.start()
       await protocols.serve()
       await this.#answer(running)
       await node.start()
@@ -177,6 +179,7 @@ export class Network {
     this.#running = undefined
     for (const peer of running.node.getPeers()) this.#admission.forget(peer.toString() as PeerId)
     running.direct.flush()
+    running.directBatches.flush()
     running.gossip.stop()
     await running.peers.stop()
     await running.node.stop()
@@ -302,11 +305,18 @@ export class Network {
       isValidator,
       isCovered: () => direct.openCount >= otherValidators(),
     })
-    const direct: DirectStreams = new DirectStreams({ ...shared, admission })
+    const direct: DirectStreams = new DirectStreams({ ...shared, admission, name: 'direct' })
+    const directBatches = new DirectStreams({
+      ...shared,
+      admission,
+      name: 'direct-batches',
+      accepts: isValidator,
+    })
     const outgoing = new Outgoing({
       ...shared,
       gossip,
       direct,
+      directBatches,
       admission,
       otherValidators,
       followers: () => peers.followers,
@@ -328,7 +338,7 @@ export class Network {
       genesisHash: genesis.hash,
       isValidator,
       book: this.#book,
-      direct,
+      direct: bothStreams(direct, directBatches, () => isValidator(this.peerId)),
       gossip,
       protocols: () => protocols,
       ask: this.ask,
@@ -342,7 +352,7 @@ export class Network {
       settings,
       handler,
     })
-    return { node, listening, gossip, direct, outgoing, requests, protocols, peers }
+    return { node, listening, gossip, direct, directBatches, outgoing, requests, protocols, peers }
   }
 
   /** Answers all kinds of requests from now on. */

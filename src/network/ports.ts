@@ -134,7 +134,7 @@ export interface NetworkSettings {
   readonly untrustedMessagesPerSecond: number
   /** Share of a validator's main thread for all untrusted peers together (time-budget.ts). */
   readonly untrustedCpuPercent: number
-  /** Larger batches go by gossip only, because sending them twice would cost more than it saves. */
+  /** Larger batches use direct streams of their own, or else gossip alone. */
   readonly directBatchBytesMax: number
 }
 

@@ -44,14 +44,21 @@ test('a batch published at one node arrives once at all others', async () => {
   assert.equal(received(nodes[0], 'batch'), 0, 'not at its author')
 })
 
-test('a large batch arrives by gossip alone', async () => {
-  const batch = chain.batch({ text: 'large', sizeBytes: 200 * 1024 })
-  const before = nodeAt(0).network.counters().direct_out ?? 0
-  nodeAt(0).network.publish({ kind: 'batch', batch })
+test('a large batch arrives by direct streams alone', async () => {
+  const { network } = nodeAt(0)
+  let batch = chain.batch()
+  let turn = 0
+  // Until these streams are open, gossip carries it.
+  await waitFor('streams for large batches are open', () => {
+    const before = network.counters()
+    batch = chain.batch({ text: `large ${turn++}`, sizeBytes: 200 * 1024 })
+    network.publish({ kind: 'batch', batch })
+    const after = network.counters()
+    return after.direct_out === (before.direct_out ?? 0) + 3 && after.gossip_queued_bytes === 0
+  })
   const arrived = ({ handler }: TestNode) =>
     handler.frames.some(({ frame }) => frame.kind === 'batch' && frame.batch.id === batch.id)
   await waitFor('the large batch is everywhere', () => nodes.slice(1).every(arrived))
-  assert.equal(nodeAt(0).network.counters().direct_out ?? 0, before)
 })
 
 test('a node that only follows gets batches and final blocks, and no votes, through the one node it knows', async () => {

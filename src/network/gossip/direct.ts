@@ -1,5 +1,6 @@
 // Direct streams between validators. One open one-way stream to each connected validator carries copies of frames
-// sooner than gossip (0.3 ms against 7.5 ms, measured). Nodes ask for frames that are lost here.
+// sooner than gossip (0.3 ms against 7.5 ms, measured). Nodes ask for frames that are lost here. Large batches have a
+// stream of their own, so that no vote queues behind one.
 import type { Connection, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
@@ -14,6 +15,10 @@ import { isRecordTooLong, onRecords, sendRecords } from '../transport/streams.ts
 
 export interface DirectOptions {
   readonly chainId: string
+  /** Name in the protocol id. */
+  readonly name: 'direct' | 'direct-batches'
+  /** Whether a peer may open such a stream. By default any may. */
+  readonly accepts?: (peer: PeerId) => boolean
   readonly node: Libp2pNode
   readonly admission: Admission
   readonly conduct: PeerConduct
@@ -36,6 +41,32 @@ interface Attempt {
   readonly notBefore: number
 }
 
+/** What the peer manager needs to keep streams in step with connections. */
+export type DirectLinks = Pick<DirectStreams, 'ensure' | 'end' | 'forget'>
+
+/** Manages both streams to a peer as one. Only a validator opens the second. */
+export function bothStreams(
+  direct: DirectLinks,
+  batches: DirectLinks,
+  isValidator: () => boolean,
+): DirectLinks {
+  return {
+    ensure: (peer) => {
+      direct.ensure(peer)
+      if (isValidator()) batches.ensure(peer)
+      else batches.end(peer)
+    },
+    end: (peer) => {
+      direct.end(peer)
+      batches.end(peer)
+    },
+    forget: (peer) => {
+      direct.forget(peer)
+      batches.forget(peer)
+    },
+  }
+}
+
 export class DirectStreams {
   readonly #options: DirectOptions
   readonly #protocol: string
@@ -53,7 +84,7 @@ export class DirectStreams {
 
   constructor(options: DirectOptions) {
     this.#options = options
-    this.#protocol = `/diseq/${options.chainId}/direct/1`
+    this.#protocol = `/diseq/${options.chainId}/${options.name}/1`
   }
 
   async start(): Promise<void> {
@@ -72,6 +103,16 @@ export class DirectStreams {
   /** Number of validators that get copies. */
   get openCount(): number {
     return this.#streams.size
+  }
+
+  /** Number of validators whose streams have room for this many more bytes. */
+  countWithRoom(sizeBytes: number): number {
+    return [...this.#streams.keys()].filter((peer) => this.#hasRoom(peer, sizeBytes)).length
+  }
+
+  #hasRoom(peer: PeerId, sizeBytes: number): boolean {
+    const unsentBytes = this.#unsent.get(peer)?.reduce((sum, { length }) => sum + length, 0) ?? 0
+    return (this.#streams.get(peer)?.writeBufferLength ?? 0) + unsentBytes + sizeBytes <= unsentMaxBytes
   }
 
   /** Opens a stream to a connected validator if there is none. After failures the pause between attempts grows. Called
@@ -101,8 +142,8 @@ export class DirectStreams {
    *  @param isAwaitedBy tells the peers that get it at once in any case. */
   send(bytes: Uint8Array, withinMs = 0, isAwaitedBy?: (peer: PeerId) => boolean): void {
     const { counters } = this.#options
-    for (const [peer, stream] of this.#streams) {
-      if (stream.writeBufferLength + bytes.length > unsentMaxBytes) {
+    for (const peer of this.#streams.keys()) {
+      if (!this.#hasRoom(peer, bytes.length)) {
         counters.add('dropped_direct_slow_peer')
         continue
       }
@@ -181,6 +222,10 @@ export class DirectStreams {
   #receive(stream: Stream, connection: Connection): void {
     const { admission, conduct, counters, log } = this.#options
     const from = connection.remotePeer.toString() as PeerId
+    if (this.#options.accepts?.(from) === false) {
+      stream.abort(new Error('not a validator'))
+      return
+    }
     onRecords(stream, {
       maxBytes: maxGossipFrameBytes,
       onRecord: (bytes) => admission.admit({ channel: 'direct', bytes, from }),

@@ -12,6 +12,7 @@ import type { Gossip } from './gossip.ts'
 export interface OutgoingOptions {
   readonly gossip: Gossip
   readonly direct: DirectStreams
+  readonly directBatches: DirectStreams
   readonly admission: Admission
   readonly counters: Counters
   /** Number of validators besides this node. */
@@ -20,7 +21,7 @@ export interface OutgoingOptions {
   readonly followers: () => readonly PeerId[]
   readonly validatorOf: (peer: PeerId) => ValidatorIndex | undefined
   readonly heightWindow: () => HeightWindow
-  /** Larger batches go by gossip only. */
+  /** Larger batches use `directBatches`. */
   readonly directBatchBytesMax: number
   /** Synchronous model: every certificate has to reach all validators in time. */
   readonly isTimed: boolean
@@ -49,15 +50,16 @@ export class Outgoing {
 
   /** Never throws. */
   send(frame: SentFrame, withinMs = 0): void {
-    const { gossip, admission, counters, directBatchBytesMax, isTimed } = this.#options
+    const { gossip, admission, counters, directBatches, directBatchBytesMax, isTimed } = this.#options
     const bytes = encodeFrame(frame)
     admission.remember(frame, bytes)
     counters.add(`frames_out_${frame.kind}`)
-    // A large batch gets no direct copy, because sending it twice would cost more than it saves.
-    const isGossipAlone = frame.kind === 'batch' && bytes.length > directBatchBytesMax
-    if ((isTimed || isUrgent(frame)) && !isGossipAlone) this.#sendDirectly(frame, bytes, withinMs)
-    const isCovered = this.#isCovered && !isGossipAlone
     const followers = this.#options.followers()
+    const isLarge = frame.kind === 'batch' && bytes.length > directBatchBytesMax
+    // A large batch goes either directly or by gossip, because sending it twice would cost more than it saves.
+    const isCovered = this.#isCovered && (!isLarge || this.#canSendLarge(bytes, followers))
+    if (isLarge && isCovered) directBatches.send(bytes)
+    if (!isLarge && (isTimed || isUrgent(frame))) this.#sendDirectly(frame, bytes, withinMs)
     // Every validator has its copy, or makes the certificate itself. Nodes ask for a lost one sooner than gossip would
     // bring it (protocol §4). Followers get batches, and each block when it is final.
     if (isCovered && !isTimed && !this.#needFullGossip(followers)) {
@@ -81,6 +83,13 @@ export class Outgoing {
   /** Whether a peer that does not listen as a follower gets every frame by gossip. Otherwise it has to ask for blocks. */
   #needFullGossip(followers: readonly PeerId[]): boolean {
     return followers.length <= fullGossipPeersMax && !this.#options.gossip.areFollowing(followers)
+  }
+
+  /** Whether direct streams alone can deliver a large batch. Older releases do not accept them. */
+  #canSendLarge({ length }: Uint8Array, followers: readonly PeerId[]): boolean {
+    const { directBatches, otherValidators, isTimed } = this.#options
+    if (isTimed || this.#needFullGossip(followers)) return false
+    return directBatches.countWithRoom(length) >= otherValidators()
   }
 
   #sendDirectly(frame: SentFrame, bytes: Uint8Array, withinMs: number): void {

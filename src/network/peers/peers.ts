@@ -6,7 +6,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { Ask, PeerStatus } from '../../codec/index.ts'
 import type { Hash, PeerId } from '../../types/index.ts'
 import { messageOf, networkErrorCode } from '../errors.ts'
-import type { DirectStreams } from '../gossip/direct.ts'
+import type { DirectLinks } from '../gossip/direct.ts'
 import { type Gossip, hasGossip } from '../gossip/gossip.ts'
 import { graylistScore } from '../gossip/gossip-options.ts'
 import type { KnownPeer, NetworkHandler, NetworkSettings } from '../ports.ts'
@@ -22,7 +22,7 @@ export interface PeersOptions extends DiallerOptions {
   readonly self: PeerId
   readonly genesisHash: Hash
   readonly isValidator: (peer: PeerId) => boolean
-  readonly direct: DirectStreams
+  readonly direct: DirectLinks
   readonly gossip: Pick<Gossip, 'follow'>
   readonly ask: Ask<'status'>
   readonly protocols: () => Protocols

@@ -55,3 +55,19 @@ test('no frame waits longer than it may, whatever waited before it or comes late
   assert.deepEqual(await packets(49), ['leader 4'])
   assert.deepEqual(await packets(1), ['other 4'])
 })
+
+test('frames that have not left yet count against the room of a stream', async (t) => {
+  const { direct } = await twoStreams(t)
+  const roomBytes = 8 * 1024 * 1024
+  assert.deepEqual([direct.countWithRoom(roomBytes), direct.countWithRoom(roomBytes + 1)], [2, 0])
+  direct.send(Uint8Array.of(1), 50)
+  assert.deepEqual([direct.countWithRoom(roomBytes - 1), direct.countWithRoom(roomBytes)], [2, 0])
+})
+
+test('a stream from a peer that is not accepted is reset unread', async () => {
+  const events: string[] = []
+  const stream = { abort: () => events.push('reset'), addEventListener: () => events.push('read') }
+  const node = { handle: async (_protocol, onStream) => onStream(stream, { remotePeer: other }) }
+  await new DirectStreams({ node, accepts: (peer) => peer === leader }).start()
+  assert.deepEqual(events, ['reset'])
+})

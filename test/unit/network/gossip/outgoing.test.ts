@@ -9,6 +9,8 @@ const batch = { kind: 'batch', batch: chain.batch() }
 interface Given {
   /** Direct streams, of three other validators. */
   readonly open?: number
+  /** Streams for large batches that have room. */
+  readonly withRoom?: number
   /** Connected peers without a vote, and whether they listen on the topic for them. */
   readonly followers?: number
   readonly areFollowing?: boolean
@@ -32,6 +34,7 @@ function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(
           isAwaitedBy ? `direct to ${[1, 2, 3].filter(isAwaitedBy)}, others within ${withinMs} ms` : 'direct',
         ),
     },
+    directBatches: { countWithRoom: () => given.withRoom ?? 3, send: () => ways.push('direct batch') },
     validatorOf: (peer) => peer,
     heightWindow: () => ({ final: 0, leaderOf: (view) => 2 + view }),
     admission: { remember: () => undefined },
@@ -89,8 +92,22 @@ test('only the first leader gets a commitment at once, if it is known and delays
   assert.equal(waysOf({ isTimed: true }, commit(1))[0], 'direct')
 })
 
-test('a large batch goes by gossip alone', () => {
-  assert.deepEqual(waysOf({ directBatchBytesMax: 10, followers: 1 }), ['messages within 4 ms'])
+test('a large batch has its own direct streams', () => {
+  assert.deepEqual(waysOf({ directBatchBytesMax: 10 }), ['direct batch'])
+  assert.deepEqual(waysOf({ directBatchBytesMax: 10, followers: 1 }), [
+    'direct batch',
+    'followers within 10 ms',
+  ])
+})
+
+test('a large batch goes by gossip alone if any peer depends on gossip', () => {
+  for (const given of [
+    { withRoom: 2 },
+    { open: 2 },
+    { isTimed: true },
+    { followers: 1, areFollowing: false },
+  ])
+    assert.deepEqual(waysOf({ directBatchBytesMax: 10, ...given }), ['messages within 4 ms'])
 })
 
 test('where delays are bounded, gossip backs up every copy', () => {
