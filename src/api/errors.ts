@@ -20,6 +20,7 @@ const formOfPattern = new Map<string, string>([
   [patterns.hash, '64 digits of lower-case hex'],
   [patterns.number, 'a whole number, at least 0'],
   [patterns.positive, 'a whole number, at least 1'],
+  [patterns.position, 'a height, or a position such as 12/3'],
   [patterns.heightOrId, 'a whole number, "latest" or an id of 64 digits of lower-case hex'],
 ])
 

@@ -148,6 +148,8 @@ export interface ChainPort {
   block(height: Height): Promise<BlockView | undefined>
   /** The message at a place in the chain; undefined if there is none, or this node has let it go. */
   messageAt(place: MessagePlace): Promise<Message | undefined>
+  /** Time of a final block; undefined if this node does not have it. */
+  blockTime(height: Height): Promise<TimeMs | undefined>
   /** For each message its newest place in the blocks up to `height`; undefined if none of them has it, or if it was in one
    *  of which this node no longer knows the ids. */
   messagePlaces(ids: readonly MessageId[], height: Height): Promise<readonly (MessagePlace | undefined)[]>
@@ -161,6 +163,53 @@ export interface ChainPort {
   validators(): ValidatorsView
   /** The validator set of a height, at most two above the last final block; undefined above. */
   validatorSet(height: Height): Promise<ValidatorSetView | undefined>
+}
+
+/** Messages of a namespace from `low` up, or from `high` down. Both positions are included. */
+export interface LogQuery {
+  readonly namespace: string
+  readonly low: MessagePlace
+  readonly high: MessagePlace
+  readonly isReverse: boolean
+  readonly limit: number
+}
+
+export interface LogMessage extends MessagePlace, SequencedMessage {
+  /** Time of its block. */
+  readonly time: TimeMs
+}
+
+/** Queries of the namespace index. Undefined: the index cannot answer yet. `height`: the newest block searched. */
+export interface NamespacePort {
+  indexedHeight(): Height
+  /** The first block of this time or later, which may be a pruned one; the next height if there is none. */
+  heightAt(time: TimeMs): Promise<Height>
+  /** `next`: where the next page starts; undefined at the end of a reverse query. */
+  readLog(query: LogQuery): Promise<
+    | {
+        readonly messages: readonly LogMessage[]
+        readonly next: MessagePlace | undefined
+        readonly isEnd: boolean
+        readonly height: Height
+      }
+    | undefined
+  >
+  /** `next`: `after` of the next page; null at the end. */
+  namespaces(query: { readonly prefix: string; readonly after: string; readonly limit: number }): Promise<
+    | {
+        readonly namespaces: readonly {
+          readonly namespace: string
+          readonly messageCount: number
+          readonly firstHeight: Height
+          readonly lastHeight: Height
+        }[]
+        readonly next: string | null
+        readonly height: Height
+      }
+    | undefined
+  >
+  /** The first height from `from` on whose block may have a message of these namespaces. */
+  nextHeightWith(namespaces: readonly string[], from: Height): Promise<Height>
 }
 
 /** A validator set, and the height from which it is in force. */
@@ -340,6 +389,7 @@ export interface AttestationPort {
 export interface ApiPorts
   extends SubmissionPort,
     ChainPort,
+    NamespacePort,
     TriePort,
     ConsensusPort,
     ProofPort,

@@ -24,6 +24,7 @@ import { registerAttestationRoutes } from './routes/attestations.ts'
 import { registerBlockRoutes } from './routes/blocks.ts'
 import { liveText, registerLiveRoutes } from './routes/live.ts'
 import { registerMessageRoutes } from './routes/messages.ts'
+import { registerNamespaceRoutes } from './routes/namespaces.ts'
 import { registerNodeRoutes } from './routes/node.ts'
 import { registerOperatorRoutes } from './routes/operator.ts'
 import { registerOriginalRoutes } from './routes/original.ts'
@@ -179,6 +180,7 @@ function streamReaders(ports: ApiPorts, options: ApiOptions): StreamReaders {
   const source = {
     events: new StreamEvents((height) => ports.block(height)),
     tipHeight: () => ports.tipHeight(),
+    nextHeightWith: (namespaces: readonly string[], from: number) => ports.nextHeightWith(namespaces, from),
     onFinalBlock: (listener: () => void) => ports.onFinalBlock(listener),
     now: options.now,
   }
@@ -298,6 +300,7 @@ function registerRoutes(app: FastifyInstance, context: ApiContext): void {
       done()
     })
     registerMessageRoutes(scope, context)
+    registerNamespaceRoutes(scope, context)
     registerBlockRoutes(scope, context)
     registerProofRoutes(scope, context)
     registerAttestationRoutes(scope, context)

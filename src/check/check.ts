@@ -12,6 +12,7 @@ import { isUnsigned, Sets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
   type AuditOptions,
+  auditNamespaces,
   auditPlaces,
   auditStore,
   ChainStore,
@@ -186,6 +187,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
       const blocks = { from: kept.ids, to: height }
       await auditPlaces({ stored, rebuilt: scratch, blocks, partMessages, onProblem })
     }
+    await auditNamespaces({ stored, rebuilt, onProblem })
     await checkTrie({ stored, genesis, rebuilt: replay.trie, onProblem })
     return { height, network }
   } finally {

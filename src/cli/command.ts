@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { defaultDeltaMs, deltaMsBounds } from '../home/genesis.ts'
-import { plainHex, plainValue, withHomeFolder } from '../home/text.ts'
+import { parseTime, plainHex, plainValue, withHomeFolder } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -102,6 +102,14 @@ export function hashOf(text: string, name: string): string {
   const hash = plainHex(text)
   if (!/^[0-9a-f]{64}$/.test(hash)) throw new UsageError(`${name}: 64 hex digits are needed`)
   return hash
+}
+
+/** Reads a time with a zone, as milliseconds since the Unix epoch. */
+export function timeOption(text: string): number {
+  const time = parseTime(text)
+  if (!time.ok)
+    throw new InvalidArgumentError(`${time.reason.replace(/^./, (first) => first.toUpperCase())}.`)
+  return time.value
 }
 
 /** Reads an integer from `min` to `max`, inclusive. */

@@ -3,10 +3,21 @@ import { linksUpTo, newestHeaderOf, withLinks } from '../proofs/attach-sets.ts'
 import type { SetLinkJson } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
+import { fromBase64 } from './base64.ts'
 import { demandDuration } from './durations.ts'
 import { ClientError } from './errors.ts'
-import type { Reply } from './exchange.ts'
+import { bodyOf, type Reply } from './exchange.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
+import {
+  type LogMessage,
+  type LogPage,
+  listNamespaces,
+  type NamespaceList,
+  type NamespaceQuery,
+  type ReadOptions,
+  readLog,
+  readPage,
+} from './namespace-log.ts'
 import { Outbox } from './outbox.ts'
 import {
   headersPath,
@@ -84,30 +95,58 @@ export class Client {
     return followBlocks(this.#http, options)
   }
 
+  /** The messages of a namespace in order, up to the latest block. Trusts the node; `VerifiedClient.namespace` proves that
+   *  none is missing. To continue later, pass the last one's `${height}/${index + 1}` as `from`.
+   *  @throws ClientError; status 410 if the node has pruned the start. */
+  read(
+    namespace: string,
+    options: ReadOptions & { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<LogMessage, void> {
+    return readLog(this.#http, namespace, options)
+  }
+
+  /** One page of `read`, by default of at most 100 messages. */
+  readPage(namespace: string, options: ReadOptions = {}): Promise<LogPage> {
+    return readPage(this.#http, namespace, options)
+  }
+
+  /** One page of the namespaces in the blocks that the node retains, with their message counts. */
+  namespaces(query: NamespaceQuery = {}): Promise<NamespaceList> {
+    return listNamespaces(this.#http, query)
+  }
+
   /** Messages that wait on the node, oldest first. */
   async pool(limit: number): Promise<PoolReply> {
     return poolFromJson(await this.#get<PoolJson>(`/v1/pool?limit=${limitText(limit)}`, 'messages'))
   }
 
   /** State of a message; undefined if no node knows it. With eras a message can stand in several blocks: the place is the
-   *  newest one, or that in the block at `height`; undefined if this block does not have it. */
+   *  newest one, or that in the block at `height`; undefined if this block does not have it. With `withData` the state of a
+   *  final message also has its data and other fields. */
   async message(
     id: string,
-    { height }: { readonly height?: number | undefined } = {},
-  ): Promise<MessageState | undefined> {
-    if (height === undefined) return this.#message(id, 0)
+    { height, withData = false }: { readonly height?: number | undefined; readonly withData?: boolean } = {},
+  ): Promise<(MessageState & Partial<LogMessage>) | undefined> {
+    if (height === undefined && !withData) return this.#message(id, 0)
+    const query = [...(height === undefined ? [] : [`height=${height}`]), ...(withData ? ['data=true'] : [])]
     const reply = await requestJson(this.#http, {
-      path: `/v1/messages/${id}?height=${height}`,
+      path: `/v1/messages/${id}?${query.join('&')}`,
       isElsewhereAsked: true,
     })
     if (reply.status === 404) return undefined
-    const state = bodyOf<MessageState>(reply, 'state')
-    if (state.height === height) return state
+    const { data, ...state } = bodyOf<MessageState & { readonly data?: string }>(reply, 'state')
+    const lacksData = withData && state.state === 'final' && data === undefined
+    if (!lacksData && state.height === (height ?? state.height))
+      return data === undefined ? state : { ...state, data: fromBase64(data) }
     const { node, status } = reply
-    throw new ClientError('bad-reply', `${node} is too old to look for a message in one block`, {
-      node,
-      status,
-    })
+    throw new ClientError(
+      'bad-reply',
+      `${node} is too old to ${lacksData ? "return a message's data" : 'look for a message in one block'}`,
+      {
+        node,
+        status,
+      },
+    )
   }
 
   /** Proof of a final message's place, which verifies with the genesis file alone; undefined if the message is not final. With `withTrie` it
@@ -297,11 +336,4 @@ export class Client {
 function acknowledgementOf(reply: Reply, isRepeated: boolean) {
   const { ids, duplicates = [] } = bodyOf<{ ids: MessageId[]; duplicates?: number[] }>(reply, 'ids')
   return { ids, duplicates: duplicatesOf(ids, isRepeated ? [] : duplicates) }
-}
-
-/** @param field that every such reply of a node has, because other services send JSON too. */
-function bodyOf<T>({ body, node, status }: Reply, field?: string): T {
-  const isObject = typeof body === 'object' && body !== null
-  if (isObject && (field === undefined || field in body)) return body as T
-  throw new ClientError('bad-reply', `${node} does not answer as a node does`, { node, status })
 }

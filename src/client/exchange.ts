@@ -168,3 +168,10 @@ function problemSentence(body: unknown): string | undefined {
   if (typeof detail === 'string' && detail !== '') return detail
   return typeof title === 'string' && title !== '' ? title : undefined
 }
+
+/** @param field that every such reply of a node has, because other services send JSON too. */
+export function bodyOf<T>({ body, node, status }: Reply, field?: string): T {
+  const isObject = typeof body === 'object' && body !== null
+  if (isObject && (field === undefined || field in body)) return body as T
+  throw new ClientError('bad-reply', `${node} does not answer as a node does`, { node, status })
+}

@@ -10,6 +10,7 @@ export {
 } from './client.ts'
 export { ClientError, type ClientErrorCode, isPruned } from './errors.ts'
 export { type ProvenGroup, verifyGroup } from './group.ts'
+export type { LogMessage, LogPage, NamespaceList, NamespaceQuery, ReadOptions } from './namespace-log.ts'
 export type { MessageProofOptions } from './paths.ts'
 export type {
   BlockHeader,

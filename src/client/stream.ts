@@ -13,6 +13,10 @@ import { isPassing } from './waiting.ts'
 export interface FollowOptions {
   /** The first height; by default blocks that become final from now on. */
   readonly from?: number
+  /** Only blocks of this time or later; a number is milliseconds since the Unix epoch. */
+  readonly since?: Date | number
+  /** The stream ends after this height. */
+  readonly to?: number
   /** One or several. */
   readonly namespace?: string | readonly string[]
   /** The chain of `from`: `genesisHash` of a block or of the status. */
@@ -34,7 +38,8 @@ export async function* followBlocks(
   options: FollowOptions,
 ): AsyncGenerator<FollowedBlock> {
   const { nodes } = http
-  const { signal, namespace } = options
+  const { signal, namespace, to = Infinity } = options
+  const since = options.since?.valueOf()
   const startedAt = http.now()
   let { from: next, genesisHash } = options
   let hasAnswered = false
@@ -46,13 +51,13 @@ export async function* followBlocks(
   let pruned = 0
   /** The last failure of a node that may have it. */
   let lastError: ClientError | undefined
-  for (let turn = 0; !isAborted(signal); turn++) {
+  for (let turn = 0; !isAborted(signal) && (next ?? 0) <= to; turn++) {
     const node = nodes[turn % nodes.length] ?? ''
     let retryMs = retryDefaultMs
     /** Since the last heartbeat. */
     let hasNews = true
     try {
-      for await (const told of toldBy(http, node, { signal, namespace, from: next })) {
+      for await (const told of toldBy(http, node, { signal, namespace, from: next, since, to })) {
         failures = 0
         hasAnswered = true
         if (told.kind === 'open') {
@@ -70,6 +75,7 @@ export async function* followBlocks(
         } else if (told.kind === 'place') {
           hasNews = true
           next = Math.max(next ?? 0, told.height + 1)
+          if (next > to) return
         } else {
           hasNews = true
           const { height } = told.block
@@ -80,7 +86,9 @@ export async function* followBlocks(
           next = height + 1
           idle = 0
           unreadable = 0
-          yield genesisHash === undefined ? told.block : { ...told.block, genesisHash: genesisHash as Hash }
+          if (since === undefined || told.block.time >= since)
+            yield genesisHash === undefined ? told.block : { ...told.block, genesisHash: genesisHash as Hash }
+          if (next > to) return
         }
       }
     } catch (error) {
@@ -116,6 +124,8 @@ type Told =
 
 interface Wanted {
   readonly from: number | undefined
+  readonly since: number | undefined
+  readonly to: number
   readonly namespace: FollowOptions['namespace'] | undefined
   readonly signal: AbortSignal | undefined
 }
@@ -129,6 +139,7 @@ async function* toldBy(http: HttpOptions, node: string, options: Wanted): AsyncG
   try {
     const response = await open(http, node, options, controller.signal)
     yield { kind: 'open', genesisHash: genesisHashOf(response) }
+    if (response.status === 204) yield { kind: 'place', height: options.to }
     if (response.body === null) return
     const events = new EventReader(maxReplyBytes, () => tooLarge(node))
     for await (const chunk of chunksOf(response.body)) {
@@ -147,16 +158,19 @@ async function* toldBy(http: HttpOptions, node: string, options: Wanted): AsyncG
 async function open(
   { fetch }: HttpOptions,
   node: string,
-  { from, namespace }: Wanted,
+  { from, since, to, namespace }: Wanted,
   signal: AbortSignal,
 ): Promise<Response> {
   const query = new URLSearchParams()
   if (from !== undefined) query.set('from', String(from))
+  if (since !== undefined) query.set('since', String(since))
+  if (to !== Infinity) query.set('to', String(to))
   for (const name of [namespace ?? []].flat()) query.append('namespace', name)
   const text = query.toString()
   const path = `/v1/stream${text === '' ? '' : `?${text}`}`
   const response = await fetch(`${node}${path}`, { signal, headers: { accept: 'text/event-stream' } })
   const { status, statusText, headers } = response
+  if (status === 204 && to !== Infinity) return response
   if (status !== 200) {
     const body = await response.json().catch(() => undefined)
     throw errorOfReply({ status, statusText, body, node, path })

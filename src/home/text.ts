@@ -5,7 +5,15 @@ import { join } from 'node:path'
 import { decodeText, withPlainLineEnds } from '../codec/index.ts'
 import { HomeError } from './home-error.ts'
 
-export { decodeAs, decodeText, encodingOf, plainHex, type TextEncoding, unitBytesOf } from '../codec/index.ts'
+export {
+  decodeAs,
+  decodeText,
+  encodingOf,
+  parseTime,
+  plainHex,
+  type TextEncoding,
+  unitBytesOf,
+} from '../codec/index.ts'
 
 /** Text of a file without a byte-order mark and with LF as line ends. @throws HomeError 'not-text' with the file and
  *  its real format; the system's error if it cannot be read. */

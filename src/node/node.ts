@@ -6,6 +6,7 @@ import type { Replica } from '../replica/index.ts'
 import { systemClock } from './clock.ts'
 import { tellFollowers } from './follower-news.ts'
 import { keepHistory } from './history/history.ts'
+import { indexNamespaces } from './history/namespace-indexing.ts'
 import { endRepairWhenDone } from './history/repair.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts'
 import { type OpenChain, openChain } from './open-chain.ts'
@@ -114,6 +115,7 @@ class Node implements RunningNode {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts
     if (old !== undefined) endRepairWhenDone(old, { replica, log })
+    parts.add(indexNamespaces({ index: home.namespaces, store, replica, log }))
     for (const part of [replica, network])
       await parts.start(
         () => part.start(),

@@ -6,7 +6,13 @@ import type { NodeConfig } from '../home/options.ts'
 import { readSentFile } from '../home/sent-json.ts'
 import { Sets } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
-import { type ChainStore, NodeRecordFile, type OldDatabase, type PeerFile } from '../storage/index.ts'
+import {
+  type ChainStore,
+  type NamespaceIndex,
+  NodeRecordFile,
+  type OldDatabase,
+  type PeerFile,
+} from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import { checkpointOf } from './history/checkpoint.ts'
 import { openDatabase } from './history/open-database.ts'
@@ -43,6 +49,7 @@ export interface OpenHome extends NodeContext {
   /** The database that is being repaired, if there is one. */
   readonly old: OldDatabase | undefined
   readonly peerFile: PeerFile
+  readonly namespaces: NamespaceIndex
   readonly checkpoint: Checkpoint | undefined
   readonly sets: Sets
   readonly role: Role
@@ -57,7 +64,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const paths = homePaths(home)
   const genesis = readGenesisFile(paths.genesis)
   const basis = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
-  const { store, old, peerFile } = await openDatabase({
+  const { store, old, peerFile, namespaces } = await openDatabase({
     ...{ home, basis, log, maxOpenFiles: sharesOf(fileLimit).database, onFailure: fail },
     onWrite: metrics.onWrite('database'),
     onOpen: (close) => parts.add(close),
@@ -68,7 +75,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const role = await openRole(node, { path: paths.signingRecord, basis, store, sets })
   return {
     ...node,
-    ...{ paths, basis, genesis, genesisText, store, old, peerFile },
+    ...{ paths, basis, genesis, genesisText, store, old, peerFile, namespaces },
     checkpoint,
     sets,
     role,

@@ -52,7 +52,6 @@ interface JoinedEntry {
   readonly rebuilt: Uint8Array | undefined
 }
 
-/** Keys are at most 49 bytes long. */
 const allKeys = { gte: Uint8Array.of(0), lt: new Uint8Array(64).fill(0xff) }
 /** Meta values that only have to have their checksum. */
 const ownMeta: readonly Uint8Array[] = [metaKeys.trieCheckpoint, metaKeys.formatAgain, metaKeys.checkedFrom]
@@ -99,6 +98,11 @@ class Audit {
       case 'refusal':
       case 'refusalOrder':
         return stored === undefined ? undefined : this.#faultOfSealed(kind, key, stored)
+      case 'namespaceCoverage':
+      case 'namespaceHead':
+      case 'namespaceSegment':
+        // See namespaces/audit.ts.
+        return stored && checksumFault(key, stored)
       case 'meta': {
         if (ownMeta.some((own) => isEqual(own, key)))
           return stored === undefined ? undefined : checksumFault(key, stored)

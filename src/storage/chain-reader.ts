@@ -55,6 +55,7 @@ import {
   decodePoolBatch,
   decodeSkipped,
   type MessagePlace,
+  type MessageSpan,
   spanAt,
 } from './records.ts'
 import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
@@ -293,34 +294,55 @@ export class ChainReader {
   }
 
   /** One message of the chain, without reading its block. */
-  messageAt(place: MessagePlace): Message | undefined {
-    const found = this.#bytesAt(place)
-    return found && expect('message', decodeBatchMessage(found.message, this.context.limits))
+  messageAt({ height, index }: MessagePlace): Message | undefined {
+    const spans = this.store.get(heightKey('spans', height))
+    const span = spans && spanAt(spans, index)
+    return span && this.#messageIn(this.#batchAt(height, span.position), span)
   }
 
   /** The same for a place that anybody may have named. The batch around it is checked, and got again from peers if it is
    *  damaged. Undefined: there is no such message, or this node has let it go. */
-  checkedMessageAt(place: MessagePlace): Promise<Message | undefined> {
-    const { height } = place
+  async checkedMessageAt({ height, index }: MessagePlace): Promise<Message | undefined> {
+    return (await this.checkedMessagesAt(height, [index]))?.messages[0]
+  }
+
+  /** The same for several messages of a block, reading each batch once. Ends before a message that is not there, or whose
+   *  batch would be read after `maxBytes`. */
+  checkedMessagesAt(
+    height: Height,
+    indexes: readonly number[],
+    maxBytes = Number.POSITIVE_INFINITY,
+  ): Promise<{ readonly messages: Message[]; readonly readBytes: number } | undefined> {
     return this.#kept(height, async () => {
-      const batch = this.#bytesAt(place)?.batch
-      if (batch === undefined) return undefined
-      const [stored] = await this.batchHeights([sha256Hex(batch) as string as BatchId])
-      if (isNotOf(stored, height))
-        throw corrupted(`block ${height}`, 'a batch of it is not the one that was stored')
-      return this.messageAt(place)
+      const spans = this.store.get(heightKey('spans', height)) ?? new Uint8Array()
+      const messages: Message[] = []
+      let readBytes = spans.length
+      let batch: { position: number; bytes: Uint8Array } | undefined
+      for (const index of indexes) {
+        const span = spanAt(spans, index)
+        if (span === undefined) break
+        if (batch?.position !== span.position) {
+          if (batch !== undefined && readBytes > maxBytes) break
+          batch = { position: span.position, bytes: this.#batchAt(height, span.position) }
+          readBytes += batch.bytes.length
+          const [stored] = await this.batchHeights([sha256Hex(batch.bytes) as string as BatchId])
+          if (isNotOf(stored, height))
+            throw corrupted(`block ${height}`, 'a batch of it is not the one that was stored')
+        }
+        messages.push(this.#messageIn(batch.bytes, span))
+      }
+      return { messages, readBytes }
     })
   }
 
-  /** Bytes of a message, and of the batch that has it. */
-  #bytesAt({ height, index }: MessagePlace): { batch: Uint8Array; message: Uint8Array } | undefined {
-    const spans = this.store.get(heightKey('spans', height))
-    const span = spans === undefined ? undefined : spanAt(spans, index)
-    if (span === undefined) return undefined
-    const stored = this.store.get(blockBatchKey(height, span.position))
+  #batchAt(height: Height, position: number): Uint8Array {
+    const stored = this.store.get(blockBatchKey(height, position))
     if (stored === undefined) throw corrupted(`block ${height}`, 'a batch of it is missing')
-    const batch = openStoredBatch(stored).bytes
-    return { batch, message: batch.subarray(span.start, span.end) }
+    return openStoredBatch(stored).bytes
+  }
+
+  #messageIn(batch: Uint8Array, { start, end }: MessageSpan): Message {
+    return expect('message', decodeBatchMessage(batch.subarray(start, end), this.context.limits))
   }
 
   /** Data of the message that a leaf of the trie names (`LeafDataSource`). */

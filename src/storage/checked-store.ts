@@ -9,7 +9,7 @@ import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, sea
 import { corrupted } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
-import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys } from './keys.ts'
+import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys, type NamespaceKind } from './keys.ts'
 import { encodeVersion } from './migrations/migrate.ts'
 import type { PageLog } from './pages/page-log.ts'
 
@@ -27,7 +27,7 @@ const hasBytes =
   ({ length }) =>
     length % size === rest
 /** A new kind belongs here or among the sealed ones. */
-const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind>, IsOldForm>> = {
+const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, IsOldForm>> = {
   // Those with a checksum of their own have other names.
   meta: ({ length }) => length === 8 || length === 32 || length === 40,
   blockHead: (value) => value.length === endOfBytes(value, endOfBytes(value, 0)) + 4,

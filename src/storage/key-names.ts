@@ -37,6 +37,10 @@ const fields: Record<Exclude<KeyKind, 'meta'>, readonly (readonly [name: string,
   ],
   refusal: [['message', 32]],
   refusalOrder: [['number', 8]],
+  // Their keys vary in length.
+  namespaceCoverage: [],
+  namespaceHead: [],
+  namespaceSegment: [],
 }
 
 const kindOfByte = new Map(Object.entries(kinds).map(([kind, byte]) => [byte as number, kind as KeyKind]))
@@ -47,6 +51,7 @@ export function kindOf(key: Uint8Array): KeyKind | undefined {
   const kind = kindOfByte.get(key[0] ?? 0)
   if (kind === undefined) return undefined
   if (kind === 'meta') return metaNames.has(nameOfMeta(key)) ? kind : undefined
+  if (kind.startsWith('namespace')) return kind
   const sizeBytes = fields[kind].reduce((sum, [, size]) => sum + size, 1)
   return key.length === sizeBytes ? kind : undefined
 }
@@ -56,6 +61,7 @@ export function describeKey(key: Uint8Array): string {
   const kind = kindOf(key)
   if (kind === undefined) return `unknown key (${bytesToHex(key)})`
   if (kind === 'meta') return `meta (${nameOfMeta(key)})`
+  if (kind.startsWith('namespace')) return `${wordsOf(kind)} (${bytesToHex(key)})`
   let at = 1
   const places = fields[kind].map(([name, sizeBytes]) => {
     const field = bytesToHex(key.subarray(at, at + sizeBytes))

@@ -59,9 +59,18 @@ export const kinds = {
   refusal: 0x40,
   /** number u64 → message id, in the order of the refusals, so that the oldest can be deleted; sealed. */
   refusalOrder: 0x41,
+
+  // The namespace index (namespaces/records.ts). All sealed.
+  /** The heights that it covers. */
+  namespaceCoverage: 0x50,
+  /** namespace (UTF-8) → its newest positions. */
+  namespaceHead: 0x51,
+  /** length u8 · namespace · height u64 · index u32 → its earlier positions, up to this one. */
+  namespaceSegment: 0x52,
 } as const
 
 export type KeyKind = keyof typeof kinds
+export type NamespaceKind = Extract<KeyKind, `namespace${string}`>
 type HeightKind = 'blockHead' | 'header' | 'spans' | 'skipped' | 'blockIds' | 'validatorSet' | 'setLink'
 
 /** Keys with a single value. */

@@ -88,6 +88,11 @@ parameters = { "path.namespace" = "found", "path.height" = "${height}" }
 include-path-regex = "^/v1/namespace-proofs"
 parameters = { "query.namespace" = "found", "path.height" = "${height}" }
 
+# No schema can say which dates exist.
+[[operations]]
+include-path-regex = "^/v1/(namespace-messages|namespaces/[^/]+/messages)$"
+parameters = { "query.namespace" = "found", "path.namespace" = "found", "query.since" = "0" }
+
 # No schema can say that a namespace is counted in bytes, or that a range does not end before it begins.
 [[operations]]
 include-path = "/v1/attestations"

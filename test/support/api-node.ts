@@ -222,6 +222,23 @@ export class FakeNode implements ApiPorts {
     return view?.kind === 'final' ? view.messages[index]?.message : undefined
   }
 
+  async blockTime(height: number): Promise<number | undefined> {
+    const view = this.#blocks[height]
+    return view?.kind === 'final' ? view.block.header.time : undefined
+  }
+
+  // An index that covers nothing. test/unit/api/namespaces.test.ts uses the real one.
+  indexedHeight: ApiPorts['indexedHeight'] = () => 0
+  heightAt: ApiPorts['heightAt'] = async () => 1
+  readLog: ApiPorts['readLog'] = async () => ({
+    messages: [],
+    next: { height: 1, index: 0 },
+    isEnd: true,
+    height: 0,
+  })
+  namespaces: ApiPorts['namespaces'] = async () => ({ namespaces: [], next: null, height: 0 })
+  nextHeightWith: ApiPorts['nextHeightWith'] = async (_namespaces, from) => from
+
   async messagePlaces(ids: readonly MessageId[], height: number) {
     return ids.map((id) => {
       for (let at = height; at >= 1; at -= 1) {

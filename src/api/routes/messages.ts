@@ -7,8 +7,8 @@ import { jsonType, linesType } from '../body-type.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
 import { demandKept, sinceKept } from './pruned.ts'
-import { type MessageInput, messageOfInput } from '../message-input.ts'
-import type { Accepted, MessageState } from '../ports.ts'
+import { type MessageInput, messageOfInput, messageToJson } from '../message-input.ts'
+import type { Accepted, MessagePlace, MessageState } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
 import { hexHash, listOf, objectOf, ref } from '../schemas/shared.ts'
@@ -149,6 +149,11 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
     querystring: {
       type: 'object',
       properties: {
+        data: {
+          type: 'string',
+          enum: ['true', 'false'],
+          description: "true: for a final message, also its data, its other fields and its block's time.",
+        },
         height: {
           type: 'string',
           pattern: patterns.positive,
@@ -162,21 +167,30 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
       200: json('Its state; with its place once it is final.', ref('MessageState')),
     },
   }
-  type Route = { Params: { id: string }; Querystring: { height?: string } }
+  type Route = { Params: { id: string }; Querystring: { height?: string; data?: string } }
   scope.get<Route>('/v1/messages/:id', { schema }, async (request, reply) => {
     const id = request.params.id as MessageId
+    const contentAt = (place: MessagePlace) => (request.query.data === 'true' ? contentOf(ports, place) : {})
     if (request.query.height !== undefined) {
       const height = heightOf(request.query.height)
       demandKept(ports, height)
       const [place] = height > ports.tipHeight() ? [] : await ports.messagePlaces([id], height)
       if (place?.height !== height)
         throw new ApiError('not-found', `This node knows no final message with this id in block ${height}.`)
-      return sendJson(reply, JSON.stringify({ id, state: 'final', ...place }))
+      return sendJson(reply, JSON.stringify({ id, state: 'final', ...place, ...(await contentAt(place)) }))
     }
     const [state] = await ports.messageStates([id])
     if (state === undefined || state.state === 'unknown') {
       throw new ApiError('not-found', `This node knows no message with this id${sinceKept(ports)}.`)
     }
-    return sendJson(reply, JSON.stringify({ id, ...state }))
+    const content = state.state === 'final' ? await contentAt(state) : {}
+    return sendJson(reply, JSON.stringify({ id, ...state, ...content }))
   })
+}
+
+/** @throws ApiError `pruned` if only the message's position is still known. */
+async function contentOf(ports: ApiContext['ports'], place: MessagePlace): Promise<object> {
+  const [message, time] = await Promise.all([ports.messageAt(place), ports.blockTime(place.height)])
+  demandKept(ports, place.height)
+  return { time, ...(message && messageToJson(message)) }
 }

@@ -1,5 +1,7 @@
 // Replies of `/v1`: JSON that caches never keep unless the route says so, and numbers in queries.
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { parseTime } from '../../codec/index.ts'
+import { ApiError } from '../errors.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { problems } from '../schemas/routes.ts'
 
@@ -45,6 +47,19 @@ export function numberOf(
  *  which no chain reaches. */
 export function heightOf(text: string): number {
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER)
+}
+
+export const sinceParam = {
+  type: 'string',
+  description:
+    'Only blocks of this time or later: RFC 3339 with a time zone, or milliseconds since the Unix epoch. A time after the latest block stands for the next block.',
+} as const
+
+/** @throws ApiError if the text is not what `sinceParam` describes. */
+export function timeOf(text: string): number {
+  const time = parseTime(text)
+  if (!time.ok) throw new ApiError('invalid-parameter', `The parameter since is invalid: ${time.reason}.`)
+  return time.value
 }
 
 /** Refusals of a route without input. */

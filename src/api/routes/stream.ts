@@ -6,13 +6,15 @@ import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { demandKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
-import { problems } from '../schemas/routes.ts'
+import { noContent, problems } from '../schemas/routes.ts'
 import { hexHash, objectOf } from '../schemas/shared.ts'
 import type { StreamSink } from '../stream/readers.ts'
-import { heightOf, numberText } from './replies.ts'
+import { heightOf, numberText, sinceParam, timeOf } from './replies.ts'
 
 interface Query {
   readonly from?: string
+  readonly since?: string
+  readonly to?: string
   /** As the header of this name. */
   readonly lastEventId?: string
   /** As often as the query names one. */
@@ -54,6 +56,8 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     querystring: objectOf(
       {
         from: numberText('The first height; absent: the first block that becomes final from now on.'),
+        since: sinceParam,
+        to: numberText('The last height. The stream ends after it, and a client that reconnects gets 204.'),
         lastEventId: numberText('The last height that the client has; the stream begins with the next one.'),
         namespace: {
           type: 'array',
@@ -71,10 +75,11 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
           description: 'The chain that the position is of, as `/v1/status` names it. Of another chain: 409.',
         },
       },
-      { optional: ['from', 'lastEventId', 'namespace', 'pending', 'genesisHash'] },
+      { optional: ['from', 'since', 'to', 'lastEventId', 'namespace', 'pending', 'genesisHash'] },
     ),
     response: {
       ...problems(['invalid-parameter', 'other-chain', 'pruned']),
+      204: noContent,
       200: {
         description: 'The events, without an end.',
         content: { 'text/event-stream': { schema: { type: 'string' } } },
@@ -83,12 +88,15 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
   }
   const { readers, pending, ports } = context
   const options = { schema, preValidation: listNamespaces }
-  scope.get<{ Querystring: Query }>('/v1/stream', options, (request, reply) => {
-    const { from, lastEventId, genesisHash } = request.query
+  scope.get<{ Querystring: Query }>('/v1/stream', options, async (request, reply) => {
+    const { from, since, lastEventId, genesisHash } = request.query
     const namespaces = namespacesOf(request.query)
     demandChain(genesisHash, ports.status().genesisHash)
     const last = request.headers['last-event-id'] || lastEventId
-    const start = startOf(last, from) ?? ports.tipHeight() + 1
+    const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
+    const start = Math.max(startOf(last, from) ?? sinceHeight ?? ports.tipHeight() + 1, sinceHeight ?? 0)
+    const to = request.query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(request.query.to)
+    if (start > to) return reply.code(204).send()
     // Every node has genesis, but a stream from there needs block 1 too.
     demandKept(ports, Math.max(1, start))
     if (!readers.hasRoom()) {
@@ -96,13 +104,15 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
     }
     const raw = openStream(reply)
-    if (raw === undefined) return
+    // The client may have left during the search for `since`.
+    if (raw === undefined || raw.destroyed) return reply
     const sink = sinkOf(raw)
-    const forget = [readers.add(sink, { from: start, namespaces })]
+    const forget = [readers.add(sink, { from: start, to, namespaces })]
     if (request.query.pending === 'true') forget.push(pending.add(sink, namespaces))
     raw.once('close', () => {
       for (const end of forget) end()
     })
+    return reply
   })
 }
 

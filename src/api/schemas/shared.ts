@@ -49,6 +49,13 @@ const sequencedMessage = objectOf(
   { optional: ['namespace', 'expiresAt'] },
 )
 
+const blockTime = { ...timeMs, description: 'Time of its block, in milliseconds since the Unix epoch.' }
+
+const logMessage = objectOf(
+  { height: integer, index: u32, id: hexHash, time: blockTime, ...messageFields },
+  { optional: ['expiresAt'], description: 'A final message of a namespace, with its position.' },
+)
+
 const poolMessage = objectOf(
   {
     id: hexHash,
@@ -72,8 +79,10 @@ const messageState = objectOf(
     id: hexHash,
     state: { type: 'string', enum: ['pending', 'final', 'expired', 'refused'] },
     ...stateFields,
+    time: blockTime,
+    ...messageFields,
   },
-  { optional: ['height', 'index', 'reason'] },
+  { optional: ['height', 'index', 'reason', 'time', ...Object.keys(messageFields)] },
 )
 
 const knownState = objectOf(
@@ -377,6 +386,7 @@ const status = objectOf(
 export const sharedSchemas: readonly (Schema & { readonly $id: string })[] = Object.entries({
   MessageInput: messageInput,
   SequencedMessage: sequencedMessage,
+  LogMessage: logMessage,
   PoolMessage: poolMessage,
   MessageState: messageState,
   Submitted: submitted,

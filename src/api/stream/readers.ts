@@ -29,6 +29,8 @@ export interface StreamBounds {
 export interface StreamSource {
   readonly events: StreamEvents
   tipHeight(): Height
+  /** The first height from `from` on whose block may have a message of these namespaces. */
+  nextHeightWith(namespaces: readonly string[], from: Height): Promise<Height>
   onFinalBlock(listener: () => void): () => void
   /** Milliseconds. */
   now(): number
@@ -39,6 +41,8 @@ interface Reader {
   readonly namespaces: Namespaces
   /** Height of its next event. */
   next: Height
+  /** Its stream ends after this height. */
+  readonly to: Height
   /** Events in its connection's buffer. */
   readonly held: Set<StreamEvent>
   heldBytes: number
@@ -115,12 +119,20 @@ export class StreamReaders {
 
   /** Sends every final block from `from` on to the sink, future ones included. Call the returned function when the
    *  connection is gone. */
-  add(sink: StreamSink, { from, namespaces }: { from: Height; namespaces: Namespaces }): () => void {
+  add(
+    sink: StreamSink,
+    {
+      from,
+      to = Number.POSITIVE_INFINITY,
+      namespaces,
+    }: { from: Height; to?: Height; namespaces: Namespaces },
+  ): () => void {
     const movedAt = this.#source.now()
     const reader: Reader = {
       sink,
       namespaces,
       next: from,
+      to,
       held: new Set(),
       heldBytes: 0,
       movedAt,
@@ -174,9 +186,12 @@ export class StreamReaders {
       this.#give(reader, event)
     }
     reader.isServed = false
+    if (reader.next > reader.to && reader.heldBytes === 0 && !reader.isClosed)
+      this.#end(reader, placeOf(reader).toString())
   }
 
   async #serveFromDisk(reader: Reader): Promise<void> {
+    if (reader.isPlaceUntold) await this.#skipQuiet(reader)
     const event = await this.#source.events.of(reader.next, reader.namespaces).catch(() => undefined)
     reader.isServed = false
     if (reader.isClosed) return
@@ -190,8 +205,16 @@ export class StreamReaders {
     setImmediate(() => this.#serve(reader))
   }
 
+  /** After one block without its namespaces, a reader that is behind skips all further ones. */
+  async #skipQuiet(reader: Reader): Promise<void> {
+    const { namespaces, next } = reader
+    const last = Math.min(reader.to, this.#source.tipHeight())
+    if (namespaces === undefined || next >= last) return
+    reader.next = Math.min(last, await this.#source.nextHeightWith(namespaces, next).catch(() => next))
+  }
+
   #wants(reader: Reader): boolean {
-    if (reader.isClosed || reader.next > this.#source.tipHeight()) return false
+    if (reader.isClosed || reader.next > Math.min(reader.to, this.#source.tipHeight())) return false
     if (reader.heldBytes >= this.#bounds.readerBufferBytes) return false
     if (this.#bufferedBytes < this.#bounds.maxBufferedBytes) return true
     this.#starved.add(reader)

@@ -11,6 +11,7 @@ import {
   newCommand,
   nodeAddress,
   noteIdleOptions,
+  timeOption,
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace } from '../format.ts'
@@ -24,6 +25,8 @@ interface Options extends CommonOptions {
   readonly namespace?: string
   readonly senders?: string
   readonly from?: number
+  readonly since?: number
+  readonly to?: number | 'latest'
   readonly genesisHash?: string
   readonly count?: number
   readonly light?: true
@@ -53,6 +56,16 @@ export function addFollowCommand(program: Command, context: Context): void {
       integerOption({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     )
     .option(
+      '--since <time>',
+      'start with the first block of this time or later, such as 2030-01-31T12:00:00Z',
+      timeOption,
+    )
+    .option(
+      '--to <height>',
+      'stop after this block, or after the "latest" one; starts at the oldest block by default',
+      heightOrLatest,
+    )
+    .option(
       '--genesis-hash <hash>',
       'the chain that --from is of, as --json prints it; another one at this address is an error',
       hashOption,
@@ -74,12 +87,13 @@ export function addFollowCommand(program: Command, context: Context): void {
 }
 
 async function follow(options: Options, { terminal }: Context): Promise<void> {
-  const { node, namespace, from, genesisHash, count, json } = options
+  const { node, namespace, since, genesisHash, count, json } = options
   if (namespace !== undefined && (namespace === '' || Buffer.byteLength(namespace) > 64)) {
     throw new UsageError(`--namespace: 1 to 64 bytes are needed, not ${Buffer.byteLength(namespace)}`)
   }
   const nodes = node ?? [defaultNode(terminal.env)]
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
+  const client = new Client({ nodes })
   const controller = new AbortController()
   if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
   if (options.light === true) {
@@ -92,6 +106,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
       throw new UsageError(
         '--senders: with --light, --namespace is needed; without it only blocks are printed',
       )
+    const { from, to } = await rangeOf(options, client, terminal)
     const endNotes = tellUnready(nodes, terminal)
     try {
       await followLight({
@@ -100,6 +115,8 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
         genesis,
         evidence,
         from: from ?? 0,
+        since: since ?? 0,
+        to,
         count: count ?? Number.POSITIVE_INFINITY,
         json: json === true,
         signal: controller.signal,
@@ -115,10 +132,12 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   }
   if (options.genesis !== undefined || options.checkpoint !== undefined)
     throw new UsageError('--genesis and --checkpoint are for --light')
-  const client = new Client({ nodes })
-  if (from !== undefined) void noteWhereFar(client, from, terminal)
+  const { from, to } = await rangeOf(options, client, terminal)
+  if (from !== undefined && from <= to) void noteWhereFar(client, from, terminal)
   const blocks = client.stream({
     signal: controller.signal,
+    to,
+    ...(since === undefined ? {} : { since }),
     ...(genesisHash === undefined ? {} : { genesisHash }),
     ...(namespace === undefined ? {} : { namespace }),
     ...(from === undefined ? {} : { from }),
@@ -141,6 +160,30 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
     endNotes()
     filter.noteSkipped(terminal)
   }
+}
+
+/** With an end and no start, the range begins at the oldest block that the node retains. */
+async function rangeOf(
+  { from, since, to, light }: Options,
+  client: Client,
+  terminal: Terminal,
+): Promise<{ from: number | undefined; to: number }> {
+  if (to === undefined) return { from, to: Number.POSITIVE_INFINITY }
+  if (to !== 'latest' && from !== undefined && from > to)
+    throw new UsageError(`--to ${to} is before --from ${from}`)
+  const { firstHeight = 1, finalHeight, isReady, reason } = await client.status()
+  if (to === 'latest' && !isReady)
+    terminal.note(`Block ${finalHeight} may not be the latest: the node is not ready (${reason}).`)
+  const last = to === 'latest' ? finalHeight : to
+  if (from !== undefined || since !== undefined || light) return { from, to: last }
+  if (firstHeight > 1) terminal.note(`Starting at block ${firstHeight}: this node has pruned earlier blocks.`)
+  return { from: Math.min(firstHeight, Math.max(1, last)), to: last }
+}
+
+function heightOrLatest(text: string): number | 'latest' {
+  if (text === 'latest') return text
+  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a height, or "latest".')
+  return Number(text)
 }
 
 /** A height far ahead may belong to a chain that ran here before. */

@@ -7,6 +7,7 @@ import {
   ChainStore,
   LevelStore,
   movePeers,
+  NamespaceIndex,
   type OldDatabase,
   PeerFile,
   StorageError,
@@ -34,6 +35,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   readonly store: ChainStore
   readonly old: OldDatabase | undefined
   readonly peerFile: PeerFile
+  readonly namespaces: NamespaceIndex
 }> {
   const { home, basis, log, maxOpenFiles, onWrite, onFailure, onOpen } = options
   const { genesis } = basis
@@ -64,7 +66,8 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   await movePeers(database, peerFile).catch((error: unknown) =>
     log.warn({ error }, 'could not migrate the known peers to their own file'),
   )
-  return { store, old, peerFile }
+  if (level.droppedBytes > 0) await NamespaceIndex.discard(level)
+  return { store, old, peerFile, namespaces: new NamespaceIndex(level, store) }
 }
 
 /** A link to a disk that is not mounted would otherwise begin a new chain on the disk below.

@@ -7,7 +7,7 @@ import { type PeerStatus, protocolNumber, setOfGenesis } from '../../codec/index
 import { leaderOf } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { AnySigning, Replica } from '../../replica/index.ts'
-import type { ChainStore } from '../../storage/index.ts'
+import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import type { Genesis, PeerId, Vote } from '../../types/index.ts'
 import { takeSigned } from '../signed-admission.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
@@ -32,6 +32,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly replica: Replica
   readonly network: Network
   readonly store: ChainStore
+  readonly namespaces: NamespaceIndex
   readonly pendingKeys: PendingKeys
   readonly heights: HeightLog
   readonly presence: Presence

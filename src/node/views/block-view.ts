@@ -1,19 +1,22 @@
 // Final blocks and their messages for the API.
-import type { ApiPorts, BlockOrderView, BlockView, MessageState } from '../../api/index.ts'
+import type { ApiPorts, BlockOrderView, BlockView, MessageState, NamespacePort } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
-import { type ChainStore, messagesOf, type StoredBlock } from '../../storage/index.ts'
+import { type ChainStore, messagesOf, type NamespaceIndex, type StoredBlock } from '../../storage/index.ts'
 import type { BlockId, Genesis, Height, MessageId } from '../../types/index.ts'
 import type { HeightLog } from './height-log.ts'
+import { namespacePorts } from './namespace-view.ts'
 
 interface BlockOptions {
   readonly genesis: Genesis
   readonly replica: Replica
   readonly store: ChainStore
+  readonly namespaces: NamespaceIndex
   readonly heights: HeightLog
 }
 type BlockPorts = Pick<
   ApiPorts,
+  | keyof NamespacePort
   | 'messageStates'
   | 'onFinalBlock'
   | 'tipHeight'
@@ -22,6 +25,7 @@ type BlockPorts = Pick<
   | 'heightOfBlock'
   | 'block'
   | 'blockOrder'
+  | 'blockTime'
   | 'messageAt'
   | 'messagePlaces'
   | 'heightSummaries'
@@ -39,6 +43,7 @@ export function blockPorts(options: BlockOptions): BlockPorts {
     latest = isSmall ? { kind: 'final', block, finalization, messages } : undefined
   })
   return {
+    ...namespacePorts({ store, index: options.namespaces, tipHeight: () => replica.head.state.height }),
     messageStates: (ids) => messageStates(options, ids),
     onFinalBlock: (listener) =>
       replica.onFinal(({ height, messageIds, expired, refused }) => {
@@ -54,6 +59,7 @@ export function blockPorts(options: BlockOptions): BlockPorts {
     heightOfBlock: (id) => (id === (genesis.hash as string) ? 0 : store.heightOfBlock(id)),
     block: async (height) =>
       latest?.block.header.height === height ? latest : await blockView(store, genesis, height),
+    blockTime: async (height) => (await store.readHeader(height))?.header.time,
     messageAt: (place) => store.checkedMessageAt(place),
     messagePlaces: (ids, height) => store.messagePlaces(ids, height),
     blockOrder: async (height) => {

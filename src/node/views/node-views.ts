@@ -63,6 +63,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
       disk,
     },
     log,
+    namespaces: home.namespaces,
     poolMaxBytes: config.poolMaxBytes,
     signing: role.signing,
     signingProblem: role.problem,

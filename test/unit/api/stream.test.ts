@@ -76,6 +76,7 @@ function aWorld(test: TestContext, overrides: Partial<StreamBounds> = {}): World
   const source = {
     events,
     tipHeight: () => node.tipHeight(),
+    nextHeightWith: node.nextHeightWith,
     onFinalBlock: (listener: () => void) => node.onFinalBlock(listener),
     now: () => clock.nowMs,
   }

@@ -29,6 +29,10 @@ interface LightFollowOptions {
   readonly filter: SenderFilter
   /** The first height to show. Earlier blocks are verified too. */
   readonly from: number
+  /** The earliest block time to show. */
+  readonly since: number
+  /** The last height to follow. */
+  readonly to: number
   /** Number of blocks, or of messages of the namespace, to show. */
   readonly count: number
   readonly json: boolean
@@ -43,6 +47,7 @@ const tellAgainMs = 60_000
 export async function followLight(options: LightFollowOptions): Promise<void> {
   const { genesis, nodes, checkpoint, evidence, signal, terminal } = options
   const { trust, start } = beginningOf(readTrust(genesis), checkpoint)
+  if ((start?.height ?? trust.checkpoint?.height ?? 0) >= options.to) return
   /** Time at which a failure was last told, by its node and code. */
   const toldAt = new Map<string, number>()
   const light = new LightClient({
@@ -78,14 +83,17 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
       if (isFirst && light.trust.sets.length > trust.sets.length && isOutgrown(light.trust))
         terminal.note(`diseq: ${outgrownWarning}`)
       isFirst = false
-      const lines = block.header.height < options.from ? [] : linesOf(block, trust, options)
+      const lines =
+        block.header.height < options.from || block.header.time < options.since
+          ? []
+          : linesOf(block, trust, options)
       for (const line of lines.slice(0, left)) terminal.print(line)
       left -= lines.length
       // The next run repeats a block that was shown in part.
       if (left >= 0) unsaved = block
       // A block without output can wait, because each save costs a sync of the disk.
       if (lines.length > 0 || performance.now() - savedAt > saveEveryMs) save()
-      if (left <= 0) return
+      if (left <= 0 || block.header.height >= options.to) return
     }
   } catch (error) {
     if (!(error instanceof ForkError)) throw error

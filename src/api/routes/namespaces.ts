@@ -1,0 +1,167 @@
+// Reads a namespace like a log, and lists namespaces. These routes carry no proofs: the client trusts the node.
+import type { FastifyInstance } from 'fastify'
+import { maxNamespaceBytes } from '../../codec/index.ts'
+import type { ApiContext } from '../context.ts'
+import { ApiError } from '../errors.ts'
+import { messageToJson } from '../message-input.ts'
+import type { ApiPorts, LogQuery, MessagePlace } from '../ports.ts'
+import { patterns } from '../schemas/patterns.ts'
+import { json, problems } from '../schemas/routes.ts'
+import { integer, listOf, nullable, objectOf, ref, text } from '../schemas/shared.ts'
+import { demandNamespace, namespaceParam } from './proofs.ts'
+import { demandKept } from './pruned.ts'
+import { heightOf, numberOf, numberText, sendJson, sinceParam, timeOf } from './replies.ts'
+
+const tags = ['messages']
+const limits = { fallback: 100, max: 1_000 }
+const limit = numberText(
+  `Page size: ${limits.fallback} by default, at most ${limits.max}. A page may be shorter.`,
+)
+const lastIndex = 0xffff_ffff
+const covered = {
+  firstHeight: { ...integer, description: 'The oldest block that this node retains.' },
+  height: { ...integer, description: 'The newest block that was searched.' },
+}
+
+interface LogParameters {
+  readonly namespace?: string
+  readonly from?: string
+  readonly to?: string
+  readonly since?: string
+  readonly order?: 'asc' | 'desc'
+  readonly limit?: string
+}
+
+export function registerNamespaceRoutes(scope: FastifyInstance, context: ApiContext): void {
+  addLog(scope, context)
+  addList(scope, context)
+}
+
+function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
+  const range = {
+    from: {
+      type: 'string',
+      pattern: patterns.position,
+      description:
+        'Where to start: a height, or a position HEIGHT/INDEX such as `next`. Default: the oldest retained block, or the newest with order=desc.',
+    },
+    to: numberText('The last block to read.'),
+    since: sinceParam,
+    order: { type: 'string', enum: ['asc', 'desc'], description: 'desc: newest first.' },
+    limit,
+  }
+  const page = objectOf({
+    messages: listOf(ref('LogMessage')),
+    next: nullable({
+      ...text,
+      description:
+        'Pass it as `from` for the next page, or to poll at the end. Null at the end with order=desc.',
+    }),
+    isEnd: { type: 'boolean', description: 'True if no more messages are final within the bounds.' },
+    ...covered,
+  })
+  const optional = Object.keys(range)
+  const common = {
+    summary: "A namespace's messages with their data, in order, a page at a time",
+    tags,
+    response: { ...problems(['invalid-parameter', 'pruned', 'not-ready']), 200: json('A page.', page) },
+  }
+  const schemas = {
+    '/v1/namespaces/:namespace/messages': {
+      operationId: 'listNamespaceMessages',
+      description: 'Trusts the node. `/v1/namespace-proofs` proves that no message is missing.',
+      params: objectOf({ namespace: namespaceParam }),
+      querystring: objectOf(range, { optional }),
+    },
+    '/v1/namespace-messages': {
+      operationId: 'listNamespaceMessagesByQuery',
+      description: 'The same with the namespace in the query, where proxies leave `%2F` alone.',
+      querystring: objectOf({ namespace: namespaceParam, ...range }, { optional }),
+    },
+  }
+  for (const [path, schema] of Object.entries(schemas))
+    scope.get<{ Params: { namespace?: string }; Querystring: LogParameters }>(
+      path,
+      { schema: { ...common, ...schema } },
+      async ({ params, query }, reply) => {
+        const found = await ports.readLog(await queryOf(ports, { ...query, ...params }))
+        if (found === undefined) throw notIndexed(ports)
+        const { next, isEnd, height } = found
+        const messages = found.messages.map(({ message, ...place }) => ({
+          ...place,
+          ...messageToJson(message),
+        }))
+        const position = next === undefined ? null : `${next.height}/${next.index}`
+        const firstHeight = ports.firstHeight()
+        return sendJson(reply, JSON.stringify({ messages, next: position, isEnd, firstHeight, height }))
+      },
+    )
+}
+
+async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQuery> {
+  const { namespace = '', from, to, since } = parameters
+  demandNamespace(namespace)
+  const isReverse = parameters.order === 'desc'
+  const [lowest, highest] = isReverse ? [to, from] : [from, to]
+  const high = placeOf(highest ?? String(Number.MAX_SAFE_INTEGER), lastIndex)
+  const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
+  let low = placeOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
+  if (sinceHeight !== undefined && sinceHeight > low.height) low = { height: sinceHeight, index: 0 }
+  // Genesis has no messages.
+  demandKept(ports, Math.max(1, Math.min(low.height, high.height)))
+  return { namespace, low, high, isReverse, limit: Math.max(1, numberOf(parameters.limit, limits)) }
+}
+
+function placeOf(position: string, defaultIndex: number): MessagePlace {
+  const [height = '', index] = position.split('/')
+  return { height: heightOf(height), index: numberOf(index, { fallback: defaultIndex, max: lastIndex }) }
+}
+
+function addList(scope: FastifyInstance, { ports }: ApiContext): void {
+  const name = { ...text, maxLength: maxNamespaceBytes }
+  const query = {
+    prefix: { ...name, description: 'Only namespaces that start with this.' },
+    after: { ...name, description: 'Only namespaces that sort after this, such as `next`.' },
+    limit,
+  }
+  const summary = objectOf({
+    namespace: text,
+    messageCount: integer,
+    firstHeight: integer,
+    lastHeight: integer,
+  })
+  const schema = {
+    operationId: 'listNamespaces',
+    summary: 'Namespaces with their message counts, sorted by UTF-8 bytes',
+    description: 'Covers the blocks that this node retains, and trusts the node.',
+    tags,
+    querystring: objectOf(query, { optional: Object.keys(query) }),
+    response: {
+      ...problems(['invalid-parameter', 'not-ready']),
+      200: json(
+        'A page.',
+        objectOf({
+          namespaces: listOf(summary),
+          next: nullable({ ...text, description: 'Pass it as `after` for the next page. Null at the end.' }),
+          ...covered,
+        }),
+      ),
+    },
+  }
+  type Route = { Querystring: { prefix?: string; after?: string; limit?: string } }
+  scope.get<Route>('/v1/namespaces', { schema }, async (request, reply) => {
+    const { prefix = '', after = '' } = request.query
+    const found = await ports.namespaces({
+      prefix,
+      after,
+      limit: Math.max(1, numberOf(request.query.limit, limits)),
+    })
+    if (found === undefined) throw notIndexed(ports)
+    return sendJson(reply, JSON.stringify({ ...found, firstHeight: ports.firstHeight() }))
+  })
+}
+
+function notIndexed(ports: ApiPorts): ApiError {
+  const sentence = `This node is still building its namespace index (block ${ports.indexedHeight()} of ${ports.tipHeight()}); retry later, or use /v1/stream.`
+  return new ApiError('not-ready', sentence, { retryAfterSeconds: 1 })
+}

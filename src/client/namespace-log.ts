@@ -1,0 +1,122 @@
+// Reads a namespace like a log, and lists namespaces. All of it trusts the node.
+import { fromBase64 } from './base64.ts'
+import { demandChain } from './errors.ts'
+import { bodyOf } from './exchange.ts'
+import { type HttpOptions, requestJson } from './http.ts'
+import { limitText } from './paths.ts'
+import type { BlockMessage } from './replies.ts'
+
+export interface ReadOptions {
+  /** Where to start: a height, or a position such as `'12/3'`. By default the oldest block that the node retains, or the
+   *  newest with `order: 'desc'`. */
+  readonly from?: number | string | undefined
+  /** Only blocks of this time or later; a number is milliseconds since the Unix epoch. */
+  readonly since?: Date | number | undefined
+  /** The last block to read. */
+  readonly to?: number | undefined
+  readonly order?: 'asc' | 'desc' | undefined
+  /** Messages per request, at most 1,000. */
+  readonly limit?: number | undefined
+}
+
+/** A final message, with the height and time of its block. */
+export interface LogMessage extends BlockMessage {
+  readonly height: number
+  readonly time: number
+}
+
+/** The blocks that an answer covers. */
+interface Covered {
+  /** The oldest block that the node retains. */
+  readonly firstHeight: number
+  /** The newest block that was searched. */
+  readonly height: number
+}
+
+export interface LogPage extends Covered {
+  readonly messages: readonly LogMessage[]
+  /** `from` of the next page, or of a later poll. Null at the end with `order: 'desc'`. */
+  readonly next: string | null
+  /** Whether no more messages are final within the bounds. */
+  readonly isEnd: boolean
+  /** The chain of `next`. */
+  readonly genesisHash: string | undefined
+}
+
+export interface NamespaceQuery {
+  readonly prefix?: string | undefined
+  /** `next` of the previous page. */
+  readonly after?: string | undefined
+  /** By default 100; at most 1,000. */
+  readonly limit?: number | undefined
+}
+
+export interface NamespaceList extends Covered {
+  readonly namespaces: readonly {
+    readonly namespace: string
+    readonly messageCount: number
+    readonly firstHeight: number
+    readonly lastHeight: number
+  }[]
+  /** Null at the end. */
+  readonly next: string | null
+}
+
+type PageJson = Omit<LogPage, 'messages'> & {
+  readonly messages: readonly (Omit<LogMessage, 'data'> & { readonly data: string })[]
+}
+
+export async function readPage(
+  http: HttpOptions,
+  namespace: string,
+  { from, since, to, order, limit }: ReadOptions,
+  genesisHash?: string,
+): Promise<LogPage> {
+  const query = {
+    namespace,
+    from,
+    since: since?.valueOf(),
+    to: to === Infinity ? undefined : to,
+    order,
+    limit,
+  }
+  const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
+  demandChain(reply.node, reply.genesisHash, genesisHash)
+  const page = bodyOf<PageJson>(reply, 'isEnd')
+  const messages = page.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
+  return { ...page, messages, genesisHash: reply.genesisHash }
+}
+
+export async function* readLog(
+  http: HttpOptions,
+  namespace: string,
+  options: ReadOptions & { readonly signal?: AbortSignal | undefined },
+): AsyncGenerator<LogMessage, void> {
+  const { signal, limit = 1_000 } = options
+  let page: LogPage | undefined
+  while (page?.isEnd !== true && signal?.aborted !== true) {
+    const from: ReadOptions['from'] = page?.next ?? options.from
+    page = await readPage(http, namespace, { ...options, from, limit }, page?.genesisHash)
+    for (const message of page.messages) {
+      if (signal?.aborted) return
+      yield message
+    }
+  }
+}
+
+export async function listNamespaces(
+  http: HttpOptions,
+  { prefix, after, limit }: NamespaceQuery,
+): Promise<NamespaceList> {
+  const path = pathOf('/v1/namespaces', { prefix, after, limit })
+  return bodyOf<NamespaceList>(await requestJson(http, { path }), 'namespaces')
+}
+
+function pathOf(route: string, query: Readonly<Record<string, string | number | undefined>>): string {
+  const pairs = Object.entries(query).flatMap(([name, value]) =>
+    value === undefined
+      ? []
+      : `${name}=${name === 'limit' ? limitText(Number(value)) : encodeURIComponent(value)}`,
+  )
+  return pairs.length === 0 ? route : `${route}?${pairs.join('&')}`
+}

@@ -1,0 +1,73 @@
+// Runs the namespace index's work in the background: building, flushing and pruning.
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Replica } from '../../replica/index.ts'
+import type { Log } from '../../replica/ports.ts'
+import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
+
+/** A block that cannot be read now may be repaired by then. */
+const retryMs = 10_000
+/** Further behind than a crash leaves the index. */
+const farBehindBlocks = 2_048
+
+/** Starts the work. The returned function stops it. */
+export function indexNamespaces({
+  index,
+  store,
+  replica,
+  log,
+}: {
+  readonly index: NamespaceIndex
+  readonly store: Pick<ChainStore, 'tip' | 'firstHeight'>
+  readonly replica: Pick<Replica, 'onFinal'>
+  readonly log: Log
+}): () => Promise<void> {
+  const stopping = new AbortController()
+  const { signal } = stopping
+  let running: Promise<void> | undefined
+  let isBuilding = false
+
+  function report(): void {
+    const left = store.tip.height - Math.max(index.height, store.firstHeight - 1)
+    if (isBuilding ? left > 0 : left < farBehindBlocks) return
+    isBuilding = !isBuilding
+    const about = { height: index.height, finalHeight: store.tip.height }
+    log.info(about, isBuilding ? 'building the namespace index' : 'the namespace index is complete')
+  }
+
+  async function work(): Promise<void> {
+    while (!signal.aborted) {
+      const startedAt = performance.now()
+      let pauseMs = retryMs
+      try {
+        if (!(await index.step())) break
+        report()
+        // Leaves at least half of the time to consensus and clients.
+        pauseMs = performance.now() - startedAt
+      } catch (error) {
+        log.warn({ error, height: index.height }, 'namespace indexing failed; retrying')
+      }
+      await pause(pauseMs, undefined, { signal }).catch(() => undefined)
+    }
+    running = undefined
+  }
+
+  const wake = (): void => {
+    if (!signal.aborted) running ??= work()
+  }
+  index.onDamage = (error) => {
+    log.warn({ reason: error.message }, 'the namespace index is damaged; rebuilding it from the blocks')
+    wake()
+  }
+  const unsubscribe = replica.onFinal(({ height, messages }) => {
+    index.add(height, messages)
+    wake()
+  })
+  wake()
+  return async () => {
+    unsubscribe()
+    stopping.abort()
+    await running
+    // After a failed write the database takes no more, and the next start catches up.
+    await index.flush().catch(() => undefined)
+  }
+}

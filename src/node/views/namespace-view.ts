@@ -1,0 +1,107 @@
+// Namespaces as logs for the API: positions from the index, messages from their blocks.
+import type { LogMessage, LogQuery, NamespacePort } from '../../api/index.ts'
+import { messageIdOf } from '../../codec/index.ts'
+import { sha256 } from '../../crypto/native/index.ts'
+import {
+  type ChainStore,
+  comparePlaces,
+  corrupted,
+  findPlaces,
+  lastPlace,
+  listNamespaces,
+  type MessagePlace,
+  type NamespaceIndex,
+} from '../../storage/index.ts'
+import type { Height, TimeMs } from '../../types/index.ts'
+
+interface Sources {
+  readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'checkedMessagesAt'>
+  readonly index: NamespaceIndex
+  readonly tipHeight: () => Height
+}
+
+/** A page ends with the message that exceeds this much data, or this much read from disk: a message is read with its batch. */
+const pageBytesMax = { data: 4 * 1024 * 1024, read: 16 * 1024 * 1024 }
+
+export function namespacePorts(sources: Sources): NamespacePort {
+  const { index, tipHeight } = sources
+  return {
+    indexedHeight: () => index.height,
+    heightAt: (time) => heightAt(sources, time),
+    readLog: (query) => readLog(sources, query),
+    namespaces: (query) =>
+      index.query(async (view) =>
+        view.height < tipHeight()
+          ? undefined
+          : { ...(await listNamespaces(view, query)), height: view.height },
+      ),
+    nextHeightWith: async (namespaces, from) => {
+      const found = await index.query(async (view) => {
+        if (from < view.firstHeight) return from
+        let next = view.height + 1
+        for (const namespace of namespaces) {
+          const range = { low: { height: from, index: 0 }, high: { height: next, index: 0 } }
+          const [place] = await findPlaces(view, { namespace, ...range, isReverse: false, limit: 1 })
+          next = place?.height ?? next
+        }
+        return next
+      })
+      return Math.max(from, found ?? from)
+    },
+  }
+}
+
+async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespacePort['readLog']> {
+  const { namespace, low, isReverse, limit } = query
+  const tip = sources.tipHeight()
+  const found = await sources.index.query(async (view) => {
+    const isComplete = view.height >= Math.min(tip, query.high.height)
+    const end = { height: view.height, index: lastPlace.index }
+    const high = comparePlaces(query.high, end) < 0 ? query.high : end
+    if (isReverse && !isComplete) return undefined
+    const search = { namespace, low, high, isReverse, limit: limit + 1 }
+    const places = comparePlaces(low, high) > 0 ? [] : await findPlaces(view, search)
+    return places.length > 0 || isComplete ? { places, isComplete, height: high.height } : undefined
+  })
+  if (found === undefined) return undefined
+  const { places, isComplete, height } = found
+  const messages = await messagesAt(sources, places.slice(0, limit))
+  if (messages === undefined) return undefined
+  const following = places[messages.length]
+  const beyond = low.height > height ? low : { height: height + 1, index: 0 }
+  const next = following ?? (isReverse ? undefined : beyond)
+  return { messages, next, isEnd: following === undefined && isComplete, height }
+}
+
+/** The first of these messages that fit a page; undefined if their block was pruned meanwhile. */
+async function messagesAt({ store }: Sources, places: readonly MessagePlace[]) {
+  const messages: LogMessage[] = []
+  const left = { ...pageBytesMax }
+  for (const [height, ofBlock] of Map.groupBy(places, (place) => place.height)) {
+    const indexes = ofBlock.map(({ index }) => index)
+    const read = await store.checkedMessagesAt(height, indexes, left.read)
+    const time = (await store.readHeader(height))?.header.time
+    if (read === undefined || time === undefined) return undefined
+    if (read.messages.length === 0) throw corrupted(`block ${height}`, 'an indexed message is missing')
+    left.read -= read.readBytes
+    for (const [at, message] of read.messages.entries()) {
+      messages.push({ height, index: indexes[at] ?? 0, id: messageIdOf(message, sha256), time, message })
+      left.data -= message.data.length
+      if (left.data <= 0) return messages
+    }
+    if (left.read <= 0 || read.messages.length < indexes.length) break
+  }
+  return messages
+}
+
+/** A binary search, because block times increase. It includes the last pruned block, whose header is kept. */
+async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Promise<Height> {
+  let [low, high] = [Math.max(1, store.firstHeight - 1), tipHeight() + 1]
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    const found = await store.readHeader(middle)
+    if (found !== undefined && found.header.time < time) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -1,0 +1,40 @@
+// Compares the namespace index with the blocks (`diseq check`). Its segments depend on when it was flushed, so two correct
+// indexes differ. What has to be equal is the set of runs, which a sum of their hashes shows in constant memory.
+import { sha256 } from '../../crypto/native/index.ts'
+import type { ChainStore } from '../chain-store.ts'
+import { isDamage, unlessDamaged } from '../errors.ts'
+import type { KeyValueStore } from '../key-value.ts'
+import { allSegments, forEachRun, namespaceOfKey, openSegment, type Run, readCoverage } from './records.ts'
+
+/** Entries with a wrong checksum are left to `auditStore`. An index may be absent, or behind the chain. */
+export async function auditNamespaces({
+  stored,
+  rebuilt,
+  onProblem,
+}: {
+  readonly stored: KeyValueStore
+  readonly rebuilt: Pick<ChainStore, 'tip' | 'firstHeight' | 'readMessages'>
+  readonly onProblem: (problem: string) => void
+}): Promise<void> {
+  const coverage = unlessDamaged(() => readCoverage(stored))
+  if (coverage === undefined || coverage.to > rebuilt.tip.height) return
+  let difference = 0n
+  try {
+    for await (const entry of stored.iterate(allSegments))
+      for (const run of openSegment(entry).runs)
+        if (run.height >= rebuilt.firstHeight) difference += hashOf(namespaceOfKey(entry[0]), run)
+  } catch (error) {
+    if (isDamage(error)) return
+    throw error
+  }
+  for (let height = rebuilt.firstHeight; height <= coverage.to; height += 1)
+    forEachRun(height, (await rebuilt.readMessages(height)) ?? [], (namespace, run) => {
+      difference -= hashOf(namespace, run)
+    })
+  if (difference !== 0n)
+    onProblem(`namespace index: it does not match blocks ${rebuilt.firstHeight} to ${coverage.to}`)
+}
+
+function hashOf(namespace: string, { height, index, count }: Run): bigint {
+  return Buffer.from(sha256(Buffer.from(`${height} ${index} ${count} ${namespace}`))).readBigUInt64BE()
+}

@@ -1,0 +1,137 @@
+// Queries of the namespace index. They take no lock. Runs move from memory to the head to older segments, and a query
+// reads them in this order, so it may meet a run twice but never misses one.
+import type { Height } from '../../types/index.ts'
+import type { KeyValueStore } from '../key-value.ts'
+import type { MessagePlace } from '../records.ts'
+import {
+  countOf,
+  extended,
+  headKey,
+  lastHeightOf,
+  namespaceOfKey,
+  openSegment,
+  type Run,
+  type Segment,
+  segmentKey,
+} from './records.ts'
+
+/** The index when a query began. */
+export interface IndexView {
+  readonly store: Pick<KeyValueStore, 'get' | 'iterate'>
+  readonly recent: ReadonlyMap<string, readonly Run[]>
+  /** The blocks that it covers. */
+  readonly firstHeight: Height
+  readonly height: Height
+}
+
+export interface NamespaceSummary {
+  readonly namespace: string
+  readonly messageCount: number
+  readonly firstHeight: Height
+  readonly lastHeight: Height
+}
+
+interface Search {
+  readonly namespace: string
+  /** The lowest and the highest position, both included. */
+  readonly low: MessagePlace
+  readonly high: MessagePlace
+  readonly isReverse: boolean
+  readonly limit: number
+}
+
+export const lastPlace: MessagePlace = { height: Number.MAX_SAFE_INTEGER, index: 0xffff_ffff }
+
+export function comparePlaces(a: MessagePlace, b: MessagePlace): number {
+  return a.height - b.height || a.index - b.index
+}
+
+/** Positions of a namespace's messages, from `low` up or from `high` down. @throws StorageError `corrupted`. */
+export async function findPlaces(view: IndexView, search: Search): Promise<MessagePlace[]> {
+  const { low, high, isReverse, limit } = search
+  const step = isReverse ? -1 : 1
+  const places: MessagePlace[] = []
+  for await (const { runs } of segmentsOf(view, search))
+    for (const { height, index, count } of isReverse ? runs.toReversed() : runs) {
+      if (isReverse ? height < low.height : height > high.height) return places
+      if (height < low.height || height > high.height) continue
+      const first = Math.max(index, height === low.height ? low.index : 0)
+      const last = Math.min(index + count - 1, height === high.height ? high.index : lastPlace.index)
+      for (let at = isReverse ? last : first; at >= first && at <= last; at += step) {
+        const [place, previous] = [{ height, index: at }, places.at(-1)]
+        if (previous !== undefined && comparePlaces(place, previous) * step <= 0) break
+        if (places.push(place) >= limit) return places
+      }
+    }
+  return places
+}
+
+/** The segments that may have positions of a search, in its order. */
+async function* segmentsOf(view: IndexView, search: Search): AsyncGenerator<Segment, void> {
+  const { namespace, low, high, isReverse, limit } = search
+  const key = headKey(namespace)
+  const stored = view.store.get(key)
+  const head = headOf(view, namespace, stored && openSegment([key, stored]))
+  if (head === undefined) return
+  if (isReverse) yield head
+  // A reader at the end of a namespace needs no iterator.
+  if (head.countBefore > 0 && comparePlaces(low, head.runs[0] ?? low) < 0) {
+    const [gte, middle, lt] = [segmentKey(namespace, low), segmentKey(namespace, high), endOf(namespace)]
+    const ranges = isReverse
+      ? [
+          { gte: middle, lt, limit: 1 },
+          { gte, lt: middle, limit, reverse: true },
+        ]
+      : [{ gte, lt, limit }]
+    for (const range of ranges) for await (const entry of view.store.iterate(range)) yield openSegment(entry)
+  }
+  if (!isReverse) yield head
+}
+
+function endOf(namespace: string): Uint8Array {
+  return segmentKey(namespace, lastPlace)
+}
+
+function headOf({ recent, height }: IndexView, namespace: string, stored: Segment | undefined) {
+  const runs = (recent.get(namespace) ?? []).filter((run) => run.height <= height)
+  return extended(stored, runs)
+}
+
+/** Namespaces in the order of their UTF-8 bytes. A page may be short, even empty, while pruned ones await their deletion.
+ *  @throws StorageError `corrupted`. */
+export async function listNamespaces(
+  view: IndexView,
+  { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
+): Promise<{ namespaces: NamespaceSummary[]; next: string | null }> {
+  const [start, following] = [headKey(prefix), headKey(`${after}\0`)]
+  const gte = start.compare(following) > 0 ? start : following
+  // No UTF-8 has this byte.
+  const lt = Buffer.concat([start, Buffer.of(0xff)])
+  const heads = new Map<string, Segment>()
+  for await (const entry of view.store.iterate({ gte, lt, limit: limit + 1 }))
+    heads.set(namespaceOfKey(entry[0]), openSegment(entry))
+  const names = [...new Set([...heads.keys(), ...view.recent.keys()])]
+    .map((name) => ({ name, key: headKey(name) }))
+    .filter(({ key }) => key.compare(gte) >= 0 && key.compare(lt) < 0)
+    .sort((a, b) => a.key.compare(b.key))
+  const namespaces: NamespaceSummary[] = []
+  for (const { name } of names.slice(0, limit)) {
+    const head = headOf(view, name, heads.get(name))
+    if (head !== undefined && lastHeightOf(head) >= view.firstHeight)
+      namespaces.push(await summaryOf(view, name, head))
+  }
+  return { namespaces, next: names.length > limit ? (names[limit - 1]?.name ?? null) : null }
+}
+
+async function summaryOf(view: IndexView, namespace: string, head: Segment): Promise<NamespaceSummary> {
+  const total = head.countBefore + countOf(head.runs)
+  const lastHeight = lastHeightOf(head)
+  if (head.firstHeight >= view.firstHeight)
+    return { namespace, messageCount: total, firstHeight: head.firstHeight, lastHeight }
+  const gte = segmentKey(namespace, { height: view.firstHeight, index: 0 })
+  const [entry] = await Array.fromAsync(view.store.iterate({ gte, lt: endOf(namespace), limit: 1 }))
+  const { countBefore, runs } = entry === undefined ? head : openSegment(entry)
+  const pruned = runs.filter(({ height }) => height < view.firstHeight)
+  const firstHeight = runs[pruned.length]?.height ?? lastHeight
+  return { namespace, messageCount: total - countBefore - countOf(pruned), firstHeight, lastHeight }
+}

@@ -1,0 +1,137 @@
+// The entries of the namespace index. A namespace's positions are a sequence of segments. The newest, its head, is stored
+// under the name alone, so a namespace with few messages has one key. Older segments never change.
+import { ByteWriter, decodeAll } from '../../codec/index.ts'
+import type { Height, SequencedMessage } from '../../types/index.ts'
+import { corrupted } from '../errors.ts'
+import type { KeyValueEntry, KeyValueStore, WriteOperation } from '../key-value.ts'
+import { allOf, kinds } from '../keys.ts'
+import type { MessagePlace } from '../records.ts'
+import { putSealed, unseal } from '../checksummed.ts'
+
+/** Consecutive messages of one block and namespace. */
+export interface Run extends MessagePlace {
+  count: number
+}
+
+export interface Segment {
+  /** Height of the namespace's first message, which may have been pruned since. */
+  readonly firstHeight: Height
+  /** Number of the namespace's messages in earlier segments. Counts are differences of these, so pruning rewrites nothing. */
+  readonly countBefore: number
+  /** Ascending; at least one. */
+  readonly runs: readonly Run[]
+}
+
+/** The blocks that the stored entries describe. */
+export interface Coverage {
+  /** Entries that end below this height have been deleted. */
+  readonly from: Height
+  readonly to: Height
+}
+
+/** Each append rewrites the head, so it stays small. */
+const headRunsMax = 8
+const segmentRunsMax = 256
+const what = 'namespace index'
+const coverageKey = Uint8Array.of(kinds.namespaceCoverage)
+
+/** Heads and older segments. */
+export const allSegments = { gte: allOf('namespaceHead').gte, lt: allOf('namespaceSegment').lt }
+/** Without its coverage the index is rebuilt. */
+export const deleteCoverage: WriteOperation = { type: 'del', key: coverageKey }
+
+/** Calls `add` with the runs of a block, in order. Messages without a namespace are not indexed. */
+export function forEachRun(
+  height: Height,
+  messages: readonly SequencedMessage[],
+  add: (namespace: string, run: Run) => void,
+): void {
+  for (let index = 0, end = 1; index < messages.length; index = end++) {
+    const namespace = messages[index]?.message.namespace
+    if (namespace === undefined) continue
+    while (messages[end]?.message.namespace === namespace) end += 1
+    add(namespace, { height, index, count: end - index })
+  }
+}
+
+export function countOf(runs: readonly Run[]): number {
+  return runs.reduce((sum, { count }) => sum + count, 0)
+}
+
+export function lastHeightOf({ runs }: Segment): Height {
+  return runs.at(-1)?.height ?? 0
+}
+
+/** The head followed by those of `runs` that it does not have yet; undefined if that leaves nothing. */
+export function extended(head: Segment | undefined, runs: readonly Run[]): Segment | undefined {
+  if (head === undefined) return runs[0] && { firstHeight: runs[0].height, countBefore: 0, runs: [...runs] }
+  const last = lastHeightOf(head)
+  return { ...head, runs: [...head.runs, ...runs.filter(({ height }) => height > last)] }
+}
+
+/** Stores a head. If it has grown too long, all runs but the last move to segments of their own. */
+export function* putHead(namespace: string, head: Segment): Generator<WriteOperation, void> {
+  const { firstHeight, runs } = head
+  let { countBefore } = head
+  const moved = runs.length > headRunsMax ? runs.length - 1 : 0
+  for (let at = 0; at < moved; at += segmentRunsMax) {
+    const piece = runs.slice(at, Math.min(at + segmentRunsMax, moved))
+    const { height, index, count } = piece.at(-1) as Run
+    const key = segmentKey(namespace, { height, index: index + count - 1 })
+    yield putSegment(key, { firstHeight, countBefore, runs: piece })
+    countBefore += countOf(piece)
+  }
+  yield putSegment(headKey(namespace), { firstHeight, countBefore, runs: runs.slice(moved) })
+}
+
+function putSegment(key: Uint8Array, { firstHeight, countBefore, runs }: Segment): WriteOperation {
+  const writer = new ByteWriter(16 + 16 * runs.length).u64(firstHeight).u64(countBefore)
+  for (const { height, index, count } of runs) writer.u64(height).u32(index).u32(count)
+  return putSealed(key, writer.finish())
+}
+
+/** @throws StorageError `corrupted`. */
+export function openSegment([key, sealed]: KeyValueEntry): Segment {
+  const bytes = unseal(what, key, sealed)
+  const decoded = decodeAll(bytes, (reader) => {
+    const segment = { firstHeight: reader.u64(), countBefore: reader.u64(), runs: [] as Run[] }
+    do segment.runs.push({ height: reader.u64(), index: reader.u32(), count: reader.u32() })
+    while (reader.offset < bytes.length)
+    return segment
+  })
+  if (!decoded.ok) throw corrupted(what, decoded.reason)
+  return decoded.value
+}
+
+export function headKey(namespace: string): Buffer {
+  const key = Buffer.from(` ${namespace}`)
+  key[0] = kinds.namespaceHead
+  return key
+}
+
+/** @param last the position of the segment's last message, so a seek finds the first segment that reaches a position. */
+export function segmentKey(namespace: string, last: MessagePlace): Uint8Array {
+  const name = Buffer.from(namespace)
+  const writer = new ByteWriter().u8(kinds.namespaceSegment).u8(name.length).raw(name)
+  return writer.u64(last.height).u32(last.index).finish()
+}
+
+/** The namespace in the key of a head or segment. */
+export function namespaceOfKey(key: Uint8Array): string {
+  const name = key[0] === kinds.namespaceHead ? key.subarray(1) : key.subarray(2, 2 + (key[1] ?? 0))
+  return Buffer.from(name).toString()
+}
+
+export function putCoverage({ from, to }: Coverage): WriteOperation {
+  return putSealed(coverageKey, new ByteWriter(16).u64(from).u64(to).finish())
+}
+
+/** Undefined if there is no index. @throws StorageError `corrupted`. */
+export function readCoverage(store: Pick<KeyValueStore, 'get'>): Coverage | undefined {
+  const sealed = store.get(coverageKey)
+  if (sealed === undefined) return undefined
+  const bytes = unseal(what, coverageKey, sealed)
+  const decoded = decodeAll(bytes, (reader) => ({ from: reader.u64(), to: reader.u64() }))
+  if (!decoded.ok) throw corrupted(what, decoded.reason)
+  return decoded.value
+}

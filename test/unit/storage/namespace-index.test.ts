@@ -1,0 +1,173 @@
+// The namespace index against a model, through flushes, crashes, pruning and damage.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkDatabase } from '../../../src/check/check.ts'
+import { findPlaces, lastPlace, listNamespaces, NamespaceIndex } from '../../../src/storage/index.ts'
+import { allSegments, headKey } from '../../../src/storage/namespaces/records.ts'
+import type { SequencedMessage } from '../../../src/types/index.ts'
+import { anIndexedNode, flushOften, settle } from '../../support/chains/indexed-node.ts'
+import { fc } from '../../support/fast-check.ts'
+import { MemoryStore } from '../../support/memory-store.ts'
+
+/** In the order of their UTF-8 bytes, which for the last two is not that of JavaScript's strings. */
+const names = ['a', 'a\0', 'ab', '\uFEFFb', '\uFFFD', '😀']
+const everything = { low: { height: 0, index: 0 }, high: lastPlace, isReverse: false, limit: 100_000 }
+
+/** As much of a chain as the index reads. */
+class Chain {
+  readonly blocks: (string | undefined)[][] = [[]]
+  firstHeight = 1
+  reads = 0
+
+  get tip() {
+    return { height: this.blocks.length - 1, blockId: '' as never }
+  }
+
+  readHeaders = async () => []
+  readMessages = async (height: number) => {
+    this.reads += 1
+    return this.messagesAt(height)
+  }
+
+  messagesAt(height: number): SequencedMessage[] {
+    return (this.blocks[height] ?? []).map((namespace) => ({ message: { namespace } }) as SequencedMessage)
+  }
+
+  placesOf(namespace: string) {
+    return this.blocks.flatMap((block, height) =>
+      block.flatMap((name, index) =>
+        name === namespace && height >= this.firstHeight ? [{ height, index }] : [],
+      ),
+    )
+  }
+}
+
+async function assertMatches(index: NamespaceIndex, chain: Chain, cut: number): Promise<void> {
+  const expected = []
+  for (const namespace of names) {
+    const all = chain.placesOf(namespace)
+    const [first, middle, last] = [all[0], all[cut % all.length], all.at(-1)]
+    if (first === undefined || middle === undefined || last === undefined) continue
+    expected.push({ namespace, messageCount: all.length, firstHeight: first.height, lastHeight: last.height })
+    const find = (search: object) =>
+      index.query((view) =>
+        findPlaces(view, {
+          ...everything,
+          low: { height: chain.firstHeight, index: 0 },
+          namespace,
+          ...search,
+        }),
+      )
+    const [at, limit] = [all.indexOf(middle), 1 + (cut % 40)]
+    assert.deepEqual(await find({}), all)
+    assert.deepEqual(await find({ low: middle, limit }), all.slice(at, at + limit))
+    assert.deepEqual(await find({ high: middle }), all.slice(0, at + 1))
+    const downward = all.slice(0, at + 1).reverse()
+    assert.deepEqual(await find({ high: middle, isReverse: true, limit }), downward.slice(0, limit))
+  }
+  const listed = []
+  for (let after: string | null = ''; after !== null; ) {
+    const query: Parameters<typeof listNamespaces>[1] = { prefix: '', after, limit: 1 + (cut % 3) }
+    const page = (await index.query((view) => listNamespaces(view, query))) ?? assert.fail()
+    listed.push(...page.namespaces)
+    after = page.next
+  }
+  assert.deepEqual(listed, expected)
+}
+
+test('queries match the chain after any sequence of blocks, crashes and pruning, also during a flush', async () => {
+  const block = fc.array(fc.constantFrom(undefined, 'a', 'a', ...names), { maxLength: 30, size: 'max' })
+  const event = fc.constantFrom('live', 'live', 'live', 'missed', 'crash', 'prune', 'flush')
+  const steps = fc.array(fc.tuple(block, event, fc.nat(500)), { maxLength: 30, size: 'max' })
+  const property = fc.asyncProperty(steps, async (all) => {
+    const [disk, chain] = [new MemoryStore(), new Chain()]
+    let index = new NamespaceIndex(disk, chain, flushOften)
+    await settle(index)
+    for (const [messages, what, cut] of all) {
+      const height = chain.blocks.push(messages) - 1
+      if (what !== 'missed') index.add(height, chain.messagesAt(height))
+      if (what === 'crash') index = new NamespaceIndex(disk, chain, flushOften)
+      if (what === 'prune') chain.firstHeight += cut % (height - chain.firstHeight + 1)
+      if (what === 'missed' || what === 'crash') await settle(index)
+      const working = what === 'flush' ? index.flush() : what === 'prune' ? settle(index) : undefined
+      await Promise.all([assertMatches(index, chain, cut), working])
+    }
+  })
+  await fc.assert(property, { numRuns: 15 })
+})
+
+async function indexed(blocks: (string | undefined)[][]) {
+  const [disk, chain] = [new MemoryStore(), new Chain()]
+  chain.blocks.push(...blocks)
+  const index = new NamespaceIndex(disk, chain)
+  await settle(index)
+  await index.flush()
+  return { disk, chain, index, entries: () => Array.fromAsync(disk.iterate(allSegments)) }
+}
+
+test('a busy namespace costs a few bytes per block, and a flood of namespaces one small entry each', async () => {
+  const sizeOf = (entries: (readonly Uint8Array[])[]) =>
+    entries.flat().reduce((sum, { length }) => sum + length, 0)
+  const busy = await indexed(Array.from({ length: 1_000 }, () => Array<string>(50).fill('a')))
+  assert.ok(sizeOf(await busy.entries()) < 17 * 1_000)
+  await assertMatches(busy.index, busy.chain, 12_345)
+
+  const flood = await indexed(
+    Array.from({ length: 3 }, (_, block) =>
+      Array.from({ length: 900 }, (_, at) => `${block} ${at}`.padEnd(64)),
+    ),
+  )
+  const entries = await flood.entries()
+  assert.equal(entries.length, 2_700)
+  assert.equal(sizeOf(entries), 2_700 * 101)
+  flood.chain.firstHeight = 3
+  await settle(flood.index)
+  assert.equal((await flood.entries()).length, 900, 'pruning deletes the others')
+})
+
+test('a build that is interrupted continues where it was last flushed', async () => {
+  const [disk, chain] = [new MemoryStore(), new Chain()]
+  chain.blocks.push(...Array.from({ length: 300 }, () => ['a', 'ab']))
+  const first = new NamespaceIndex(disk, chain, flushOften)
+  while (first.height < 200) await first.step()
+  const second = new NamespaceIndex(disk, chain, flushOften)
+  assert.ok(second.height > 100)
+  const left = 300 - second.height
+  chain.reads = 0
+  await settle(second)
+  assert.equal(chain.reads, left)
+  await assertMatches(second, chain, 7)
+})
+
+test('a damaged entry gives no answer, and the index is rebuilt; so is one that is ahead of its chain', async () => {
+  const { disk, chain, index, entries } = await indexed(Array.from({ length: 20 }, () => ['a', 'ab']))
+  const reports: string[] = []
+  index.onDamage = ({ message }) => reports.push(message)
+  for (const [key, value] of await entries()) {
+    await disk.write([{ type: 'put', key, value: value.with(20, 9) }])
+    const find = (namespace: string) => index.query((view) => findPlaces(view, { ...everything, namespace }))
+    assert.ok([await find('a'), await find('ab')].includes(undefined))
+    await settle(index)
+    await index.flush()
+    await assertMatches(index, chain, 3)
+  }
+  assert.equal(reports.length, 4)
+  chain.blocks.length = 10
+  const again = new NamespaceIndex(disk, chain)
+  await settle(again)
+  await assertMatches(again, chain, 3)
+})
+
+test('diseq check accepts the index, and finds a changed or a missing entry', async () => {
+  const { disk, builder, index } = await anIndexedNode([['a', 'b', undefined], ['a'], []])
+  await index.flush()
+  const problems = async () =>
+    (await checkDatabase({ genesis: builder.genesis, stored: disk, rebuild: async () => new MemoryStore() }))
+      .problems
+  assert.deepEqual(await problems(), [])
+  const key = headKey('b')
+  await disk.write([{ type: 'put', key, value: (disk.get(key) ?? assert.fail()).with(3, 1) }])
+  assert.deepEqual(await problems(), ['namespace head (5162): its checksum is wrong'])
+  await disk.write([{ type: 'del', key }])
+  assert.deepEqual(await problems(), ['namespace index: it does not match blocks 1 to 3'])
+})
