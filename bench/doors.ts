@@ -77,7 +77,7 @@ function admissionOf({
     genesis,
     sets: fixedSets(genesis),
     verifier: verifier(),
-    conduct: new PeerConduct({ rules, isValidator: () => false, now, onCutOff: () => undefined }),
+    conduct: new PeerConduct({ rules, isTrusted: () => false, now, onCutOff: () => undefined }),
     counters: new Counters(),
     crypto: { sha256Hex },
     untrustedMessagesPerSecond: defaultSettings.untrustedMessagesPerSecond,

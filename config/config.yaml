@@ -17,9 +17,10 @@
 # to the machines of the rollup. off: not served. (DISEQ_BLOB_API)
 #blobApi: off
 
-# Addresses to listen on for peers. (DISEQ_P2P)
+# Addresses to listen on for peers. A machine without IPv6 skips the IPv6 address. (DISEQ_P2P)
 #p2p:
 #  - /ip4/0.0.0.0/tcp/9080
+#  - /ip6/::/tcp/9080
 
 # --- Peers ---
 
@@ -27,9 +28,33 @@
 # (DISEQ_ANNOUNCE)
 #announce: []
 
-# Peers to join the network through. One reachable peer is enough, because it names the others.
-# (DISEQ_BOOTSTRAP)
+# Peers to join the network through. One reachable peer is enough, because it names the others. /dnsaddr/NAME
+# stands for the peers in the TXT records of _dnsaddr.NAME. (DISEQ_BOOTSTRAP)
 #bootstrap: []
+
+# Peers to stay connected to, such as a validator's sentries. They are treated as if on the allowlist.
+# (DISEQ_PERSISTENT_PEERS)
+#persistentPeers: []
+
+# Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for
+# untrusted peers. (DISEQ_ALLOWLIST)
+#allowlist: []
+
+# Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are
+# treated as if on the allowlist. (DISEQ_PRIVATE_PEER_IDS)
+#privatePeerIds: []
+
+# Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).
+# (DISEQ_PERMISSIONED)
+#permissioned: off
+
+# Peer exchange. off: the node dials only its bootstrap and persistent peers, and shares no address, not even
+# its own. (DISEQ_PEX)
+#pex: on
+
+# Maximum number of connections with peers that are neither validators nor on the allowlist. Further peers get
+# the addresses of other nodes and are then disconnected. (DISEQ_MAX_PEERS)
+#maxPeers: 100
 
 # Time between two requests to a peer for its final height. (DISEQ_STATUS_INTERVAL_MS)
 #statusIntervalMs: 2000

@@ -69,6 +69,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The genesis of {{ $labels.instance }} has a wrong time ({{ $labels.code }})"
+      - alert: DiseqPeerOpen
+        expr: diseq_node_warning{code="open-peer"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A peer of the permissioned node {{ $labels.instance }} accepts connections from anybody"
       - alert: DiseqDelaysNearBound
         expr: diseq_node_warning{code="delays-near-bound"} == 1
         labels: { severity: warning }

@@ -109,6 +109,9 @@ export interface StatusView {
   readonly height: Height
   readonly view: View
   readonly peerCount: number
+  readonly permissioned: boolean
+  /** Only at a permissioned node. */
+  readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly startedAt: TimeMs
   readonly signing: SigningView
   /** Undefined if it is a validator and stays one, or never was. */
@@ -153,6 +156,9 @@ export const warningCodes = [
   /** Only in the synchronous model. */
   'delays-near-bound',
   'delays-above-bound',
+  /** Only at a permissioned node. */
+  'open-peer',
+  'former-validator-allowed',
 ] as const
 
 export interface WarningView {
@@ -190,6 +196,8 @@ export interface OperatorView {
     readonly address: string
     readonly reason: string
   }[]
+  /** The latest peers that this permissioned node refused, newest first. */
+  readonly refused: readonly { readonly peerId: PeerId; readonly host: string; readonly time: TimeMs }[]
   readonly disk: { readonly freeBytes: number; readonly daysLeft: number | null }
   readonly logLevel: LogLevel
 }

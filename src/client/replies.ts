@@ -110,6 +110,10 @@ export interface NodeStatus {
     readonly timesAway: number
   }
   readonly peerCount: number
+  /** Whether the node connects only to validators and listed peers. Absent in earlier releases. */
+  readonly permissioned?: boolean
+  /** Present only if the node is permissioned. */
+  readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly pool: {
     readonly messageCount: number
     readonly sizeBytes: number

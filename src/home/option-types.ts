@@ -1,7 +1,7 @@
 // Types of config options: each reads values from YAML and from text (environment and flags), refuses wrong ones, and
 // writes them again. The table in `options.ts` uses them.
 import { isIP } from 'node:net'
-import { isListenable, parseAddress } from '../network/peers/address.ts'
+import { isListenable, parseAddress, parseDnsaddr } from '../network/peers/address.ts'
 import { plainValue } from './text.ts'
 
 /** Address to listen on for HTTP. */
@@ -90,12 +90,30 @@ export const ownAddresses = textList({
   read: where((text) => parseAddress(text) !== undefined),
 })
 
-/** Addresses of peers. Each ends in the peer's id, so that nobody else can answer in its place. */
-export const peerAddresses = textList({
+const peerAddressRule = {
   form: 'MULTIADDR',
   split: addressesIn,
   needed: 'a host, a TCP port and the peer id are needed, such as /ip4/192.0.2.1/tcp/9080/p2p/12D3KooW…',
-  read: where((text) => parseAddress(text)?.peer !== undefined),
+}
+const hasPeerId = (text: string) => parseAddress(text)?.peer !== undefined
+/** Most entries of a list of peers, each of which always gets a connection. */
+const listedMax = 100
+
+/** Addresses of peers. Each ends in the peer's id, so that nobody else can answer in its place. */
+export const peerAddresses = textList({ ...peerAddressRule, read: where(hasPeerId), max: listedMax })
+
+/** The same, or DNS names that list such addresses. */
+export const bootstrapAddresses = textList({
+  ...peerAddressRule,
+  read: where((text) => hasPeerId(text) || parseDnsaddr(text) !== undefined),
+})
+
+/** Ids of nodes, whose keys are all Ed25519. A peer's whole address stands for its id. */
+export const peerIds = textList({
+  form: 'PEER-ID',
+  needed: 'a peer id as "diseq init" prints it is needed: 52 letters and digits that start with 12D3KooW',
+  read: (text) => /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.exec(parseAddress(text)?.peer ?? text)?.[0],
+  max: listedMax,
 })
 
 /** Origins of web pages that may use the API; `*` for all. */
@@ -165,7 +183,7 @@ function isAddressOrRange(text: string): boolean {
 
 /** The addresses in a text. A mail program may have wrapped one of them: no address has a blank. */
 function addressesIn(text: string): readonly string[] {
-  return text.split(/[,;]|\s+(?=\S?\/(?:ip[46]|dns[46]?)\/)/).map((part) => part.replace(/\s+/g, ''))
+  return text.split(/[,;]|\s+(?=\S?\/(?:ip[46]|dns[46]?|dnsaddr)\/)/).map((part) => part.replace(/\s+/g, ''))
 }
 
 /** A YAML list of texts. Elsewhere commas, semicolons or blanks separate them. */
@@ -175,6 +193,8 @@ function textList(rule: {
   /** The value in its one form; undefined if it is invalid. */
   read: (text: string) => string | undefined
   split?: (text: string) => readonly string[]
+  /** Most entries. */
+  max?: number
 }): OptionType<readonly string[]> {
   const { split = (text) => text.split(/[,;\s]+/) } = rule
   const check = (texts: readonly unknown[]): Read<readonly string[]> => {
@@ -188,6 +208,8 @@ function textList(rule: {
         if (plain === '') continue
         const read = rule.read(part) ?? rule.read(plain)
         if (read === undefined) return { needed: rule.needed, wrong: part }
+        if (value.length === rule.max)
+          return { needed: `at most ${rule.max} entries are allowed`, wrong: part }
         value.push(read)
       }
     }

@@ -1,6 +1,7 @@
 // The table of a node's options. The check of config.yaml, the environment variables, the flags of `start`, the
 // commented example in config/ and the documentation all come from it.
 import {
+  bootstrapAddresses,
   hostPort,
   hostPortOrOff,
   integer,
@@ -10,6 +11,7 @@ import {
   origins,
   ownAddresses,
   peerAddresses,
+  peerIds,
   proxies,
 } from './option-types.ts'
 import { signerAddressOrOff } from './signer-address.ts'
@@ -53,8 +55,8 @@ const options = {
       'Separate address for rollups that expect a Celestia node (docs/rollups.md). It has no rate limit, so keep it to the machines of the rollup. off: not served.',
     isPerNode: true,
   }),
-  p2p: option(listenAddresses, ['/ip4/0.0.0.0/tcp/9080'], listening, {
-    description: 'Addresses to listen on for peers.',
+  p2p: option(listenAddresses, ['/ip4/0.0.0.0/tcp/9080', '/ip6/::/tcp/9080'], listening, {
+    description: 'Addresses to listen on for peers. A machine without IPv6 skips the IPv6 address.',
     isPerNode: true,
   }),
   announce: option(ownAddresses, [], peers, {
@@ -62,10 +64,36 @@ const options = {
       'Addresses that peers are told instead of those listened on, such as the public address of a router.',
     isPerNode: true,
   }),
-  bootstrap: option(peerAddresses, [], peers, {
+  bootstrap: option(bootstrapAddresses, [], peers, {
     description:
-      'Peers to join the network through. One reachable peer is enough, because it names the others.',
+      'Peers to join the network through. One reachable peer is enough, because it names the others. /dnsaddr/NAME stands for the peers in the TXT records of _dnsaddr.NAME.',
     isPerNode: true,
+  }),
+  persistentPeers: option(peerAddresses, [], peers, {
+    description:
+      "Peers to stay connected to, such as a validator's sentries. They are treated as if on the allowlist.",
+    isPerNode: true,
+  }),
+  allowlist: option(peerIds, [], peers, {
+    description:
+      'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers.',
+  }),
+  privatePeerIds: option(peerIds, [], peers, {
+    description:
+      'Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are treated as if on the allowlist.',
+    isPerNode: true,
+  }),
+  permissioned: option(oneOf(['off', 'on']), 'off', peers, {
+    description:
+      'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).',
+  }),
+  pex: option(oneOf(['off', 'on']), 'on', peers, {
+    description:
+      'Peer exchange. off: the node dials only its bootstrap and persistent peers, and shares no address, not even its own.',
+  }),
+  maxPeers: option(integer({ min: 0, max: 10_000 }), 100, peers, {
+    description:
+      'Maximum number of connections with peers that are neither validators nor on the allowlist. Further peers get the addresses of other nodes and are then disconnected.',
   }),
   statusIntervalMs: option(ms(100), 2_000, peers, {
     description: 'Time between two requests to a peer for its final height.',

@@ -26,6 +26,8 @@ export interface TestnetOptions {
   readonly hosts?: readonly string[]
   /** Addresses of peers to join through, instead of the network's own nodes. */
   readonly bootstrap?: readonly string[]
+  /** Written into every node's config. */
+  readonly permissioned?: NodeConfig['permissioned']
 }
 
 export interface TestnetNode {
@@ -138,7 +140,7 @@ export function portsOf(options: TestnetOptions): number[] {
 }
 
 function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void {
-  const { chain, faultModel, deltaMs, validators } = options
+  const { chain, faultModel, deltaMs, validators, permissioned } = options
   const keys = Array.from({ length: validators }, () => randomKeys())
   const records = keys.map((nodeKeys, index) => {
     const record = validatorRecordOf(nodeKeys, { name: `node${index}`, power: 1 })
@@ -155,7 +157,10 @@ function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void
     makeHome({
       home,
       genesis,
-      config: placeOf(index, options, peerIds),
+      config: {
+        ...placeOf(index, options, peerIds),
+        ...(permissioned === undefined ? {} : { permissioned }),
+      },
       notes: [`node${index} of a network of ${validators} made by "diseq testnet".`],
     })
   }
@@ -175,10 +180,10 @@ function placeOf(
   options: TestnetOptions,
   peerIds: readonly PeerId[],
 ): Pick<NodeConfig, 'http' | 'p2p' | 'bootstrap'> {
-  const listenHost = options.hosts === undefined ? '127.0.0.1' : '0.0.0.0'
+  const listenHosts = options.hosts === undefined ? ['/ip4/127.0.0.1'] : ['/ip4/0.0.0.0', '/ip6/::']
   return {
     http: httpOf(options, index),
-    p2p: [`/ip4/${listenHost}/tcp/${p2pPortOf(options, index)}`],
+    p2p: listenHosts.map((host) => `${host}/tcp/${p2pPortOf(options, index)}`),
     bootstrap: bootstrapOf(index, peerIds, options),
   }
 }

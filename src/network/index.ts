@@ -25,4 +25,5 @@ export {
   type NetworkSets,
   type NetworkSettings,
   type PeerInfo,
+  type Permissions,
 } from './ports.ts'

@@ -24,19 +24,23 @@ import { bothStreams, DirectStreams } from './gossip/direct.ts'
 import { Gossip } from './gossip/gossip.ts'
 import { gossipOptions } from './gossip/gossip-options.ts'
 import { Outgoing, type SentFrame } from './gossip/outgoing.ts'
+import { PeerAccess } from './peers/access.ts'
 import { AddressBook } from './peers/address-book.ts'
 import { BootstrapLog } from './peers/bootstrap-log.ts'
 import type { DialFailure } from './peers/dialler.ts'
 import { gateOf } from './peers/gate.ts'
 import { PeerConduct } from './peers/peer-conduct.ts'
 import { Peers } from './peers/peers.ts'
+import { Refusals } from './peers/refusals.ts'
 import { TimeBudget } from './peers/time-budget.ts'
+import { visitorsMax } from './peers/visitors.ts'
 import {
   connectionsMax,
   defaultSettings,
   type NetworkOptions,
   type NetworkSettings,
   type PeerInfo,
+  type Permissions,
 } from './ports.ts'
 import { type AskingRules, answeringWith, askingOver, protocolsOf } from './requests/asking.ts'
 import { Protocols } from './requests/protocols.ts'
@@ -81,6 +85,8 @@ export class Network {
   readonly #rules: AskingRules
   readonly #settings: NetworkSettings
   readonly #counters = new Counters()
+  readonly #access: PeerAccess
+  readonly #refusals: Refusals
   readonly #conduct: PeerConduct
   readonly #time: TimeBudget
   readonly #book: AddressBook
@@ -89,7 +95,7 @@ export class Network {
 
   /** Prepares the network without starting it. @throws RangeError unless the seed has 32 bytes. */
   constructor(options: NetworkOptions) {
-    const { genesis, sets, handler, identitySeed, convicts } = options
+    const { genesis, sets, handler, identitySeed, convicts, hasPex = true } = options
     const settings = { ...defaultSettings, ...options.settings }
     this.#options = options
     this.#settings = settings
@@ -100,15 +106,18 @@ export class Network {
       crypto: { sha256, sha256Hex, verifySignature },
       ...(convicts === undefined ? {} : { convicts }),
     })
+    const access = new PeerAccess(options, sets, Date.now)
+    this.#access = access
+    this.#refusals = new Refusals(handler.log)
     this.#conduct = new PeerConduct({
       rules: settings,
-      isValidator: (peer) => sets.isWelcome(peer),
+      isTrusted: (peer) => access.isTrusted(peer),
       now,
       onCutOff: (peer, reason) => this.#cutOff(peer, reason),
     })
     this.#time = new TimeBudget({
       percent: settings.untrustedCpuPercent,
-      isValidator: (peer) => sets.isWelcome(peer),
+      isTrusted: (peer) => access.isTrusted(peer),
       isIndependent: () => this.#reachesQuorum(),
       cpuMs,
       now,
@@ -117,7 +126,10 @@ export class Network {
     this.#book = new AddressBook({
       self: this.peerId,
       isValidator: (peer) => sets.members.has(peer),
+      access,
       ...settings,
+      // Without peer exchange the book has only configured peers, and all are wanted.
+      wantedPeers: hasPex ? Math.min(settings.wantedPeers, settings.maxPeers) : Number.POSITIVE_INFINITY,
       now,
       random: Math.random,
     })
@@ -129,6 +141,7 @@ export class Network {
       counters: this.#counters,
       crypto: { sha256Hex },
       handler,
+      isListed: (peer) => access.listed.has(peer),
       isOverrunning: (peer) => this.#time.isOverrunning(peer),
       untrustedMessagesPerSecond: settings.untrustedMessagesPerSecond,
       now,
@@ -187,7 +200,10 @@ export class Network {
 
   /** Multiaddrs with the peer id at which this node can be reached; empty before `start`. */
   addresses(): string[] {
-    return this.#running?.node.getMultiaddrs().map((address) => address.toString()) ?? []
+    if (this.#running === undefined) return []
+    const { node, listening } = this.#running
+    if (this.#options.hasPex !== false) return node.getMultiaddrs().map(String)
+    return listening.addresses().map((address) => `${address}/p2p/${this.peerId}`)
   }
 
   /** Sends this node's own frame, or a certificate it saw first, to everybody: at once to connected validators, and by
@@ -224,6 +240,18 @@ export class Network {
     return this.#running?.peers.failures ?? []
   }
 
+  /** Number of peers that the operator has listed. */
+  get listedCount(): number {
+    return this.#access.listed.size
+  }
+
+  /** Undefined unless this node is permissioned. */
+  permissions(): Permissions | undefined {
+    const { isPermissioned, listed } = this.#access
+    if (!isPermissioned) return undefined
+    return { listed, refused: this.#refusals.latest, open: this.#running?.peers.open ?? [] }
+  }
+
   /** Connected peers. */
   peers(): PeerInfo[] {
     const running = this.#running
@@ -257,7 +285,9 @@ export class Network {
   }
 
   async #build(): Promise<Running> {
-    const { genesis, sets, handler, identitySeed, listen, announce, bootstrap } = this.#options
+    const { genesis, sets, handler, identitySeed, listen, announce } = this.#options
+    const { bootstrap = [], persistentPeers = [], hasPex = true } = this.#options
+    const access = this.#access
     const { chainId } = genesis
     const settings = this.#settings
     const isValidator = (peer: PeerId) => sets.members.has(peer)
@@ -268,7 +298,10 @@ export class Network {
       listening,
       listen,
       announce: announce ?? [],
-      maxConnections: connectionsMax(maxValidators, settings),
+      isHidden: !hasPex,
+      isPermissioned: access.isPermissioned,
+      listed: access.listed,
+      maxConnections: connectionsMax(maxValidators + access.listed.size, settings.maxPeers),
       pingIntervalMs: settings.pingIntervalMs,
       gossip: gossipOptions({
         chainId,
@@ -278,8 +311,13 @@ export class Network {
       }),
       gater: gateOf({
         conduct: this.#conduct,
-        isValidator: (peer) => sets.isWelcome(peer),
-        maxConnections: settings.maxConnections,
+        access,
+        onRefused: (peer, host) => {
+          this.#counters.add('connections_not_allowed')
+          this.#refusals.note(peer, host, Date.now())
+        },
+        // A node without peer exchange has nothing to offer a visitor.
+        maxConnections: settings.maxPeers + (hasPex ? visitorsMax : 0),
         connections: () => this.#running?.node.getConnections() ?? [],
         onConnection: (peer, connection) =>
           meter(connection, {
@@ -325,7 +363,7 @@ export class Network {
       directBatchBytesMax: settings.directBatchBytesMax,
       isTimed: genesis.deltaMs !== undefined,
     })
-    const requests = new Requests({ ...shared, slots: new RequestSlots((peer) => sets.isWelcome(peer)) })
+    const requests = new Requests({ ...shared, slots: new RequestSlots((peer) => access.isTrusted(peer)) })
     const protocols: Protocols = new Protocols({
       genesis,
       requests,
@@ -347,7 +385,9 @@ export class Network {
         admission.forget(peer)
         sets.noteGone(peer)
       },
-      bootstrap: bootstrap ?? [],
+      access,
+      hasPex,
+      bootstrap: [...persistentPeers, ...bootstrap],
       bootstrapLog: new BootstrapLog({ self: this.peerId, log: handler.log, now }),
       settings,
       handler,
@@ -410,9 +450,10 @@ export class Network {
     const validator = this.#options.sets.members.get(peer)
     const latencyMs = peers.latencyOf(peer)
     const known = this.#book.addressesOf(peer)
+    const addresses = known.length > 0 ? known : connections.map(({ remoteAddr }) => remoteAddr.toString())
     return {
       peer,
-      addresses: known.length > 0 ? known : connections.map(({ remoteAddr }) => remoteAddr.toString()),
+      addresses: this.#access.isPrivate(peer) ? [] : addresses,
       ...(validator === undefined ? {} : { validator }),
       direction: connections[0]?.direction ?? 'inbound',
       ...(latencyMs === undefined ? {} : { latencyMs }),

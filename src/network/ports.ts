@@ -13,6 +13,7 @@ import type {
   Vote,
 } from '../types/index.ts'
 import type { KnownSets, VerifiedFrame } from './frames/verify.ts'
+import { visitorsMax } from './peers/visitors.ts'
 
 /** A logger with pino's methods. */
 export interface NetworkLogger {
@@ -81,6 +82,7 @@ export interface NetworkHandler {
 export interface NetworkSets extends KnownSets {
   /** Present and coming validators, with their indexes. */
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
+  readonly validatorPeers: ValidatorPeers
   /** Whether a peer always finds room: a validator, or one that was a little while ago. */
   isWelcome(peer: PeerId): boolean
   /** Counts a peer as a node of this validator, whose voucher was checked. */
@@ -89,7 +91,49 @@ export interface NetworkSets extends KnownSets {
   noteGone(peer: PeerId): void
 }
 
-export interface NetworkOptions {
+/** The nodes that validator sets name, without those that only have a voucher. */
+interface ValidatorPeers {
+  /** Validators of the newest known set. */
+  readonly newest: ReadonlySet<PeerId>
+  /** Validators of the next two heights. */
+  readonly next: ReadonlySet<PeerId>
+  /** First height of the newest set, while only a link or a checkpoint proves it. */
+  readonly provenFrom: Height | undefined
+  /** For validators of earlier sets, the time of that set's last block, if this process has seen it. */
+  readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
+}
+
+/** The operator's choice of peers. A peer in any of the three lists is a listed peer (peers/access.ts). */
+export interface PeerPolicy {
+  /** Only validators and listed peers are allowed. */
+  readonly isPermissioned?: boolean
+  /** Peer ids. */
+  readonly allowlist?: readonly string[]
+  /** Multiaddrs with `/p2p/<id>`. */
+  readonly persistentPeers?: readonly string[]
+  /** Ids of peers whose addresses are revealed to nobody. */
+  readonly privatePeerIds?: readonly string[]
+  /** Whether the node takes part in peer exchange; true by default. Otherwise it dials only configured addresses. */
+  readonly hasPex?: boolean
+}
+
+/** A peer that dialled this permissioned node and is not allowed. */
+export interface RefusedPeer {
+  readonly peer: PeerId
+  readonly host: string
+  readonly time: TimeMs
+}
+
+/** The state of a permissioned node, for operators. */
+export interface Permissions {
+  readonly listed: ReadonlySet<PeerId>
+  /** The latest, newest first. */
+  readonly refused: readonly RefusedPeer[]
+  /** Connected peers that are not permissioned themselves. */
+  readonly open: readonly PeerId[]
+}
+
+export interface NetworkOptions extends PeerPolicy {
   readonly genesis: Genesis
   readonly sets: NetworkSets
   /** 32-byte Ed25519 seed of the node's libp2p identity. */
@@ -98,7 +142,7 @@ export interface NetworkOptions {
   readonly listen: readonly string[]
   /** Multiaddrs that peers are told instead of those listened on. */
   readonly announce?: readonly string[]
-  /** Multiaddrs of the first peers, with or without `/p2p/<id>`. */
+  /** Multiaddrs of the first peers, with or without `/p2p/<id>`, or `/dnsaddr/<name>`. */
   readonly bootstrap?: readonly string[]
   readonly handler: NetworkHandler
   /** Whether the two payloads of evidence contradict each other. Without it only their signatures are checked. */
@@ -113,8 +157,8 @@ export type Libp2pMetrics = (components: { logger: ComponentLogger }) => Metrics
 
 /** Settings for operators and tests. */
 export interface NetworkSettings {
-  /** Most connections with strangers. Validators always get a connection besides. */
-  readonly maxConnections: number
+  /** Most lasting connections with untrusted peers. Validators and listed peers do not count. */
+  readonly maxPeers: number
   /** Number of peers for which a node dials, beyond validators and bootstrap peers. */
   readonly wantedPeers: number
   readonly statusIntervalMs: number
@@ -139,7 +183,7 @@ export interface NetworkSettings {
 }
 
 export const defaultSettings: NetworkSettings = {
-  maxConnections: 100,
+  maxPeers: 100,
   wantedPeers: 16,
   statusIntervalMs: 10_000,
   peerExchangeIntervalMs: 30_000,
@@ -173,7 +217,7 @@ export interface PeerInfo {
   readonly greeted: boolean
 }
 
-/** Connections that a node may have: two for each validator, because both sides may have dialled. */
-export function connectionsMax(validatorCount: number, { maxConnections } = defaultSettings): number {
-  return maxConnections + 2 * validatorCount
+/** Connections that a node may have: two for each trusted peer, because both sides may have dialled. */
+export function connectionsMax(trustedCount: number, maxPeers = defaultSettings.maxPeers): number {
+  return maxPeers + visitorsMax + 2 * trustedCount
 }

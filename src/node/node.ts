@@ -101,7 +101,9 @@ class Node implements RunningNode {
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
       ...{ config, ports, log, servers },
-      maxConnections: () => sharesOf(fileLimit, connectionsMax(sets.members.size)).http,
+      maxConnections: () =>
+        sharesOf(fileLimit, connectionsMax(sets.members.size + chain.network.listedCount, config.maxPeers))
+          .http,
       onShareChange: (listener) => sets.onChange(listener),
       onReply: (reply) => metrics.onReply(reply),
       startPart: (start, stop) => this.#parts.start(start, stop),

@@ -73,6 +73,8 @@ function openNetwork(
   { genesis, sets, store, peerFile, basis, config, metrics, log }: OpenHome,
   late: { readonly clocks: ClockWatch; readonly replica: () => Replica | undefined },
 ): Network {
+  if (config.allowlist.length > 0 && config.permissioned === 'off')
+    log.warn({}, 'the allowlist keeps nobody out, because permissioned is off')
   return new Network({
     genesis,
     sets,
@@ -80,9 +82,15 @@ function openNetwork(
     listen: config.p2p,
     announce: config.announce,
     bootstrap: config.bootstrap,
+    persistentPeers: config.persistentPeers,
+    allowlist: config.allowlist,
+    privatePeerIds: config.privatePeerIds,
+    isPermissioned: config.permissioned === 'on',
+    hasPex: config.pex === 'on',
     handler: networkHandlerOf({ sets, store, peerFile, log, ...late }),
     convicts: ({ first, second }) => conflictOf(first, second, genesis.faultModel) !== undefined,
     settings: {
+      maxPeers: config.maxPeers,
       statusIntervalMs: config.statusIntervalMs,
       untrustedMessagesPerSecond: config.untrustedMessagesPerSecond,
       untrustedCpuPercent: config.untrustedCpuPercent,

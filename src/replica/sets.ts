@@ -51,6 +51,10 @@ export class Sets {
   #provenFrom: Height = 0
   #members: ReadonlyMap<PeerId, ValidatorIndex> = new Map()
   #welcome: ReadonlySet<PeerId> = new Set()
+  #newestPeers: ReadonlySet<PeerId> = new Set()
+  #nextPeers: ReadonlySet<PeerId> = new Set()
+  /** At most one for each validator of the roll. */
+  readonly #lastBlockTimes = new Map<PeerId, TimeMs>()
   /** Place of each voting key in the roll. Every frame is searched for this node's own. */
   #places: ReadonlyMap<PublicKey, ValidatorIndex> = new Map()
   /** First height without power of each validator that left. */
@@ -153,6 +157,21 @@ export class Sets {
     return this.#members
   }
 
+  /** The nodes that the sets themselves name, by which a permissioned node admits peers. */
+  get validatorPeers(): {
+    readonly newest: ReadonlySet<PeerId>
+    readonly next: ReadonlySet<PeerId>
+    readonly provenFrom: Height | undefined
+    readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
+  } {
+    return {
+      newest: this.#newestPeers,
+      next: this.#nextPeers,
+      provenFrom: this.#proven?.from,
+      lastBlockTimes: this.#lastBlockTimes,
+    }
+  }
+
   /** Whether a peer always finds room here: it is one of `members`, or was a little while ago. */
   isWelcome(peer: PeerId): boolean {
     return this.#welcome.has(peer)
@@ -203,10 +222,11 @@ export class Sets {
     )
   }
 
-  /** Call when a block is final. @param nextSet of the second height after it. */
-  advance(final: Height, nextSet: ValidatorSet): void {
+  /** Call when a block is final. @param nextSet of the second height after it. @param time of the block. */
+  advance(final: Height, nextSet: ValidatorSet, time?: TimeMs): void {
     const last = this.#periods.at(-1)
     this.#final = final
+    if (this.#periods.some(({ from }) => from === final + 1)) this.#noteLastBlock(this.at(final), time)
     if (last?.rules.set.hash !== nextSet.hash) {
       const period = this.#periodOf(final + 2, nextSet)
       this.#periods = [...this.#periods, period]
@@ -218,10 +238,12 @@ export class Sets {
     this.#notePeers()
   }
 
-  /** Takes the set that follows `newest`, by a link whose proof was checked. @param from height after its block. */
-  prove(from: Height, set: ValidatorSet): void {
+  /** Takes the set that follows `newest`, by a link whose proof was checked. @param from height after its block.
+   *  @param time of that block; a checkpoint has none. */
+  prove(from: Height, set: ValidatorSet, time?: TimeMs): void {
     this.#provenFrom = Math.max(this.#provenFrom, from)
     if (from <= this.#final + 2 || from <= this.newestFrom) return
+    this.#noteLastBlock(this.newest, time)
     this.#proven = this.#periodOf(from, set)
     this.#notePeers()
   }
@@ -246,6 +268,12 @@ export class Sets {
     }
   }
 
+  #noteLastBlock(rules: SetRules | undefined, time: TimeMs | undefined): void {
+    if (time === undefined) return
+    for (const peer of peersOf(rules))
+      this.#lastBlockTimes.set(peer, Math.max(time, this.#lastBlockTimes.get(peer) ?? 0))
+  }
+
   #forgetOld(): void {
     const oldest = this.#periods.findLastIndex(({ from }) => from <= this.#final + 1 - rememberedHeights)
     const [first, ...rest] = this.#periods.slice(Math.max(0, oldest))
@@ -256,17 +284,15 @@ export class Sets {
     const { newest } = this
     this.#places = new Map(newest.set.validators.map(({ votingKey }, index) => [votingKey, index]))
     const near = [this.at(this.#final + 1), this.at(this.#final + 2), newest]
+    this.#newestPeers = new Set(peersOf(newest))
+    this.#nextPeers = new Set(near.slice(0, 2).flatMap(peersOf))
     const members = new Map(near.flatMap((rules) => (rules === undefined ? [] : membersOf(rules))))
     const powerful = new Set(members.values())
     const vouched = [...this.#vouched].filter(([, { validator }]) => powerful.has(validator))
     for (const [peer, { validator, isGone }] of vouched)
       if (isGone !== true && !members.has(peer)) members.set(peer, validator)
     const all = [...this.#periods.map(({ rules }) => rules), newest]
-    this.#welcome = new Set([
-      ...members.keys(),
-      ...vouched.map(([peer]) => peer),
-      ...all.flatMap((rules) => membersOf(rules).map(([peer]) => peer)),
-    ])
+    this.#welcome = new Set([...members.keys(), ...vouched.map(([peer]) => peer), ...all.flatMap(peersOf)])
     const isSame =
       members.size === this.#members.size && [...members.keys()].every((peer) => this.#members.has(peer))
     this.#members = members
@@ -285,6 +311,10 @@ export async function storedRules(
     const set = stored.findLast(({ from }) => from <= height)?.set ?? setOfGenesis(genesis)
     return rulesOfSet(set, genesis.faultModel)
   }
+}
+
+function peersOf(rules: SetRules | undefined): PeerId[] {
+  return rules === undefined ? [] : membersOf(rules).map(([peer]) => peer)
 }
 
 function membersOf({ set }: SetRules): [PeerId, ValidatorIndex][] {

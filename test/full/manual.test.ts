@@ -41,6 +41,11 @@ test('four operators begin a network, one joins, one leaves, and eras begin', as
   await manual.follow('docs/run/eras.md')
 })
 
+test('a permissioned network admits a listed follower and refuses an outsider', async (t) => {
+  const manual = await Manual.open(t, { people: ['anna', 'ben', 'dora', 'emil'] })
+  await manual.follow('docs/run/permissioned.md')
+})
+
 test('a server runs a node as a service', async (t) => {
   const manual = await Manual.open(t, { people: ['server'] })
   await manual.follow('docs/install.md')

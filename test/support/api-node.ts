@@ -305,7 +305,13 @@ export class FakeNode implements ApiPorts {
     const alarm = { name: 'DiseqNoQuorum', problem: 'alone', remedy: 'its network' }
     const peer = { peerId: null, validator: 1, address: '/ip4/127.0.0.1/tcp/1', reason: 'connection refused' }
     const { logLevel } = this
-    return { alarms: [alarm], unreachable: [peer], disk: { freeBytes: 1, daysLeft: 2.5 }, logLevel }
+    return {
+      alarms: [alarm],
+      unreachable: [peer],
+      refused: [],
+      disk: { freeBytes: 1, daysLeft: 2.5 },
+      logLevel,
+    }
   }
 
   setLogLevel(level: FakeNode['logLevel']): void {
@@ -404,6 +410,7 @@ export class FakeNode implements ApiPorts {
       height: this.#blocks.length,
       view: 0,
       peerCount: 1,
+      permissioned: false,
       startedAt: genesisTime,
       health: { state: 'well' as const, sentence: 'All validators online.' },
       alarms: [],

@@ -6,10 +6,12 @@ import type { Genesis } from '../../src/types/index.ts'
 export function fixedSets(genesis: Genesis): NetworkSets {
   const rules = rulesOfSet(setOfGenesis(genesis), genesis.faultModel)
   const members = new Map(genesis.validators.map(({ peerId }, index) => [peerId, index]))
+  const peers = new Set(members.keys())
   return {
     at: () => rules,
     newest: rules,
     members,
+    validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
     isWelcome: (peer) => members.has(peer),
     vouch: () => undefined,
     noteGone: () => undefined,

@@ -6,7 +6,7 @@ import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { logLevels } from '../ports.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
-import { integer, listOf, nullable, objectOf, u32 } from '../schemas/shared.ts'
+import { integer, listOf, nullable, objectOf, timeMs, u32 } from '../schemas/shared.ts'
 import { sendJson } from './replies.ts'
 
 const tags = ['node']
@@ -31,6 +31,9 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
             objectOf({ peerId: nullable(text), validator: nullable(u32), address: text, reason: text }),
             { description: 'Validators and bootstrap peers whose last dial failed.' },
           ),
+          refused: listOf(objectOf({ peerId: text, host: text, time: timeMs }), {
+            description: 'The last 16 peers that this permissioned node refused, newest first.',
+          }),
           disk: objectOf({
             freeBytes: integer,
             daysLeft: {

@@ -363,6 +363,14 @@ const status = objectOf(
     ),
     warnings: listOf(warning, { description: 'What its operator has to look at; empty where all is well.' }),
     peerCount: u32,
+    permissioned: {
+      type: 'boolean',
+      description: 'Whether the node connects only to validators and listed peers.',
+    },
+    allows: objectOf(
+      { validators: u32, listedPeers: u32 },
+      { description: 'Present only if it is permissioned.' },
+    ),
     pool: objectOf({ messageCount: u32, sizeBytes: integer, maxBytes: integer }),
     startedAt: timeMs,
     synchrony: {
@@ -379,7 +387,7 @@ const status = objectOf(
       description: 'Delays of the last ten minutes; only in the synchronous fault model.',
     },
   },
-  { optional: ['reason', 'reasonCode', 'membership', 'synchrony'] },
+  { optional: ['reason', 'reasonCode', 'membership', 'allows', 'synchrony'] },
 )
 
 /** All schemas by name, each with that name as its `$id`. */

@@ -25,7 +25,18 @@ export function addInitCommand(program: Command, context: Context): void {
     .addOption(homeOption())
     .requiredOption('--genesis <file>', 'the genesis of the network')
     .option('--checkpoint <file>', 'a block that you trust: take no other one at its height')
-  addConfigFlags(command, ['http', 'p2p', 'announce', 'bootstrap'])
+  addConfigFlags(command, [
+    'http',
+    'p2p',
+    'announce',
+    'bootstrap',
+    'persistentPeers',
+    'allowlist',
+    'privatePeerIds',
+    'permissioned',
+    'pex',
+    'maxPeers',
+  ])
   command.action((options: Options) => initHome(options, flagsGiven(options), context))
 }
 
@@ -58,7 +69,7 @@ function initHome(
       terminal.note(
         `Made new keys in ${homePaths(home).keys}: none of the validators in this genesis has them, so this node will not vote. If you sent the record of keys that you have, run "diseq init" with their home.`,
       )
-    if (checked.bootstrap.length === 0)
+    if (checked.bootstrap.length + checked.persistentPeers.length === 0)
       terminal.note('It knows no peer yet: others must reach it, or name one with "bootstrap" in its config.')
   }
 

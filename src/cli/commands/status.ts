@@ -2,16 +2,18 @@
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
-import { formatBytes, formatText, formatTime, table } from '../format.ts'
+import { formatBytes, formatText, formatTime, plural, table } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
 }
+type Refused = readonly { readonly peerId: string; readonly host: string; readonly time: number }[]
 type Row = readonly [string, string]
 
 /** A running node answers within milliseconds, and a person should soon learn that a node hangs. */
 const timeoutMs = 10_000
+const refusedShown = 3
 
 export function addStatusCommand(program: Command, context: Context): void {
   addHomeOfNode(newCommand(program, 'status', 'show the health of the network and the status of a node'))
@@ -26,7 +28,19 @@ async function printStatus({ node, json }: Options, { terminal }: Context): Prom
     return
   }
   for (const line of headlinesOf(status)) terminal.print(line)
-  terminal.print(table(rowsOf(status)))
+  terminal.print(table(rowsOf(status, status.permissioned === true ? await refusedBy(node) : [])))
+}
+
+/** Only the node's own machine may ask for them, so any failure means that there are none to show. */
+async function refusedBy(node: string): Promise<Refused> {
+  try {
+    const reply = await fetch(`${node.replace(/\/$/, '')}/v1/operator`, {
+      signal: AbortSignal.timeout(timeoutMs),
+    })
+    return ((await reply.json()) as { refused?: Refused }).refused?.slice(0, refusedShown) ?? []
+  } catch {
+    return []
+  }
 }
 
 /** How the network is, then each alarm with its remedy. Nodes of earlier versions tell neither. */
@@ -38,7 +52,7 @@ export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly strin
 }
 
 /** Labels and values for people. */
-export function rowsOf(status: NodeStatus): Row[] {
+export function rowsOf(status: NodeStatus, refused: Refused = []): Row[] {
   const { validator, signing, membership, warnings = [], finalHeight, firstHeight = 1, synchrony } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
   const ready = status.isReady ? 'ready' : `not ready: ${status.reason ?? 'starting'}`
@@ -54,6 +68,10 @@ export function rowsOf(status: NodeStatus): Row[] {
     ['next height', `${status.height}, view ${status.view}`],
     ['pool', `${status.pool.messageCount} messages, ${formatBytes(status.pool.sizeBytes)}`],
     ['peers', String(status.peerCount)],
+    ...(status.allows === undefined ? [] : [['allows', allowsText(status.allows)] as const]),
+    ...refused.map(
+      ({ peerId, host, time }): Row => ['refused', `${peerId} from ${host}, ${formatTime(time)}`],
+    ),
     ['chain', status.chainId],
     ...rowIf(status.faultModel !== undefined, 'rules', rulesText(status)),
     ['genesis', status.genesisHash],
@@ -65,6 +83,10 @@ export function rowsOf(status: NodeStatus): Row[] {
 
 function rowIf(isShown: boolean, label: string, value = ''): readonly Row[] {
   return isShown ? [[label, value]] : []
+}
+
+function allowsText({ validators, listedPeers }: NonNullable<NodeStatus['allows']>): string {
+  return `${plural(validators, 'validator')} and ${plural(listedPeers, 'listed peer')}`
 }
 
 function rulesText({ faultModel, rules, eraBlocks = 0 }: NodeStatus): string {

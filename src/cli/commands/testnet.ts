@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { formatHostPort, loadConfig } from '../../home/config.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../home/testnet.ts'
 import { type Context, newCommand } from '../command.ts'
+import { addConfigFlags, flagsGiven } from '../config-flags.ts'
 import { plural } from '../format.ts'
 import { addNetworkFlags, type NetworkFlags, networkOptionsOf } from '../network-options.ts'
 import { commandFor } from '../own-command.ts'
@@ -15,6 +16,7 @@ export function addTestnetCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'testnet', 'make a genesis and a home for each node of a network')
   command.requiredOption('--output <dir>', 'folder to make')
   addNetworkFlags(command)
+  addConfigFlags(command, ['permissioned'])
   command
     .option(
       '--hosts <name...>',
@@ -28,12 +30,12 @@ export function addTestnetCommand(program: Command, context: Context): void {
 }
 
 function printTestnet(flags: Flags, { terminal }: Context): void {
-  const wanted = flags.bootstrap?.join(',')
-  // Checked by the config's own check.
-  const given =
-    wanted === undefined
-      ? {}
-      : { bootstrap: loadConfig({ home: flags.output, flags: { bootstrap: wanted }, env: {} }).bootstrap }
+  const wanted = flagsGiven(flags)
+  const { bootstrap, permissioned } = loadConfig({ home: flags.output, flags: wanted, env: {} })
+  const given = {
+    ...(wanted.bootstrap === undefined ? {} : { bootstrap }),
+    ...(wanted.permissioned === undefined ? {} : { permissioned }),
+  }
   const options = { ...defaultTestnetOptions, ...networkOptionsOf(flags), ...given }
   const { genesis, nodes } = makeTestnet(flags.output, options, Date.now())
   if (flags.json) {

@@ -42,6 +42,8 @@ interface AdmissionOptions extends BudgetClock {
   readonly counters: Counters
   readonly crypto: Pick<VerifierCrypto, 'sha256Hex'>
   readonly handler: Pick<NetworkHandler, 'onFrame' | 'onAhead' | 'heightWindow' | 'log'>
+  /** Whether the operator has listed a peer, whose batches then never wait for the budget. */
+  readonly isListed?: (peer: PeerId) => boolean
   /** Budget for batches that no validator made (batch-budget.ts). */
   readonly untrustedMessagesPerSecond: number
   /** Whether the data that a peer has just sent has held the main thread for too long (time-budget.ts). */
@@ -229,7 +231,7 @@ export class Admission {
 
   /** Only batches cost far more than their bytes, and only they need no validator's signature. */
   #checkBatch(arrival: Arrival, batch: HashedBatch): Stop | undefined {
-    const { conduct, sets } = this.#options
+    const { conduct, sets, isListed } = this.#options
     const { bytes, from, channel } = arrival
     const count = messageCountOf(bytes)
     if (isMetered(arrival) && (!conduct.allowMessages(from, count) || hasOddNonce(bytes)))
@@ -240,7 +242,7 @@ export class Admission {
       return this.#drop('unknown-set')
 
     if (arrival.isPaid === true || (this.#isByValidator(bytes) && this.#budget.waive(batch))) return undefined
-    if (channel === 'reply' || sets.members.has(from)) {
+    if (channel === 'reply' || sets.members.has(from) || isListed?.(from) === true) {
       this.#budget.chargeAll(batch)
       return undefined
     }

@@ -92,7 +92,7 @@ export class BatchBudget {
     return true
   }
 
-  /** Pays for a batch that another validator has admitted. So the budget holds for the network, not once for each validator. */
+  /** Pays for a batch that another validator or a listed peer has admitted. So the budget holds for the network, not once for each validator. */
   chargeAll(batch: HashedBatch): void {
     if (!this.#paid.has(batch.hash)) this.#budget.chargeAll(this.#costOf(batch))
     this.#paid.add(batch.hash)

@@ -1,7 +1,8 @@
-// Keeps known peers and their addresses, and decides when to dial which. dialler.ts does the dialling. Validators and
-// bootstrap peers are tried for ever, others only as long as it seems worthwhile.
+// Keeps known peers and their addresses, and decides when to dial which. dialler.ts does the dialling. Validators,
+// listed peers and bootstrap peers are tried for ever, others only as long as it seems worthwhile.
 import type { PeerId } from '../../types/index.ts'
 import type { KnownPeer } from '../ports.ts'
+import type { PeerAccess } from './access.ts'
 import { type PeerAddress, parseAddress } from './address.ts'
 import { type AddressOrigin, KnownAddresses } from './known-addresses.ts'
 
@@ -9,6 +10,7 @@ export interface AddressBookOptions {
   readonly self: PeerId
   /** Validators are tried for ever. Who is one may change at any time. */
   readonly isValidator: (peer: PeerId) => boolean
+  readonly access: Pick<PeerAccess, 'allows' | 'listed'>
   readonly redialMinMs: number
   readonly redialMaxMs: number
   /** Strangers are dialled only while fewer peers than this are connected. */
@@ -43,8 +45,10 @@ interface Entry {
   readonly peer?: PeerId
   readonly isBootstrap: boolean
   readonly addresses: KnownAddresses
-  /** Rounds in which no address of it answered, since the last success. */
+  /** Rounds in which no address of it answered or it refused this node, since the last lasting connection. */
   failures: number
+  /** Connections in a row that it accepted and ended early, because it is full or permissioned. */
+  refusals: number
   notBefore: number
   /** End of a rest after a disconnection on purpose. The loss of the connection, noticed later, does not shorten it. */
   restsUntil: number
@@ -84,10 +88,8 @@ export class AddressBook {
     const all = [...this.#entries.values()]
     const dialling = all.filter(({ isDialling }) => isDialling)
     const due = all
-      .filter(
-        ({ isDialling, notBefore, restsUntil }) => !isDialling && Math.max(notBefore, restsUntil) <= now,
-      )
-      .filter(({ peer }) => peer === undefined || !connected.has(peer))
+      .filter((entry) => !entry.isDialling && this.#dueAt(entry, connected.size) <= now)
+      .filter(({ peer }) => peer === undefined || this.#isMissing(peer, connected))
       .sort((one, other) => one.failures - other.failures || one.notBefore - other.notBefore)
     const strangersDialled = dialling.filter((entry) => !this.#isPermanent(entry)).length
     const strangersMax = Math.max(0, this.#options.wantedPeers - connected.size - strangersDialled)
@@ -119,16 +121,16 @@ export class AddressBook {
       return
     }
     if (result === 'failed') {
+      entry.refusals = 0
       if (!entry.addresses.failed(dialledAddress)) {
         entry.notBefore = this.#options.now()
         return
       }
-      entry.failures += 1
-      if (!this.#isPermanent(entry) && entry.failures >= strangerFailuresMax) this.#entries.delete(key)
-      entry.notBefore = this.#options.now() + this.#waitMs(entry)
+      this.#backOff(entry)
       return
     }
-    entry.failures = 0
+    // The peer may yet refuse this node, so its failures count until the connection has lasted.
+    entry.notBefore = Math.max(entry.notBefore, this.#options.now() + this.#options.redialMinMs)
     entry.addresses.newRound()
     if (entry.peer === undefined) this.#nameBootstrap(entry, result.peer)
     if (result.address !== undefined) this.learn(result.peer, [result.address], 'worked')
@@ -139,8 +141,28 @@ export class AddressBook {
     const entry = this.#entries.get(peer)
     if (entry === undefined) return
     entry.failures = 0
+    entry.refusals = 0
     entry.addresses.newRound()
     entry.notBefore = this.#options.now() + this.#waitMs(entry)
+  }
+
+  /** Call instead of `lost` when a peer that this node dialled ended the connection early. It counts as a failed dial.
+   *  @returns how often that has happened in a row. */
+  refused(peer: PeerId): number {
+    const entry = this.#entries.get(peer)
+    if (entry === undefined) return 0
+    entry.refusals += 1
+    this.#backOff(entry)
+    return entry.refusals
+  }
+
+  /** Whether a peer only served to join the network, which a follower has done once it has enough other peers and a
+   *  validator among them. Its slot there is then better left to the next new node. */
+  isSpare(peer: PeerId, others: ReadonlySet<PeerId>): boolean {
+    const { self, isValidator, access, wantedPeers } = this.#options
+    if (this.#entries.get(peer)?.isBootstrap !== true || isValidator(self)) return false
+    if (isValidator(peer) || access.listed.has(peer)) return false
+    return others.size >= wantedPeers && [...others].some(isValidator)
   }
 
   /** Removes a peer. It is dialled again only if its address is learnt again. */
@@ -177,6 +199,24 @@ export class AddressBook {
     return [...peers.filter(isValidator), ...peers.filter((peer) => !isValidator(peer))]
   }
 
+  #isMissing(peer: PeerId, connected: ReadonlySet<PeerId>): boolean {
+    return !connected.has(peer) && this.#options.access.allows(peer) && !this.isSpare(peer, connected)
+  }
+
+  /** The more peers a follower has, the longer it leaves alone one that keeps refusing it. Hundreds of followers would
+   *  otherwise use up the handshakes of a full validator. */
+  #dueAt({ peer, notBefore, restsUntil, refusals }: Entry, peerCount: number): number {
+    const { self, isValidator, access, redialMaxMs } = this.#options
+    const isPatient = refusals >= 2 && !isValidator(self) && peer !== undefined && !access.listed.has(peer)
+    return Math.max(restsUntil, notBefore + (isPatient ? peerCount * redialMaxMs : 0))
+  }
+
+  #backOff(entry: Entry): void {
+    entry.failures += 1
+    if (!this.#isPermanent(entry) && entry.failures >= strangerFailuresMax) this.#entries.delete(entry.key)
+    entry.notBefore = this.#options.now() + this.#waitMs(entry)
+  }
+
   /** 0.3 s, doubled with every failure up to 10 s, with a random quarter. */
   #waitMs({ failures, peer }: Entry): number {
     const { redialMinMs, redialMaxMs, random } = this.#options
@@ -210,6 +250,7 @@ export class AddressBook {
       isBootstrap: made.isBootstrap,
       addresses: known?.addresses ?? new KnownAddresses(),
       failures: 0,
+      refusals: 0,
       notBefore: known?.notBefore ?? this.#options.now() + (this.#waitsFor(made.peer) ? politeWaitMs : 0),
       restsUntil: known?.restsUntil ?? 0,
       isDialling: known?.isDialling ?? false,
@@ -219,7 +260,8 @@ export class AddressBook {
   }
 
   #isPermanent({ isBootstrap, peer }: { isBootstrap: boolean; peer?: PeerId | undefined }): boolean {
-    return isBootstrap || (peer !== undefined && this.#options.isValidator(peer))
+    const { isValidator, access } = this.#options
+    return isBootstrap || (peer !== undefined && (isValidator(peer) || access.listed.has(peer)))
   }
 
   /** Removes a stranger that is known only from others, or failed most often.

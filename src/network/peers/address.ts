@@ -1,4 +1,5 @@
 // Parses peers' addresses, to listen on and to dial. The check of the config uses it too.
+import { BlockList, isIP } from 'node:net'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../types/index.ts'
 
@@ -32,9 +33,50 @@ export function isListenable(text: string): boolean {
   return partsOf(text) !== undefined
 }
 
-/** Whether the address works only on its own machine. Elsewhere it would lead back to the dialling node. */
-export function isLoopback(address: string): boolean {
-  return /^\/ip4\/127\.|^\/ip6\/::1\/|^\/dns[46]?\/localhost\//.test(address)
+/** Parses `/dnsaddr/NAME`, with or without a peer id. */
+export function parseDnsaddr(text: string): { readonly name: string; readonly peer?: PeerId } | undefined {
+  const [, name, peer] = /^\/dnsaddr\/([\w.-]{1,244})(?:\/p2p\/(\w+))?\/?$/.exec(text) ?? []
+  if (name === undefined) return undefined
+  if (peer === undefined) return { name }
+  return isPeerId(peer) ? { name, peer } : undefined
+}
+
+/** From where an address can be reached, the narrowest first: its own machine, its own network, anywhere. */
+export const scopes = { loopback: 0, private: 1, public: 2 } as const
+export type Scope = (typeof scopes)[keyof typeof scopes]
+
+const loopbackRanges = rangesOf('0.0.0.0/8', '127.0.0.0/8', '::1/128')
+const privateRanges = rangesOf(
+  ...['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', '169.254.0.0/16'],
+  ...['fc00::/7', 'fe80::/10'],
+)
+
+/** Scope of a multiaddr. DNS names other than `localhost` count as public. */
+export function scopeOf(address: string): Scope {
+  return scopeOfHost(address.split('/')[2] ?? '')
+}
+
+export function scopeOfHost(host: string): Scope {
+  if (isIP(host) === 0) return /(^|\.)localhost\.?$/i.test(host) ? scopes.loopback : scopes.public
+  if (loopbackRanges.check(host, familyOf(host))) return scopes.loopback
+  return privateRanges.check(host, familyOf(host)) ? scopes.private : scopes.public
+}
+
+/** The addresses that may be exchanged over a connection of this scope. Narrower ones would lead to other machines at its far
+ *  end, and dialling them looks like a port scan. */
+export function validIn(scope: Scope, addresses: readonly string[]): string[] {
+  return addresses.filter((address) => scopeOf(address) >= scope)
+}
+
+function rangesOf(...ranges: string[]): BlockList {
+  const list = new BlockList()
+  for (const [host = '', prefix] of ranges.map((range) => range.split('/')))
+    list.addSubnet(host, Number(prefix), familyOf(host))
+  return list
+}
+
+function familyOf(host: string): 'ipv4' | 'ipv6' {
+  return isIP(host) === 6 ? 'ipv6' : 'ipv4'
 }
 
 export function isPeerId(value: unknown): value is PeerId {

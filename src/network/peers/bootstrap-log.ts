@@ -25,6 +25,7 @@ const patienceMs = 2_000
 export class BootstrapLog {
   readonly #options: BootstrapLogOptions
   readonly #configured: Configured[] = []
+  readonly #unresolved = new Map<string, Configured>()
 
   constructor(options: BootstrapLogOptions) {
     this.#options = options
@@ -76,6 +77,18 @@ export class BootstrapLog {
     return known.length > 0
   }
 
+  /** Call when a `/dnsaddr/` address has led to no peer. */
+  unresolved(address: string, reason: string): void {
+    const known = this.#unresolved.get(address) ?? {
+      address,
+      peer: undefined,
+      failingSince: 0,
+      told: new Set(),
+    }
+    this.#unresolved.set(address, known)
+    this.#tell(known, reason)
+  }
+
   /** Call when a connected peer belongs to this chain. */
   joined(peer: PeerId): void {
     for (const known of this.#configured) {
@@ -112,6 +125,7 @@ export function dialFailure(error: unknown): string {
     case 'ECONNREFUSED':
       return 'connection refused; check that the node there runs and that this is its p2p port'
     case 'ENOTFOUND':
+    case 'ENODATA':
     case 'EAI_AGAIN':
       return 'its DNS name does not resolve'
     case 'EHOSTUNREACH':

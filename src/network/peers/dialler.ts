@@ -6,9 +6,11 @@ import type { Counters } from '../counters.ts'
 import { messageOf } from '../errors.ts'
 import type { KnownPeer, NetworkHandler } from '../ports.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
-import { isLoopback, parseAddress } from './address.ts'
+import type { PeerAccess } from './access.ts'
+import { type PeerAddress, parseAddress, parseDnsaddr, type Scope, validIn } from './address.ts'
 import type { AddressBook, DialTarget } from './address-book.ts'
 import { type BootstrapLog, dialFailure } from './bootstrap-log.ts'
+import { resolveDnsaddr } from './dnsaddr.ts'
 import type { AddressOrigin } from './known-addresses.ts'
 import type { PeerConduct } from './peer-conduct.ts'
 
@@ -17,7 +19,12 @@ export interface DiallerOptions {
   readonly book: AddressBook
   readonly conduct: PeerConduct
   readonly counters: Counters
+  readonly self: PeerId
+  readonly access: Pick<PeerAccess, 'allows' | 'listed'>
+  /** Addresses of bootstrap peers and persistent peers. */
   readonly bootstrap: readonly string[]
+  /** Whether addresses other than those are used. */
+  readonly hasPex: boolean
   readonly bootstrapLog: BootstrapLog
   readonly isValidator: (peer: PeerId) => boolean
   readonly handler: Pick<NetworkHandler, 'loadPeers' | 'savePeers' | 'log'>
@@ -32,6 +39,15 @@ export interface DialFailure {
 }
 
 const saveEveryMs = 5_000
+/** A `/dnsaddr/` name is looked up again after this time, or sooner while the node has no peer. */
+const resolveEveryMs = 5 * 60_000
+const resolveAloneEveryMs = 5_000
+/** Most addresses taken from DNS while the node runs. */
+const resolvedMax = 256
+/** Fewer refusals in a row may be restarts of the peer. */
+const refusalsReported = 3
+/** A node that has had no peer for this long reports the bootstrap peers that it does not allow. */
+const aloneReportedMs = 3_000
 /** Time for a host to accept a connection. A dial to an absent host takes all of it. */
 const connectTimeoutMs = 4_000
 /** Time for the handshake that follows. A busy process answers late, and a new dial would add to its work. */
@@ -52,6 +68,12 @@ export class Dialler {
   #tickedAt = 0
   /** The last failed dial of each validator and bootstrap peer, by its key in the book. */
   readonly #failures = new Map<string, DialFailure>()
+  /** Those that keep refusing this node. */
+  readonly #refusals = new Map<PeerId, DialFailure>()
+  /** Addresses of the config and of its DNS names, by their text. */
+  readonly #configured = new Map<string, PeerAddress>()
+  #resolvedAt = Number.NEGATIVE_INFINITY
+  #hadPeerAt = 0
   #isBookChanged = false
   #savedAt = 0
   #saving: Promise<void> = Promise.resolve()
@@ -62,13 +84,12 @@ export class Dialler {
 
   /** Adds the bootstrap addresses and the saved ones to the book. */
   async start(): Promise<void> {
-    const { book, bootstrap, bootstrapLog, now } = this.#options
-    for (const text of bootstrap) {
-      const address = bootstrapLog.take(text)
-      if (address !== undefined) book.addBootstrap(address)
-    }
-    for (const { peer, addresses } of await this.#loaded()) book.learn(peer, addresses, 'remembered')
+    const { book, bootstrap, hasPex, now } = this.#options
+    for (const text of bootstrap) if (parseDnsaddr(text) === undefined) this.#configure(text)
+    if (hasPex)
+      for (const { peer, addresses } of await this.#loaded()) book.learn(peer, addresses, 'remembered')
     this.#savedAt = now()
+    this.#hadPeerAt = now()
   }
 
   /** Resolves when changes are on their way to the disk. */
@@ -77,21 +98,89 @@ export class Dialler {
     await this.#saving
   }
 
-  /** @param isNear the source runs on this machine. Only then are addresses of this machine accepted. */
-  learn(peer: PeerId, told: { addresses: readonly string[]; isNear: boolean; origin: AddressOrigin }): void {
-    const usable = told.isNear ? told.addresses : told.addresses.filter((address) => !isLoopback(address))
-    if (this.#options.book.learn(peer, usable, told.origin)) this.#isBookChanged = true
+  /** @param told.scope of the connection over which the addresses came. */
+  learn(peer: PeerId, told: { addresses: readonly string[]; scope: Scope; origin: AddressOrigin }): void {
+    const { book, hasPex } = this.#options
+    if (hasPex && book.learn(peer, validIn(told.scope, told.addresses), told.origin))
+      this.#isBookChanged = true
+  }
+
+  /** Call when a connection has ended, unless `refused` applies. */
+  lost(peer: PeerId): void {
+    this.#options.book.lost(peer)
+    this.#refusals.delete(peer)
+  }
+
+  /** Call when a peer that this node dialled has ended the connection early. @param wasGreeted it had sent its status. */
+  refused(peer: PeerId, wasGreeted: boolean): void {
+    const { book, bootstrapLog, counters, self } = this.#options
+    counters.add('dials_refused')
+    const [address = ''] = book.addressesOf(peer)
+    if (book.refused(peer) < refusalsReported || !this.#isWanted({ peer, address })) return
+    const reason = wasGreeted
+      ? `it disconnects after a few seconds, so it is probably full: ask its operator to raise maxPeers or to put ${self} on the allowlist`
+      : `it closes the connection at once, so it may be full or permissioned: ask its operator to put ${self} on the allowlist`
+    this.#refusals.set(peer, { peer, address, reason })
+    if (this.#mindsRefusalOf(peer)) bootstrapLog.refused(peer, reason)
   }
 
   /** Dials due peers, and saves the book at intervals. Call it several times a second. */
   tick(connected: ReadonlySet<PeerId>): void {
     const { book, conduct, now } = this.#options
     this.#connected = connected
+    if (connected.size > 0) this.#hadPeerAt = now()
+    if (now() - this.#resolvedAt >= (connected.size > 0 ? resolveEveryMs : resolveAloneEveryMs))
+      void this.#resolve()
+    for (const { peer, reason } of this.#notAllowed()) this.#options.bootstrapLog.refused(peer, reason)
     for (const target of book.takeDue(connected, this.#dialsNow())) {
       if (target.peer !== undefined && conduct.isBanned(target.peer)) book.dialled(target, 'skipped')
       else void this.#dial(target)
     }
     if (this.#isBookChanged && now() - this.#savedAt >= saveEveryMs) this.#save()
+  }
+
+  #configure(text: string): void {
+    const { book, bootstrapLog } = this.#options
+    const address = bootstrapLog.take(text)
+    if (address === undefined) return
+    this.#configured.set(text, address)
+    book.addBootstrap(address)
+  }
+
+  async #resolve(): Promise<void> {
+    const { bootstrap, bootstrapLog, self, now } = this.#options
+    this.#resolvedAt = Number.POSITIVE_INFINITY
+    for (const name of bootstrap.filter((text) => parseDnsaddr(text) !== undefined)) {
+      try {
+        const found = await resolveDnsaddr(name)
+        if (found.length === 0) throw new Error('it has no TXT record of the form dnsaddr=/ip4/…/tcp/…/p2p/…')
+        for (const { address, peer } of found) {
+          const text = `${address}/p2p/${peer}`
+          const hasRoom = this.#configured.size < bootstrap.length + resolvedMax
+          if (hasRoom && peer !== self && !this.#configured.has(text)) this.#configure(text)
+        }
+      } catch (error) {
+        bootstrapLog.unresolved(name, dialFailure(error))
+      }
+    }
+    this.#resolvedAt = now()
+  }
+
+  /** Bootstrap peers that this permissioned node does not dial, while it has no peer. */
+  #notAllowed(): (DialFailure & { readonly peer: PeerId })[] {
+    const { access, now } = this.#options
+    if (now() - this.#hadPeerAt < aloneReportedMs) return []
+    return [...this.#configured.values()].flatMap(({ peer, address }) => {
+      if (peer === undefined || access.allows(peer)) return []
+      const reason = `it is not a validator that this node knows; to join through it, put ${peer} on the allowlist`
+      return [{ peer, address, reason }]
+    })
+  }
+
+  /** A follower needs only one peer that accepts it. */
+  #mindsRefusalOf(peer: PeerId): boolean {
+    const { self, isValidator, access } = this.#options
+    return isValidator(self) || access.listed.has(peer) || [...this.#connected].every((each) => each === peer)
   }
 
   #dialsNow(): number {
@@ -140,20 +229,29 @@ export class Dialler {
       return
     }
     book.dialled(target, 'failed')
+    if (peer !== undefined) this.#refusals.delete(peer)
     if (this.#isWanted(target)) this.#failures.set(key, { peer, address, reason: dialFailure(error) })
     // The peer may have connected by itself meanwhile.
     if (peer === undefined || !this.#connected.has(peer))
       bootstrapLog.failed(target, { reason: dialFailure(error), startedAt })
   }
 
-  /** Validators and bootstrap peers that are not connected, with the reason of the last failed dial. */
+  /** Validators, listed peers and bootstrap peers that are not connected, with the reason. */
   get failures(): readonly DialFailure[] {
-    return [...this.#failures.values()].filter(({ peer }) => peer === undefined || !this.#connected.has(peer))
+    const { access } = this.#options
+    const refusals = [...this.#refusals].flatMap(([peer, failure]) =>
+      this.#mindsRefusalOf(peer) ? [failure] : [],
+    )
+    const failures = [...this.#failures.values(), ...refusals].filter(
+      ({ peer }) => peer === undefined || (!this.#connected.has(peer) && access.allows(peer)),
+    )
+    return [...failures, ...this.#notAllowed()]
   }
 
-  #isWanted({ peer, address }: DialTarget): boolean {
-    const { bootstrap, isValidator } = this.#options
-    return (peer !== undefined && isValidator(peer)) || bootstrap.some((text) => text.startsWith(address))
+  #isWanted({ peer, address }: PeerAddress): boolean {
+    const { isValidator, access } = this.#options
+    if (peer !== undefined && (isValidator(peer) || access.listed.has(peer))) return true
+    return [...this.#configured.values()].some((each) => each.address === address)
   }
 
   async #loaded(): Promise<readonly KnownPeer[]> {

@@ -1,16 +1,18 @@
-// Decides about connections. Banned peers are refused, and untrusted ones too when there is no room. Validators always find
-// room.
+// Admits connections. It refuses peers that are banned or not allowed, and untrusted ones when there is no room.
 import type { Connection, ConnectionGater, MultiaddrConnection } from '@libp2p/interface'
 import type { PeerId } from '../../types/index.ts'
 import { setReading } from '../transport/metering.ts'
+import type { PeerAccess } from './access.ts'
 import type { BudgetClock } from './fair-budget.ts'
 import { HandshakeQueue } from './handshakes.ts'
 import type { PeerConduct } from './peer-conduct.ts'
 
 interface GateOptions extends BudgetClock {
   readonly conduct: Pick<PeerConduct, 'isBanned'>
-  readonly isValidator: (peer: PeerId) => boolean
-  /** Most connections with untrusted peers. */
+  readonly access: Pick<PeerAccess, 'allows' | 'isTrusted'>
+  /** Called when a peer that is not allowed has dialled this node. */
+  readonly onRefused: (peer: PeerId, host: string) => void
+  /** Most connections with untrusted peers, visitors included. */
   readonly maxConnections: number
   readonly connections: () => readonly Pick<Connection, 'remotePeer'>[]
   /** Called with each connection, in either direction, when its peer is known. */
@@ -21,30 +23,31 @@ interface GateOptions extends BudgetClock {
 const connectionsOfPeerMax = 4
 
 export function gateOf(options: GateOptions): ConnectionGater {
-  const { conduct, isValidator, maxConnections, connections, onConnection } = options
+  const { conduct, access, maxConnections, connections, onConnection, onRefused } = options
   const peerOf = (id: { toString(): string }) => id.toString() as PeerId
-  const isBanned = (id: { toString(): string }) => conduct.isBanned(peerOf(id))
+  const isTrusted = (peer: PeerId) => access.isTrusted(peer)
+  const isDenied = (id: { toString(): string }) => conduct.isBanned(peerOf(id)) || !access.allows(peerOf(id))
   const queues = { validators: new HandshakeQueue(options), others: new HandshakeQueue(options) }
-  /** Host of each validator's latest connection. */
-  const validatorHosts = new Map<PeerId, string>()
+  /** Host of each trusted peer's latest connection. */
+  const trustedHosts = new Map<PeerId, string>()
   const handshakeEnds = new WeakMap<MultiaddrConnection, () => void>()
 
   const onUpgraded = (id: { toString(): string }, connection: MultiaddrConnection) => {
     const peer = peerOf(id)
     handshakeEnds.get(connection)?.()
-    for (const known of validatorHosts.keys()) if (!isValidator(known)) validatorHosts.delete(known)
-    if (isValidator(peer)) validatorHosts.set(peer, hostOf(connection))
+    for (const known of trustedHosts.keys()) if (!isTrusted(known)) trustedHosts.delete(known)
+    if (isTrusted(peer)) trustedHosts.set(peer, hostOf(connection))
     if (connection.status === 'open') onConnection(peer, connection)
     return false
   }
   return {
-    denyDialPeer: isBanned,
-    denyOutboundEncryptedConnection: isBanned,
+    denyDialPeer: isDenied,
+    denyOutboundEncryptedConnection: isDenied,
     denyInboundConnection: (connection) =>
       new Promise((deny) => {
         if (connection.status !== 'open') return deny(true)
         const host = hostOf(connection)
-        const queue = [...validatorHosts.values()].includes(host) ? queues.validators : queues.others
+        const queue = [...trustedHosts.values()].includes(host) ? queues.validators : queues.others
         // The library would buffer megabytes for a connection that waits.
         setReading(connection, false)
         const start = () => {
@@ -61,11 +64,12 @@ export function gateOf(options: GateOptions): ConnectionGater {
           deny(true)
         })
       }),
-    denyInboundEncryptedConnection: (id) => {
+    denyInboundEncryptedConnection: (id, connection) => {
       const peer = peerOf(id)
+      if (!access.allows(peer)) onRefused(peer, hostOf(connection))
       const peers = connections().map(({ remotePeer }) => peerOf(remotePeer))
-      if (isBanned(peer) || peers.filter((each) => each === peer).length >= connectionsOfPeerMax) return true
-      return !isValidator(peer) && peers.filter((each) => !isValidator(each)).length >= maxConnections
+      if (isDenied(peer) || peers.filter((each) => each === peer).length >= connectionsOfPeerMax) return true
+      return !isTrusted(peer) && peers.filter((each) => !isTrusted(each)).length >= maxConnections
     },
     denyInboundUpgradedConnection: onUpgraded,
     denyOutboundUpgradedConnection: onUpgraded,

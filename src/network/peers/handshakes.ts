@@ -1,5 +1,5 @@
 // Limits incoming handshakes, which cost some milliseconds each before anybody knows who is calling. Hosts take turns in a
-// common budget. Hosts from which validators have connected have a budget and a queue of their own.
+// common budget. Hosts from which trusted peers have connected have a budget and a queue of their own.
 import { type BudgetClock, FairBudget } from './fair-budget.ts'
 
 /** A whole network may start at once. */

@@ -1,7 +1,5 @@
 // Orders the addresses that a peer names by the chance that they work from here.
-import { isPrivate } from '@libp2p/utils'
-import { multiaddr } from '@multiformats/multiaddr'
-import { isLoopback, parseAddress } from './address.ts'
+import { parseAddress, scopeOf, scopes } from './address.ts'
 
 /** Addresses that a peer names, the most likely first: those at the host from which it connected, then public ones,
  *  private ones (perhaps of its containers), and those of its own machine. If it does not name the host from which it
@@ -12,11 +10,7 @@ export function likeliestFirst(named: readonly string[], cameFrom?: string): str
   const addresses = [...new Set(named.flatMap((text) => parseAddress(text)?.address ?? []))]
   const seenHost = cameFrom === undefined ? undefined : hostOf(cameFrom)
   const isSeen = (address: string) => seenHost !== undefined && hostOf(address) === seenHost
-  const unlikelihood = (address: string) => {
-    if (isSeen(address)) return 0
-    if (isLoopback(address)) return 3
-    return isPrivate(multiaddr(address)) ? 2 : 1
-  }
+  const unlikelihood = (address: string) => (isSeen(address) ? 0 : 1 + scopes.public - scopeOf(address))
   const sorted = addresses.sort((one, other) => unlikelihood(one) - unlikelihood(other))
   const [likeliest] = sorted
   if (seenHost === undefined || likeliest === undefined || isSeen(likeliest)) return sorted

@@ -11,7 +11,8 @@ export interface ConductRules {
 
 export interface PeerConductOptions {
   readonly rules: ConductRules
-  readonly isValidator: (peer: PeerId) => boolean
+  /** Whether a peer is a validator or listed. */
+  readonly isTrusted: (peer: PeerId) => boolean
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number
   /** Called when a peer exceeded its points. It is banned from then on. */
@@ -144,9 +145,9 @@ export class PeerConduct {
     return this.#records.get(peer)?.invalidCount ?? 0
   }
 
-  /** An honest validator forwards floods of others. Frames beyond its rate are dropped without further consequences. */
+  /** An honest validator or sentry forwards floods of others. Frames beyond its rate are dropped without further consequences. */
   #onFlood(peer: PeerId, record: Record, reason: string): void {
-    if (!this.#options.isValidator(peer)) this.#addPoints(peer, record, { points: overRatePoints, reason })
+    if (!this.#options.isTrusted(peer)) this.#addPoints(peer, record, { points: overRatePoints, reason })
   }
 
   #addPoints(peer: PeerId, record: Record, { points, reason }: { points: number; reason: string }): void {
@@ -157,7 +158,7 @@ export class PeerConduct {
     // After the ban the peer begins without points.
     record.points = 0
     const { banMs, validatorBanMs } = this.#options.rules
-    this.ban(peer, this.#options.isValidator(peer) ? validatorBanMs : banMs)
+    this.ban(peer, this.#options.isTrusted(peer) ? validatorBanMs : banMs)
     this.#options.onCutOff(peer, reason)
   }
 

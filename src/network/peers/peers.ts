@@ -1,5 +1,5 @@
 // Manages connected peers: asks each for its status and for other peers, renews connections on which gossip broke, and
-// disconnects peers of other chains and misbehaving ones. dialler.ts makes the connections, and address-book.ts decides
+// disconnects peers that may not stay. dialler.ts makes the connections, and address-book.ts decides
 // whom to dial when.
 import type { Connection, IdentifyResult, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -11,15 +11,17 @@ import { type Gossip, hasGossip } from '../gossip/gossip.ts'
 import { graylistScore } from '../gossip/gossip-options.ts'
 import type { KnownPeer, NetworkHandler, NetworkSettings } from '../ports.ts'
 import type { Protocols } from '../requests/protocols.ts'
-import type { Libp2pNode } from '../transport/libp2p.ts'
-import { isLoopback } from './address.ts'
+import { isPermissionedAgent, type Libp2pNode, remoteHostOf } from '../transport/libp2p.ts'
+import type { PeerAccess } from './access.ts'
+import { type Scope, scopeOfHost, scopes, validIn } from './address.ts'
 import { type DialFailure, Dialler, type DiallerOptions } from './dialler.ts'
 import { likeliestFirst } from './likeliest.ts'
 import { listedPeersMax } from './peer-list.ts'
+import { visitMaxMs, visitorsAmong } from './visitors.ts'
 
 export interface PeersOptions extends DiallerOptions {
   readonly node: Libp2pNode
-  readonly self: PeerId
+  readonly access: PeerAccess
   readonly genesisHash: Hash
   readonly isValidator: (peer: PeerId) => boolean
   readonly direct: DirectLinks
@@ -35,6 +37,15 @@ export interface PeersOptions extends DiallerOptions {
 /** A connected peer. There are at most as many sessions as connections. */
 interface Session {
   readonly peer: PeerId
+  readonly since: number
+  /** This node dialled it. */
+  readonly isOutbound: boolean
+  /** This node is ending the connection. */
+  isDropped?: true
+  /** Its user agent does not say that it is permissioned. */
+  isOpen?: boolean
+  /** When it first fetched this node's peer list. */
+  servedAt?: number
   isGreeted: boolean
   isAsking: boolean
   statusAt: number
@@ -62,6 +73,11 @@ const gossipGraceMs = 8_000
 const strangerRestMs = 60_000
 /** Lets a peer of another chain read the answer that explains the disconnection. */
 const farewellMs = 200
+/** A visitor has this long to read the peer list. */
+const servedLingerMs = 1_000
+/** A connection that has lasted this long was not a visit. */
+const lastingMs = 2 * visitMaxMs
+const fullLogEveryMs = 10 * 60_000
 
 export class Peers {
   readonly #options: PeersOptions
@@ -70,6 +86,7 @@ export class Peers {
   #voucher: Uint8Array | undefined
   #timer: NodeJS.Timeout | undefined
   #ticks = 0
+  #fullLoggedAt = Number.NEGATIVE_INFINITY
 
   constructor(options: PeersOptions) {
     this.#options = options
@@ -108,6 +125,11 @@ export class Peers {
     return [...this.#sessions.keys()].filter((peer) => !this.#options.isValidator(peer))
   }
 
+  /** Connected peers of this chain that are not permissioned. */
+  get open(): PeerId[] {
+    return this.greeted().filter((peer) => this.#sessions.get(peer)?.isOpen === true)
+  }
+
   /** Peers that sent their status and belong to this chain. */
   greeted(): PeerId[] {
     return [...this.#sessions.values()].filter(({ isGreeted }) => isGreeted).map(({ peer }) => peer)
@@ -138,6 +160,7 @@ export class Peers {
     }
     const session = this.#sessions.get(peer)
     if (session !== undefined) {
+      this.#options.access.noteHeight(peer, status.finalHeight)
       this.#greet(session)
       this.#putOffAsking(session)
     }
@@ -153,19 +176,24 @@ export class Peers {
 
   /** Closes all connections to a peer. */
   disconnect(peer: PeerId, reason: string): void {
+    const session = this.#sessions.get(peer)
+    if (session !== undefined) session.isDropped = true
     for (const connection of this.#connectionsOf(peer)) connection.abort(new Error(reason))
   }
 
   /** Answer to a peer that asks for others: this node first, whose addresses may have changed, then peers with reliable
    *  addresses, in random order if there are many. */
   knownFor(asker: PeerId): KnownPeer[] {
-    const { node, self, book } = this.#options
-    const isNear = this.#isNear(asker)
+    const { node, self, book, access, hasPex, now } = this.#options
+    const session = this.#sessions.get(asker)
+    if (session !== undefined) session.servedAt ??= now()
+    if (!hasPex) return []
+    const scope = this.#scopeOf(asker)
     const own = likeliestFirst(node.getMultiaddrs().map((address) => address.toString()))
-    const known = book.sure().filter(({ peer }) => peer !== asker)
+    const known = book.sure().filter(({ peer }) => peer !== asker && !access.isPrivate(peer))
     if (known.length >= listedPeersMax) known.sort(() => Math.random() - 0.5)
     return [{ peer: self, addresses: own }, ...known].flatMap(({ peer, addresses }) => {
-      const told = isNear ? addresses : addresses.filter((address) => !isLoopback(address))
+      const told = validIn(scope, addresses)
       return told.length === 0 ? [] : [{ peer, addresses: told }]
     })
   }
@@ -175,30 +203,44 @@ export class Peers {
   }
 
   readonly #onDisconnect = (event: CustomEvent<Libp2pPeerId>) => {
-    const { node, book, conduct, direct, settings, handler } = this.#options
+    const { node, book, conduct, direct, settings, handler, access } = this.#options
     const peer = event.detail.toString() as PeerId
     // libp2p would remember every invented identity. The address book has everything worth keeping.
     void node.peerStore.delete(event.detail).catch(() => {
       // The store is in memory and closes with the node.
     })
+    const session = this.#sessions.get(peer)
     this.#sessions.delete(peer)
+    access.forget(peer)
     direct.forget(peer)
     this.#options.onGone(peer)
     handler.log.debug({ peer }, 'peer disconnected')
     if (conduct.isBanned(peer)) book.rest(peer, settings.validatorBanMs)
-    else book.lost(peer)
+    else if (session !== undefined && this.#wasRefused(session))
+      this.#dialler.refused(peer, session.isGreeted)
+    else this.#dialler.lost(peer)
+  }
+
+  /** The dialling side finishes its handshake first, so a refusal looks like a connection that ends early. */
+  #wasRefused({ isOutbound, isDropped, isGreeted, since }: Session): boolean {
+    const { self, isValidator, now } = this.#options
+    if (!isOutbound || isDropped) return false
+    return !isGreeted || (!isValidator(self) && now() - since < lastingMs)
   }
 
   readonly #onIdentify = (event: CustomEvent<IdentifyResult>) => {
-    const { peerId, listenAddrs, connection } = event.detail
+    const { peerId, listenAddrs, connection, agentVersion } = event.detail
+    const peer = peerId.toString() as PeerId
+    const session = this.#sessions.get(peer)
+    if (session !== undefined) session.isOpen = !isPermissionedAgent(agentVersion)
     const named = listenAddrs.map((address) => address.toString())
-    this.#learnFromItself(peerId.toString() as PeerId, named, connection)
+    this.#learnFromItself(peer, named, connection)
   }
 
   #learnFromItself(peer: PeerId, named: readonly string[], { remoteAddr, direction }: Connection): void {
     const from = remoteAddr.toString()
     const addresses = likeliestFirst(named, direction === 'inbound' ? from : undefined)
-    this.#dialler.learn(peer, { addresses, isNear: isLoopback(from), origin: 'itself' })
+    this.#dialler.learn(peer, { addresses, scope: this.#scopeOf(peer), origin: 'itself' })
   }
 
   #begin(peer: PeerId): void {
@@ -206,6 +248,8 @@ export class Peers {
     const now = this.#options.now()
     this.#sessions.set(peer, {
       peer,
+      since: now,
+      isOutbound: this.#connectionsOf(peer)[0]?.direction !== 'inbound',
       isGreeted: false,
       isAsking: false,
       statusAt: now,
@@ -227,6 +271,37 @@ export class Peers {
       this.#attend(peer)
       if (isHealthTick) this.#checkHealth(peer)
     }
+    if (!isHealthTick) return
+    this.#endVisits()
+    this.#releaseBootstrapPeers()
+  }
+
+  #endVisits(): void {
+    const { node, access, settings, counters, handler, now } = this.#options
+    const { maxPeers } = settings
+    if (access.isPermissioned) return
+    const peerOf = ({ remotePeer }: Connection) => remotePeer.toString() as PeerId
+    const untrusted = node.getConnections().filter((connection) => !access.isTrusted(peerOf(connection)))
+    for (const peer of new Set(visitorsAmong(untrusted, maxPeers).map(peerOf))) {
+      const { since = 0, servedAt = Number.POSITIVE_INFINITY } = this.#sessions.get(peer) ?? {}
+      if (now() < Math.min(since + visitMaxMs, servedAt + servedLingerMs)) continue
+      counters.add('disconnected_full')
+      this.disconnect(peer, 'no room')
+      if (now() - this.#fullLoggedAt < fullLogEveryMs) continue
+      this.#fullLoggedAt = now()
+      handler.log.info({ maxPeers }, 'maxPeers is reached; new peers get the peer list and are disconnected')
+    }
+  }
+
+  #releaseBootstrapPeers(): void {
+    const { book, now } = this.#options
+    const lasting = [...this.#sessions.values()].filter(({ since }) => now() - since >= lastingMs)
+    const others = new Set(lasting.map(({ peer }) => peer))
+    for (const { peer, isOutbound } of lasting) {
+      others.delete(peer)
+      if (isOutbound && book.isSpare(peer, others)) this.disconnect(peer, 'enough other peers')
+      else others.add(peer)
+    }
   }
 
   /** Sends a peer the next due request, one at a time. */
@@ -234,11 +309,11 @@ export class Peers {
     const session = this.#sessions.get(peer)
     if (session === undefined || session.isAsking) return
     const now = this.#options.now()
-    const { isValidator, direct } = this.#options
+    const { isValidator, direct, hasPex } = this.#options
     if (!isValidator(peer)) direct.end(peer)
     else if (session.isGreeted) direct.ensure(peer)
     if (session.statusAt <= now) void this.#ask(session, () => this.#askStatus(session))
-    else if (session.isGreeted && session.exchangeAt <= now)
+    else if (hasPex && session.isGreeted && session.exchangeAt <= now)
       void this.#ask(session, () => this.#askForPeers(session))
   }
 
@@ -321,11 +396,11 @@ export class Peers {
     session.exchanges += 1
     session.exchangeAt = now() + (firstExchangesMs[session.exchanges] ?? settings.peerExchangeIntervalMs)
     try {
-      const isNear = this.#isNear(peer)
+      const scope = this.#scopeOf(peer)
       const told = await protocols().requestPeers(peer)
       const [connection] = this.#connectionsOf(peer)
       for (const { peer: other, addresses } of told) {
-        if (other !== peer) this.#dialler.learn(other, { addresses, isNear, origin: 'hearsay' })
+        if (other !== peer) this.#dialler.learn(other, { addresses, scope, origin: 'hearsay' })
         else if (connection !== undefined) this.#learnFromItself(peer, addresses, connection)
       }
     } catch (error) {
@@ -334,11 +409,16 @@ export class Peers {
     }
   }
 
-  /** libp2p does not repair a connection without gossip, so it is closed and made again. */
+  /** Ends a connection that may not stay. libp2p does not repair a connection without gossip, so it is closed and made again. */
   #checkHealth(peer: PeerId): void {
-    const { node, conduct, handler, scoreOf, now, counters } = this.#options
+    const { node, conduct, handler, scoreOf, now, counters, access } = this.#options
     const session = this.#sessions.get(peer)
     if (session === undefined) return
+    if (!access.allows(peer)) {
+      handler.log.info({ peer }, 'disconnected a former validator that is not on the allowlist')
+      this.disconnect(peer, 'no longer allowed')
+      return
+    }
     if (scoreOf(peer) <= graylistScore) {
       conduct.punish(peer, 'gossip score', Number.MAX_SAFE_INTEGER)
       return
@@ -354,8 +434,10 @@ export class Peers {
     this.disconnect(peer, 'gossip broke')
   }
 
-  #isNear(peer: PeerId): boolean {
-    return this.#connectionsOf(peer).some(({ remoteAddr }) => isLoopback(remoteAddr.toString()))
+  /** The narrowest scope of a peer's connections. */
+  #scopeOf(peer: PeerId): Scope {
+    const all = this.#connectionsOf(peer).map((connection) => scopeOfHost(remoteHostOf(connection)))
+    return Math.min(scopes.public, ...all) as Scope
   }
 
   #connectionsOf(peer: PeerId): Connection[] {

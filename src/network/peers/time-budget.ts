@@ -9,7 +9,7 @@ interface TimeBudgetOptions extends BudgetClock {
   readonly percent: number
   /** CPU time of the main thread, as of the scheduler's last tick. */
   readonly cpuMs: () => number
-  readonly isValidator: (peer: PeerId) => boolean
+  readonly isTrusted: (peer: PeerId) => boolean
   /** Whether this node can finalize blocks without any untrusted peer. */
   readonly isIndependent: () => boolean
 }
@@ -24,7 +24,7 @@ interface Session {
   readonly unpaid: Set<Payment>
 }
 
-/** Share at a node that may get the chain through untrusted peers: a follower, or a validator behind a sentry. */
+/** Share at a node that may get the chain through untrusted peers: a follower, or a validator without a direct quorum. */
 const dependentPercent = 90
 const burstSeconds = 1
 const debtMaxSeconds = 60
@@ -66,7 +66,7 @@ export class TimeBudget {
   }
 
   isMetered(peer: PeerId): boolean {
-    return !this.#options.isValidator(peer)
+    return !this.#options.isTrusted(peer)
   }
 
   /** Call before a piece of a peer's data is processed. The returned function gives the time that it took. */

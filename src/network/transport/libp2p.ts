@@ -3,10 +3,11 @@ import { noise } from '@chainsafe/libp2p-noise'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { type GossipSub, type GossipsubOpts, gossipsub } from '@libp2p/gossipsub'
 import { type Identify, identify } from '@libp2p/identify'
-import type { ConnectionGater, Libp2p } from '@libp2p/interface'
+import type { Connection, ConnectionGater, Libp2p } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Ping, ping } from '@libp2p/ping'
 import { createLibp2p } from 'libp2p'
+import { forwardAlwaysTo } from '../gossip/listed-peers.ts'
 import { openSideBySide } from '../gossip/outbound-streams.ts'
 import { dialsMax } from '../peers/address-book.ts'
 import { pendingHandshakesMax } from '../peers/handshakes.ts'
@@ -33,6 +34,12 @@ export interface NodeOptions {
   readonly listen: readonly string[]
   /** Addresses told to others instead of those listened on, unless empty. */
   readonly announce: readonly string[]
+  /** The node tells peers no address of its own. */
+  readonly isHidden?: boolean
+  /** Its user agent says so. */
+  readonly isPermissioned?: boolean
+  /** Peers that are forwarded all gossip. */
+  readonly listed?: ReadonlySet<string>
   /** Records the addresses on which the node listens. */
   readonly listening?: Listening
   readonly maxConnections: number
@@ -65,6 +72,19 @@ const muxer = quietYamux({
   },
 })
 
+const permissionedAgent = 'diseq/1 permissioned'
+
+/** Whether a peer's user agent says that it is permissioned. This proves nothing; it finds the operator who forgot. */
+export function isPermissionedAgent(agent = ''): boolean {
+  return agent.split(' ').includes('permissioned')
+}
+
+/** The IP address at the other end. The library's `remoteAddr` keeps the DNS name that was dialled. */
+export function remoteHostOf(connection: Connection): string {
+  const { maConn } = connection as { maConn?: { socket?: { remoteAddress?: string } } }
+  return maConn?.socket?.remoteAddress ?? connection.remoteAddr.getComponents()[0]?.value ?? ''
+}
+
 /** Makes a node that neither listens nor dials before its `start()`. @throws if the seed does not have 32 bytes or an
  *  address is not a multiaddr. */
 export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
@@ -76,15 +96,21 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     start: false,
     ...(metrics === undefined ? {} : { metrics }),
     privateKey,
-    nodeInfo: { name: 'diseq', version: '1' },
+    nodeInfo: {
+      name: 'diseq',
+      version: '1',
+      ...(options.isPermissioned ? { userAgent: permissionedAgent } : {}),
+    },
     addresses: {
       listen: [...listen],
       announce: [...announce],
       // The library omits public addresses that nobody confirmed (listening.ts).
-      announceFilter: (confirmed) =>
-        announce.length > 0
+      announceFilter: (confirmed) => {
+        if (options.isHidden) return []
+        return announce.length > 0
           ? confirmed
-          : listening.addresses().map((address) => address.encapsulate(identity)),
+          : listening.addresses().map((address) => address.encapsulate(identity))
+      },
     },
     transports: [listening.transport()],
     connectionEncrypters: [
@@ -124,6 +150,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       pubsub: (components) => {
         const pubsub = gossipsub(gossip)(components)
         openSideBySide(pubsub)
+        forwardAlwaysTo(pubsub, options.listed ?? new Set())
         return pubsub
       },
     },

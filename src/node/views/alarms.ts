@@ -28,6 +28,7 @@ export const remedies = {
     "reduce the load on the late validators' machines and links before the bound is exceeded",
   DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/models.md',
   DiseqValidatorCaught: 'notify its operator; `/v1/evidence` has the proof. It is now chosen as leader last',
+  DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
   DiseqPoolNearlyFull:
     'check that the chain is producing blocks. If it is, clients are sending more than it can carry; raise `poolMaxBytes`',
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
@@ -42,7 +43,7 @@ const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
 /** Reasons to sign nothing that are none, or have an alarm of their own. */
 const toldElsewhere = ['follows', 'catching-up', 'away', 'forked', 'outdated']
 
-const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies> = {
+const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefined> = {
   outdated: 'DiseqOutdated',
   'clock-ahead': 'DiseqClockOff',
   'clock-behind': 'DiseqClockOff',
@@ -50,6 +51,9 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies> = {
   'genesis-in-past': 'DiseqGenesisTime',
   'delays-near-bound': 'DiseqDelaysNearBound',
   'delays-above-bound': 'DiseqDelaysAboveBound',
+  'open-peer': 'DiseqPeerOpen',
+  // It may stay on as a follower.
+  'former-validator-allowed': undefined,
 }
 
 interface AlarmFacts {
@@ -83,7 +87,10 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)
   else if (!signing.isSigning && !toldElsewhere.includes(signing.code))
     raise('DiseqNotSigning', signing.reason)
-  for (const { code, reason } of warnings) raise(alarmOfWarning[code], reason)
+  for (const { code, reason } of warnings) {
+    const name = alarmOfWarning[code]
+    if (name !== undefined) raise(name, reason)
+  }
   if (caught.length > 0)
     raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
   if (pool.sizeBytes > poolShareMax * pool.maxBytes)

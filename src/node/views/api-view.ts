@@ -19,6 +19,7 @@ import { alarmsAt, type Findings, type HealthSources, healthAt } from './health-
 import type { HeightLog } from './height-log.ts'
 import { type OperatorSources, operatorView } from './operator-view.ts'
 import type { PendingKeys } from './pending-keys.ts'
+import { permissionsStatus, withAllowlistHint } from './permissions-view.ts'
 import { poolPorts } from './pool-view.ts'
 import type { Presence } from './presence.ts'
 import type { ProofMaker } from './proof-maker.ts'
@@ -53,10 +54,12 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
 export function apiView(options: ApiViewOptions): ApiPorts {
   const { genesis, replica, network, store } = options
   const present = () => ({ ...options, validator: replica.validator })
+  const peering = { network, sets: replica.sets }
+  const readiness = () => withAllowlistHint(readinessOf(present()), peering)
   const findings = (): Findings => {
     const sources = present()
     return {
-      readiness: readinessOf(sources),
+      readiness: readiness(),
       signing: ownSigning(sources),
       warnings: options.warnings(),
       signingOf: (validator) => signingOf(validator, sources),
@@ -116,7 +119,7 @@ export function apiView(options: ApiViewOptions): ApiPorts {
     commitments: () => commitmentsView(replica),
     evidence: () => replica.evidence,
     progress: () => progressView(options),
-    readiness: () => readinessOf(present()),
+    readiness,
     status: () => {
       const { height, blockId, time, stateRoot } = replica.head.state
       const membership = options.membership()
@@ -142,6 +145,7 @@ export function apiView(options: ApiViewOptions): ApiPorts {
         height: height + 1,
         view: replica.core.view,
         peerCount: network.peers().length,
+        ...permissionsStatus(peering),
         startedAt: options.startedAt,
         signing: found.signing,
         ...(membership === undefined ? {} : { membership }),
@@ -149,15 +153,7 @@ export function apiView(options: ApiViewOptions): ApiPorts {
         ...(options.synchrony === undefined ? {} : { synchrony: options.synchrony.view() }),
       }
     },
-    peers: () =>
-      network.peers().map(({ peer, addresses, direction, validator, latencyMs }) => ({
-        peerId: peer,
-        address: addresses[0] ?? '',
-        direction,
-        validator: validator ?? null,
-        finalHeight: options.statusOf(peer)?.finalHeight ?? null,
-        latencyMs: latencyMs === undefined ? null : Math.round(latencyMs * 10) / 10,
-      })),
+    peers: () => peersView(options),
     metricsText: options.metricsText,
     operator: () => operatorView(options, ports),
     setLogLevel: (level) => {
@@ -165,6 +161,17 @@ export function apiView(options: ApiViewOptions): ApiPorts {
     },
   }
   return ports
+}
+
+function peersView({ network, statusOf }: ApiViewOptions): ReturnType<ApiPorts['peers']> {
+  return network.peers().map(({ peer, addresses, direction, validator, latencyMs }) => ({
+    peerId: peer,
+    address: addresses[0] ?? '',
+    direction,
+    validator: validator ?? null,
+    finalHeight: statusOf(peer)?.finalHeight ?? null,
+    latencyMs: latencyMs === undefined ? null : Math.round(latencyMs * 10) / 10,
+  }))
 }
 
 function progressView({ replica, network, heights }: ApiViewOptions): ProgressView {

@@ -14,6 +14,7 @@ import { Disks } from './disk-forecast.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
+import { permissionWarnings } from './permissions-view.ts'
 import { Presence } from './presence.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
@@ -103,7 +104,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
 
 function warningsOf(
   { genesis }: OpenHome,
-  { replica, clocks, synchrony }: OpenChain,
+  { replica, network, clocks, synchrony }: OpenChain,
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
   const { height, time } = replica.head.state
@@ -112,8 +113,9 @@ function warningsOf(
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
   // A genesis of the future gives all blocks such times.
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
+  const ofPeers = permissionWarnings({ network, sets: replica.sets })
   const ofDelays = synchrony?.warnings() ?? []
-  return [releaseProblem(replica.sets), ofGenesis, ofClock, ...ofDelays].filter(
+  return [releaseProblem(replica.sets), ofGenesis, ofClock, ...ofDelays, ...ofPeers].filter(
     (warning) => warning !== undefined,
   )
 }

@@ -24,6 +24,10 @@ export function operatorView(
     address,
     reason,
   }))
+  const refused = (network.permissions()?.refused ?? []).map(({ peer, ...rest }) => ({
+    peerId: peer,
+    ...rest,
+  }))
   const { alarms } = ports.status()
-  return { alarms, unreachable, disk: disk.forecast, logLevel: (log.level ?? 'info') as LogLevel }
+  return { alarms, unreachable, refused, disk: disk.forecast, logLevel: (log.level ?? 'info') as LogLevel }
 }

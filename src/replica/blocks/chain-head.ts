@@ -167,7 +167,7 @@ export class ChainHead {
       convicted,
       nextSet: changed,
     })
-    this.#sets.advance(height, changed)
+    this.#sets.advance(height, changed, this.#state.time)
     if (changed.eraBlocks !== current.eraBlocks) this.#mempool.redate()
     const { messages } = content
     return { height, final, messages, messageIds, expired, refused, removedBatches: settled.removed }

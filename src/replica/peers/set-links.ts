@@ -10,7 +10,7 @@ import {
 } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import { mark } from '../../quorum/index.ts'
-import type { Certificate, Height, PeerId, SetLink, ValidatorSet } from '../../types/index.ts'
+import type { Certificate, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted, type Verifier } from '../ports.ts'
 import type { Sets } from '../sets.ts'
 import { askPeer, WrongAnswer } from './asking.ts'
@@ -114,7 +114,7 @@ export class SetLinks {
       const verified = verifier.verifyCertificateBy(read.finalization, newest)
       if (!verified.ok) return verified.detail
       mark('a node that was behind learned of later validators by their proofs')
-      sets.prove(read.from, read.set)
+      sets.prove(read.from, read.set, read.time)
       this.#finalization = read.finalization
       log.info({ from: read.from, number: read.set.number }, 'heard of a later validator set')
     }
@@ -125,6 +125,8 @@ export class SetLinks {
 export type ReadLink = {
   readonly from: Height
   readonly set: ValidatorSet
+  /** Of the block before `from`. */
+  readonly time: TimeMs
   readonly finalization: Parameters<Verifier['verifyCertificateBy']>[0]
 }
 
@@ -136,7 +138,7 @@ export function readLink(
   const [header, finalization] = [decodeHeader(link.header), decodeCertificate(link.finalization)]
   if (!header.ok) return header.reason
   if (!finalization.ok) return finalization.reason
-  const { height, validatorsHash, nextValidatorsHash } = header.value
+  const { height, time, validatorsHash, nextValidatorsHash } = header.value
   if (height < newestFrom) return 'known'
   if (validatorsHash !== newest.set.hash) return 'its header is of other validators'
   const { value } = finalization
@@ -146,5 +148,5 @@ export function readLink(
   const set = decodeAnySet(link.set, sha256)
   if (!set.ok) return set.reason
   if (set.value.hash !== nextValidatorsHash) return 'its set is not the one that its header names'
-  return { from: height + 1, set: set.value, finalization: value }
+  return { from: height + 1, set: set.value, time, finalization: value }
 }

@@ -63,7 +63,7 @@ export class Inbound {
 
   constructor(options: InboundOptions) {
     const { genesis, sets, verifier, handler, now, onSeen, onBlamed } = options
-    const isValidator = (peer: PeerId) => sets.isWelcome(peer)
+    const isTrusted = (peer: PeerId) => sets.isWelcome(peer)
     const onCutOff = (peer: PeerId, reason: string) => {
       onBlamed(peer, `banned for ${reason}`)
       this.#admission.forget(peer)
@@ -73,8 +73,8 @@ export class Inbound {
       handler.onFrame(frame, from)
     }
     this.#options = options
-    this.conduct = new ObservedConduct({ rules: defaultSettings, isValidator, now, onCutOff }, onBlamed)
-    this.#slots = new RequestSlots(isValidator)
+    this.conduct = new ObservedConduct({ rules: defaultSettings, isTrusted, now, onCutOff }, onBlamed)
+    this.#slots = new RequestSlots(isTrusted)
     this.#admission = new Admission({
       ...options,
       ...{ conduct: this.conduct, counters: new Counters(), crypto: { sha256Hex } },

@@ -94,6 +94,7 @@ export class Manual {
           const shown = step.output.map(inOwnName)
           const before = machine.letters
           const printed = await machine.type(commands, { shown, place: step.place })
+          this.#notePeerId(name, printed)
           await waitForPosted(printed, machine)
           this.#send(machine, before)
         }),
@@ -107,6 +108,14 @@ export class Manual {
       this.#newestNodeKey = /"nodeKey": *"(\w+)"/.exec(text)?.[1] ?? this.#newestNodeKey
       for (const machine of this.#machines.values()) if (machine !== from) machine.write(name, text)
     }
+  }
+
+  /** What `init` printed for each person. The pages write Dora's as 12D3KooWDora…. */
+  readonly #peerIds = new Map<string, string>()
+
+  #notePeerId(name: string, printed: string): void {
+    const id = /peer id\D+(12D3KooW\w+)/i.exec(printed)?.[1]
+    if (id !== undefined) this.#peerIds.set(name, id)
   }
 
   /** Public key of the node whose record came last. */
@@ -132,6 +141,7 @@ export class Manual {
         /tls:\/\/192\.0\.2\.(\d+):\S+/g,
         (_, number) => machines[Number(number) - 1]?.signerAddress ?? '',
       )
+      .replace(/12D3KooW([A-Z][a-z]+)…/g, (text, name) => this.#peerIds.get(name.toLowerCase()) ?? text)
       .replace(/192\.0\.2\.\d+/g, '127.0.0.1')
       .replace(/(?<=--node )[0-9a-f]{64}/g, () => this.#newestNodeKey ?? '')
   }

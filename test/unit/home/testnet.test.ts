@@ -102,7 +102,10 @@ test('with a host each, all nodes use the base ports', () => {
   const configs = nodes.map(({ home }) => loadConfig({ home, env: {} }))
   assert.deepEqual(
     configs.map(({ p2p }) => p2p),
-    [['/ip4/0.0.0.0/tcp/9080'], ['/ip4/0.0.0.0/tcp/9080']],
+    [
+      ['/ip4/0.0.0.0/tcp/9080', '/ip6/::/tcp/9080'],
+      ['/ip4/0.0.0.0/tcp/9080', '/ip6/::/tcp/9080'],
+    ],
   )
   assert.match(configs[0]?.bootstrap[0] ?? '', /^\/ip4\/192\.0\.2\.7\/tcp\/9080\/p2p\//)
   assert.match(configs[1]?.bootstrap[0] ?? '', /^\/dns4\/alpha\/tcp\/9080\/p2p\//)

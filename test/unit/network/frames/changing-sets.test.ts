@@ -78,7 +78,7 @@ test('a bundle with such a frame is neither forwarded nor blamed on its bringer'
   const sha256Hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex') as Hash
   const now = () => 0
   const rules = { framesPerSecond: 100, bytesPerSecond: 1e6, banMs: 1, validatorBanMs: 1 }
-  const conduct = new PeerConduct({ rules, isValidator: () => false, now, onCutOff: () => {} })
+  const conduct = new PeerConduct({ rules, isTrusted: () => false, now, onCutOff: () => {} })
   const admission = new Admission({
     genesis: chain.genesis,
     sets: { ...earlier, members: new Map() },

@@ -12,6 +12,7 @@ import { BudgetTestClock } from '../budget-clock.ts'
 import { aBlockId, aChain } from '../signed-frames.ts'
 
 export const chain = aChain()
+export const listedPeer = 'sentry' as PeerId
 export const peer = 'someone' as PeerId
 
 export function aDoor({
@@ -33,7 +34,7 @@ export function aDoor({
   const verifier = chain.verifier()
   const rules = { framesPerSecond, bytesPerSecond, banMs: 1_000, validatorBanMs: 1_000 }
   const now = () => clock.ms
-  const conduct = new PeerConduct({ rules, isValidator: () => false, now, onCutOff: () => {} })
+  const conduct = new PeerConduct({ rules, isTrusted: () => false, now, onCutOff: () => {} })
   const admission = new Admission({
     genesis: chain.genesis,
     sets: fixedSets(chain.genesis),
@@ -42,6 +43,7 @@ export function aDoor({
     counters,
     crypto: { sha256Hex },
     untrustedMessagesPerSecond,
+    isListed: (from) => from === listedPeer,
     now,
     after: clock.after,
     handler: {

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { encodeFrame, highestLimits, peerIdOf } from '../../../../src/codec/index.ts'
 import { createSigner, sha256 } from '../../../../src/crypto/native/index.ts'
 import type { Batch, PeerId } from '../../../../src/types/index.ts'
-import { aDoor, chain, peer, voteOf } from './door.ts'
+import { aDoor, chain, listedPeer, peer, voteOf } from './door.ts'
 
 type Door = ReturnType<typeof aDoor>
 const validator = chain.genesis.validators[1]?.peerId ?? assert.fail()
@@ -68,6 +68,15 @@ for (const channel of ['messages', 'direct', 'push', 'reply'] as const) {
     const batch = chain.batch({ messageCount: 10_001, limits: highestLimits })
     send(door, channel, { ...batch, bytes: batch.bytes.subarray(0, -1) })
     assert.equal(door.counters.of('ignored_unknown-set'), 1)
+  })
+
+  test(`a listed peer's batches do not wait behind those of untrusted peers (${channel})`, async () => {
+    const door = aDoor({ untrustedMessagesPerSecond: 100 })
+    for (let at = 0; at < 4; at++) send(door, 'push', batchOf(`flood ${at}`, 6_000), `peer ${at}` as PeerId)
+    await received(door)
+    const batch = batchOf('listed', 6_000)
+    send(door, channel, batch, listedPeer)
+    assert.deepEqual(await received(door), [batch.id])
   })
 
   test(`a batch that a validator brings never waits, but uses up the budget (${channel})`, async () => {

@@ -12,11 +12,17 @@ const address = (port: number) => `/ip4/10.0.0.1/tcp/${port}`
 /** A dial of the peer at its first address. */
 const at = (peer: PeerId) => ({ key: peer, address: address(1) })
 
-function aBook({ wantedPeers = 2, validators = [a, b, self, c] } = {}) {
+function aBook({
+  wantedPeers = 2,
+  validators = [a, b, self, c],
+  listed = [] as PeerId[],
+  allows = (_: PeerId) => true,
+} = {}) {
   const clock = { ms: 0 }
   const book = new AddressBook({
     self,
     isValidator: (peer) => validators.includes(peer),
+    access: { allows, listed: new Set(listed) },
     redialMinMs: 300,
     redialMaxMs: 10_000,
     wantedPeers,
@@ -246,4 +252,55 @@ test('the loss of a connection does not end the rest of a peer that was disconne
   assert.deepEqual(duePeers(), [])
   clock.ms = 60_000
   assert.deepEqual(duePeers(), [c])
+})
+
+test('keeps the address of a peer that is not allowed, and dials it once it is', () => {
+  let isAllowed = false
+  const { book, clock, duePeers } = aBook({ allows: () => isAllowed })
+  book.learn(stranger, [address(1)], 'hearsay')
+  clock.ms += 3_600_000
+  assert.deepEqual(duePeers(), [])
+  isAllowed = true
+  assert.deepEqual(duePeers(), [stranger])
+})
+
+test('dials a listed peer for ever, even when no more peers are wanted', () => {
+  const { book, places } = aBook({ wantedPeers: 0, listed: [stranger] })
+  book.learn(stranger, [address(1)], 'itself')
+  assert.equal(places(20).at(-1), address(1))
+})
+
+test('a peer that keeps refusing is dialled at most 15 times a minute, and rarely by a follower with other peers', () => {
+  const dialsInMinute = (connected: ReadonlySet<PeerId>, validators: PeerId[]) => {
+    const { book, clock } = aBook({ validators })
+    book.learn(c, [address(1)], 'itself')
+    let dials = 0
+    for (; clock.ms < 60_000; clock.ms += 100)
+      for (const target of book.takeDue(connected)) {
+        dials += 1
+        book.dialled(target, { peer: c, address: address(1) })
+        book.refused(c)
+      }
+    return dials
+  }
+  const others = new Set([a, b, stranger, ...moreStrangers])
+  assert.deepEqual(
+    [dialsInMinute(nobody, [c]), dialsInMinute(others, [self, c]), dialsInMinute(others, [c])],
+    [11, 11, 3],
+  )
+})
+
+test('a follower needs no bootstrap peer while it has enough others and a validator among them', () => {
+  const isNeeded = (others: PeerId[], options: Parameters<typeof aBook>[0]) => {
+    const { book, duePeers } = aBook(options)
+    book.addBootstrap({ address: address(1), peer: stranger })
+    const isDue = duePeers(new Set(others)).length > 0
+    assert.equal(book.isSpare(stranger, new Set(others)), !isDue)
+    return isDue
+  }
+  assert.equal(isNeeded([a, b], { validators: [a] }), false)
+  assert.equal(isNeeded([a], { validators: [a] }), true)
+  assert.equal(isNeeded([b, c], { validators: [a] }), true)
+  assert.equal(isNeeded([a, b], { validators: [a, self] }), true)
+  assert.equal(isNeeded([a, b], { validators: [a], listed: [stranger] }), true)
 })

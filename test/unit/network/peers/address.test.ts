@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isListenable, isLoopback, parseAddress } from '../../../../src/network/peers/address.ts'
+import {
+  isListenable,
+  parseAddress,
+  parseDnsaddr,
+  scopeOf,
+  scopes,
+  validIn,
+} from '../../../../src/network/peers/address.ts'
 import { aChain } from '../signed-frames.ts'
 
 const [peer] = aChain().genesis.validators.map(({ peerId }) => peerId)
@@ -24,9 +31,9 @@ test('addresses of the machine itself are told apart', () => {
     '/ip6/::1/tcp/1',
     '/dns4/localhost/tcp/1',
   ])
-    assert.ok(isLoopback(near), near)
+    assert.equal(scopeOf(near), scopes.loopback, near)
   for (const far of ['/ip4/10.0.0.1/tcp/1', '/ip6/2001:db8::1/tcp/1', '/dns4/a.example/tcp/1'])
-    assert.ok(!isLoopback(far), far)
+    assert.notEqual(scopeOf(far), scopes.loopback, far)
 })
 
 test('a node listens on a host and a TCP port, also on all hosts and a port that the system chooses', () => {
@@ -45,4 +52,30 @@ test('a node listens on a host and a TCP port, also on all hosts and a port that
     '/ip4/0.0.0.0',
   ])
     assert.ok(!isListenable(text), text)
+})
+
+test('a peer exchanges only addresses that reach as far as its connection', () => {
+  const at = (...hosts: string[]) => hosts.map((host) => `/${host}/tcp/1`)
+  const own = at('ip4/127.0.0.2', 'ip6/::ffff:7f00:1', 'dns/app.localhost')
+  const lan = at(
+    'ip4/10.0.0.1',
+    'ip4/172.31.0.1',
+    'ip4/192.168.0.1',
+    'ip4/100.64.0.1',
+    'ip4/169.254.0.1',
+    'ip6/fd00::1',
+    'ip6/fe80::1',
+    'ip6/::ffff:a00:1',
+  )
+  const world = at('ip4/172.32.0.1', 'ip4/203.0.113.1', 'ip6/2001:db8::1', 'dns4/a.example')
+  const all = [...own, ...lan, ...world]
+  assert.deepEqual(validIn(scopes.loopback, all), all)
+  assert.deepEqual(validIn(scopes.private, all), [...lan, ...world])
+  assert.deepEqual(validIn(scopes.public, all), world)
+})
+
+test('a dnsaddr is a name, and at most a peer id', () => {
+  assert.deepEqual(parseDnsaddr('/dnsaddr/seed.example'), { name: 'seed.example' })
+  for (const text of ['/dnsaddr/', '/dnsaddr/a.example/tcp/1', '/dnsaddr/a.example/p2p/x', '/dns/a.example'])
+    assert.equal(parseDnsaddr(text), undefined, text)
 })

@@ -21,9 +21,11 @@ async function aDialler(t: TestContext) {
   const now = () => clock.ms
   const dials: Dial[] = []
   const log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
+  const access = { allows: () => true, listed: new Set<PeerId>() }
   const book = new AddressBook({
     self: self as PeerId,
     isValidator: (peer) => others.includes(peer),
+    access,
     redialMinMs: 300,
     redialMaxMs: 10_000,
     wantedPeers: 0,
@@ -42,6 +44,8 @@ async function aDialler(t: TestContext) {
     book,
     conduct: { isBanned: () => false } as unknown as DiallerOptions['conduct'],
     counters: new Counters(),
+    access,
+    hasPex: true,
     bootstrap: [],
     bootstrapLog: new BootstrapLog({ self: self as PeerId, log, now }),
     handler: { loadPeers: async () => [], savePeers: async () => {}, log },

@@ -10,7 +10,8 @@ function aGate() {
   const connected: string[] = []
   const gate = gateOf({
     conduct: { isBanned: () => false },
-    isValidator: (peer) => peer === 'validator',
+    access: { allows: () => true, isTrusted: (peer) => peer === 'validator' },
+    onRefused: () => {},
     maxConnections: 10,
     connections: () => connected.map((remotePeer) => ({ remotePeer })),
     onConnection: () => {},

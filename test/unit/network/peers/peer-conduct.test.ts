@@ -12,7 +12,7 @@ function aConduct(changes: Partial<typeof rules> = {}) {
   const cutOff: PeerId[] = []
   const conduct = new PeerConduct({
     rules: { ...rules, ...changes },
-    isValidator: (peer) => peer === validator,
+    isTrusted: (peer) => peer === validator,
     now: () => clock.ms,
     onCutOff: (peer) => cutOff.push(peer),
   })

@@ -13,7 +13,7 @@ function aNode({ isIndependent = true, cpuShare = 1 } = {}) {
   const clock = new BudgetTestClock()
   const budget = new TimeBudget({
     percent,
-    isValidator: (peer) => peer === 'validator',
+    isTrusted: (peer) => peer === 'validator',
     isIndependent: () => isIndependent,
     now: clock.now,
     cpuMs: () => cpuShare * clock.now(),

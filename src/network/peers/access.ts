@@ -1,0 +1,69 @@
+// Decides whom this node may connect to, and whom it trusts with its resources (protocol §4, P1 to P3).
+import type { Height, PeerId, TimeMs } from '../../types/index.ts'
+import type { NetworkSets, PeerPolicy } from '../ports.ts'
+import { parseAddress } from './address.ts'
+
+/** Time for which an outgoing validator stays allowed after its set's last block. It needs peers to learn that it may stop. */
+const outgoingGraceMs = 10 * 60_000
+
+export class PeerAccess {
+  readonly isPermissioned: boolean
+  /** Peers that the operator has named in any list. */
+  readonly listed: ReadonlySet<PeerId>
+  readonly #private: ReadonlySet<string>
+  readonly #sets: Pick<NetworkSets, 'validatorPeers' | 'isWelcome'>
+  readonly #wallClock: () => TimeMs
+  /** Final height that each connected peer last reported. */
+  readonly #heights = new Map<PeerId, Height>()
+
+  constructor(
+    { isPermissioned = false, allowlist = [], persistentPeers = [], privatePeerIds = [] }: PeerPolicy,
+    sets: Pick<NetworkSets, 'validatorPeers' | 'isWelcome'>,
+    wallClock: () => TimeMs,
+  ) {
+    const persistent = persistentPeers.flatMap((address) => parseAddress(address)?.peer ?? [])
+    this.isPermissioned = isPermissioned
+    this.listed = new Set([...allowlist, ...persistent, ...privatePeerIds] as PeerId[])
+    this.#private = new Set(privatePeerIds)
+    this.#sets = sets
+    this.#wallClock = wallClock
+  }
+
+  /** Whether this node may have a connection with the peer. A voucher does not count, because it arrives over one. */
+  allows(peer: PeerId): boolean {
+    if (!this.isPermissioned || this.#isCurrent(peer)) return true
+    const { next, lastBlockTimes } = this.#sets.validatorPeers
+    if (next.has(peer) && !this.#isSuperseded()) return true
+    return this.#wallClock() < (lastBlockTimes.get(peer) ?? Number.NEGATIVE_INFINITY) + outgoingGraceMs
+  }
+
+  /** Whether the peer is exempt from `maxPeers` and from the budgets that untrusted peers share. */
+  isTrusted(peer: PeerId): boolean {
+    return this.listed.has(peer) || this.#sets.isWelcome(peer)
+  }
+
+  /** Whether the peer's address must be revealed to nobody. */
+  isPrivate(peer: PeerId): boolean {
+    return this.#private.has(peer)
+  }
+
+  noteHeight(peer: PeerId, finalHeight: Height): void {
+    this.#heights.set(peer, finalHeight)
+  }
+
+  /** Call when a peer has disconnected. */
+  forget(peer: PeerId): void {
+    this.#heights.delete(peer)
+  }
+
+  #isCurrent(peer: PeerId): boolean {
+    return this.listed.has(peer) || this.#sets.validatorPeers.newest.has(peer)
+  }
+
+  /** Whether this node is replaying old blocks that a current peer has too, so that it needs none of their validators. */
+  #isSuperseded(): boolean {
+    const { provenFrom } = this.#sets.validatorPeers
+    if (provenFrom === undefined) return false
+    return [...this.#heights].some(([peer, height]) => height >= provenFrom - 1 && this.#isCurrent(peer))
+  }
+}

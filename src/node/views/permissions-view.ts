@@ -1,0 +1,56 @@
+// What a permissioned node reports to its operator: whom it allows, and what undermines its allowlist.
+import type { Readiness, StatusView, WarningView } from '../../api/index.ts'
+import type { Network } from '../../network/index.ts'
+import type { Sets } from '../../replica/index.ts'
+import type { PeerId } from '../../types/index.ts'
+
+interface Sources {
+  readonly network: Pick<Network, 'permissions' | 'peerId'>
+  readonly sets: Pick<Sets, 'newest' | 'validatorPeers'>
+}
+
+/** Most peers that one warning names. */
+const namedMax = 3
+
+export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 'permissioned' | 'allows'> {
+  const permissions = network.permissions()
+  if (permissions === undefined) return { permissioned: false }
+  const { newest } = sets.validatorPeers
+  const listedPeers = [...permissions.listed].filter((peer) => !newest.has(peer)).length
+  return { permissioned: true, allows: { validators: newest.size, listedPeers } }
+}
+
+export function permissionWarnings({ network, sets }: Sources): WarningView[] {
+  const permissions = network.permissions()
+  if (permissions === undefined) return []
+  const { validators } = sets.newest.set
+  const { newest, next } = sets.validatorPeers
+  const namesOf = (peers: readonly PeerId[]) => {
+    const nameOf = (peer: PeerId) => validators.find(({ peerId }) => peerId === peer)?.name || peer
+    const more = peers.length > namedMax ? ` and ${peers.length - namedMax} more` : ''
+    return `${peers.slice(0, namedMax).map(nameOf).join(', ')}${more}`
+  }
+  const former = validators
+    .map(({ peerId }) => peerId)
+    .filter((peer) => permissions.listed.has(peer) && !newest.has(peer) && !next.has(peer))
+    .filter((peer) => peer !== network.peerId)
+  const warnings: WarningView[] = []
+  if (permissions.open.length > 0) {
+    const reason = `anybody can join through peers that are not permissioned: ${namesOf(permissions.open)}`
+    warnings.push({ code: 'open-peer', reason })
+  }
+  if (former.length > 0) {
+    const reason = `former validators are still on the allowlist: ${namesOf(former)}`
+    warnings.push({ code: 'former-validator-allowed', reason })
+  }
+  return warnings
+}
+
+/** Adds the likely cause for a validator's second node: no validator set names it, so its peers have to list it. */
+export function withAllowlistHint(readiness: Readiness, { network, sets }: Sources): Readiness {
+  if (readiness.isReady || readiness.code !== 'no-quorum' || network.permissions() === undefined)
+    return readiness
+  if (sets.validatorPeers.newest.has(network.peerId)) return readiness
+  const hint = `the other validators must have ${network.peerId} on their allowlists`
+  return { ...readiness, reason: `${readiness.reason}; ${hint}` }
+}

@@ -1,0 +1,98 @@
+// Whom a permissioned node allows while the validators change (protocol P2).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { makeSet, setOfGenesis } from '../../../../src/codec/index.ts'
+import { sha256 } from '../../../../src/crypto/native/index.ts'
+import { PeerAccess } from '../../../../src/network/peers/access.ts'
+import { Refusals } from '../../../../src/network/peers/refusals.ts'
+import { Sets } from '../../../../src/replica/index.ts'
+import type { PeerId } from '../../../../src/types/index.ts'
+import { aChain } from '../signed-frames.ts'
+
+const { genesis } = aChain({ count: 2 })
+const roll = setOfGenesis(aChain({ count: 5 }).genesis)
+const [a, b, c, d, outsider] = roll.validators.map(({ peerId }) => peerId) as [
+  PeerId,
+  PeerId,
+  PeerId,
+  PeerId,
+  PeerId,
+]
+const setOf = (number: number, powers: readonly number[]) =>
+  makeSet(
+    { ...roll, number, validators: powers.map((power, at) => ({ ...roll.validators[at], power })) },
+    sha256,
+  )
+const tenMinutes = 600_000
+
+function aNode(policy = {}) {
+  const sets = new Sets(genesis)
+  const clock = { ms: 10 * tenMinutes }
+  const access = new PeerAccess({ isPermissioned: true, ...policy }, sets, () => clock.ms)
+  const allowed = () => [a, b, c, d, outsider].filter((peer) => access.allows(peer))
+  return { sets, clock, access, allowed }
+}
+
+test('every list allows a peer and makes it trusted; a voucher allows nobody', () => {
+  const lists = [
+    { allowlist: [c] },
+    { privatePeerIds: [c] },
+    { persistentPeers: [`/ip4/192.0.2.1/tcp/1/p2p/${c}`] },
+  ]
+  for (const list of lists) {
+    const { sets, access, allowed } = aNode(list)
+    sets.vouch(outsider, { validator: 0, until: Number.MAX_SAFE_INTEGER })
+    assert.deepEqual(allowed(), [a, b, c])
+    assert.deepEqual([access.isTrusted(c), access.isTrusted(d)], [true, false])
+  }
+  assert.equal(aNode({ isPermissioned: false }).allowed().length, 5)
+})
+
+test('an incoming validator is allowed at once, an outgoing one until ten minutes after its last block', () => {
+  for (const blocksSince of [0, 100]) {
+    const { sets, clock, allowed } = aNode()
+    const next = setOf(1, [1, 0, 1])
+    sets.advance(1, next, clock.ms)
+    clock.ms += 2 * tenMinutes
+    assert.deepEqual(allowed(), [a, b, c], 'it still has to sign block 2')
+    for (let height = 2; height <= 2 + blocksSince; height++)
+      sets.advance(height, next, clock.ms + height - 2)
+    clock.ms += tenMinutes - 1
+    assert.deepEqual(allowed(), [a, b, c])
+    clock.ms += 1
+    assert.deepEqual(allowed(), [a, c])
+  }
+})
+
+test('a node that replays the chain drops old validators only while a current peer has their blocks', () => {
+  const { sets, access, allowed } = aNode()
+  sets.prove(50, setOf(1, [0, 0, 1, 1]), 0)
+  access.noteHeight(a, 90)
+  access.noteHeight(c, 48)
+  assert.deepEqual(allowed(), [a, b, c, d])
+  access.noteHeight(c, 49)
+  assert.deepEqual(allowed(), [c, d])
+  access.forget(c)
+  assert.deepEqual(allowed(), [a, b, c, d])
+})
+
+test('a link gives outgoing validators their ten minutes too', () => {
+  const { sets, clock, access, allowed } = aNode()
+  sets.prove(50, setOf(1, [0, 0, 1, 0]), 0)
+  sets.prove(60, setOf(2, [0, 0, 0, 1]), clock.ms)
+  access.noteHeight(d, 70)
+  assert.deepEqual(allowed(), [c, d])
+  clock.ms += tenMinutes
+  assert.deepEqual(allowed(), [d])
+})
+
+test('refused peers are logged once each and at most ten a minute, and the last 16 are kept', () => {
+  const lines: object[] = []
+  const refusals = new Refusals({ info: (line: object) => lines.push(line) })
+  for (let at = 0; at < 100; at++) refusals.note(`peer ${at >> 1}` as PeerId, '192.0.2.1', at)
+  assert.deepEqual([lines.length, refusals.latest.length, refusals.latest[0]?.peer], [10, 16, 'peer 49'])
+  refusals.note('peer 0' as PeerId, '192.0.2.1', 70_000)
+  assert.equal(lines.length, 10)
+  refusals.note('peer 49' as PeerId, '192.0.2.1', 70_000)
+  assert.equal(lines.length, 11)
+})
