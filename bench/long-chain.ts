@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Usage, usageOf } from '../src/bench/processes.ts'
+import { protocolNumber } from '../src/codec/index.ts'
 import { LevelStore } from '../src/storage/index.ts'
 import { defaultCheckpointRule } from '../src/trie/index.ts'
 import { ChainBuilder } from '../test/support/chain-builder.ts'
@@ -30,7 +31,14 @@ const batchMessages = Math.ceil(200_000 / Math.max(200, sizeBytes))
 const folder = mkdtempSync(join(values.folder, 'diseq-long-chain-'))
 try {
   const store = await LevelStore.open(folder)
-  await measure(await ChainBuilder.create({ store, checkpointRule: defaultCheckpointRule, chainId: 'bench' }))
+  await measure(
+    await ChainBuilder.create({
+      store,
+      checkpointRule: defaultCheckpointRule,
+      chainId: 'bench',
+      rules: { protocol: protocolNumber },
+    }),
+  )
   await store.close()
 } finally {
   rmSync(folder, { recursive: true, force: true })

@@ -46,6 +46,7 @@ const statusOfCode = {
   expired: 422,
   'invalid-body': 422,
   'invalid-namespace': 422,
+  'proof-too-large': 422,
   'reserved-namespace-invalid': 422,
   'rate-limited': 429,
   internal: 500,

@@ -348,7 +348,12 @@ export interface ProofPort {
   ): Promise<ProofText>
   /** Proof that the trie has a 32-byte key, or that it does not, after the block at `height` or the latest. `too-old`:
    *  that trie is no longer kept. Undefined: there is no such block. */
-  trieProof(key: Uint8Array, height: Height | undefined): Promise<ProofText | 'too-old'>
+  trieProof(key: Uint8Array, height: Height | undefined): Promise<ProofText | 'too-old' | 'too-large'>
+  /** As `trieProof`, for the tries that have a block of the range. It ends early rather than become too large. */
+  trieRangeProof(
+    key: Uint8Array,
+    range: { readonly from: Height; readonly to?: Height | undefined; readonly height?: Height | undefined },
+  ): Promise<ProofText | 'too-old'>
   /** Headers from 1 on, the last with its finalization. Undefined: block `from` is not final. */
   headers(range: { readonly from: Height; readonly count: number }): Promise<ProofText>
   /** Changes of the validator set in blocks above a height. Undefined: there are none. */

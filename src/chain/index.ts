@@ -7,4 +7,5 @@ export {
   genesisState,
   restoreState,
   restoreWindowBlocks,
+  trieRulesAt,
 } from './state.ts'

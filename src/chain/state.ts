@@ -1,9 +1,9 @@
 // The state of the chain that the next height depends on (protocol §3). Each final block leads from one value to the
 // next. The state is not stored: a restart computes it from the last 16 blocks and the convictions.
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
-import { setOfGenesis } from '../codec/index.ts'
+import { protocolOfForest, setOfGenesis } from '../codec/index.ts'
 import { absenceWindowBlocks, beginsEra, evidenceNamespace, evidenceOfMessage } from '../sequencing/index.ts'
-import { EMPTY_TRIE, type Hasher, stateRootOf, type TrieTop, topOf } from '../trie/index.ts'
+import { EMPTY_TRIE, type Hasher, stateRootOf, type TrieRules, type TrieTop, topOf } from '../trie/index.ts'
 import type {
   BatchId,
   Block,
@@ -106,6 +106,11 @@ export function advance(state: ChainState, step: ChainStep): ChainState {
     convicted,
     ...sets,
   }
+}
+
+/** @param set in force at `height`. */
+export function trieRulesAt(set: ValidatorSet, height: Height): TrieRules {
+  return { beginsEra: beginsEra(set, height), isForest: set.protocol >= protocolOfForest }
 }
 
 /** Validators that a block's messages convict. A sequence has evidence only if it is valid and the first against its

@@ -11,13 +11,13 @@ import {
   type Executed,
   loadChain,
   nativeSchemes,
+  openStateTrie,
   Sets,
-  takeUpTrie,
   verifySignedOf,
 } from '../replica/index.ts'
 import { conflictOf, type VerifySigned } from '../sequencing/index.ts'
 import { type ChainStore, type KeyValueStore, readPieces, type StoredPieces } from '../storage/index.ts'
-import { LocalStateTrie, type StoredTrie } from '../trie/index.ts'
+import type { LocalStateTrie } from '../trie/index.ts'
 import type { Batch, BatchId, Genesis, Height } from '../types/index.ts'
 
 /** Everything needed to check data of one network. */
@@ -29,6 +29,7 @@ export interface Network {
   readonly verifier: FrameVerifier
   readonly verifySigned: VerifySigned
   readonly fewestEraBlocks?: number | undefined
+  readonly fullTrieLeaves?: number | undefined
 }
 
 /** @param sets those of genesis, unless the replay begins later. */
@@ -61,7 +62,7 @@ export class Replay {
     rebuilt: ChainStore
   }): Promise<Replay> {
     const { network, rebuilt } = options
-    const trie = new LocalStateTrie(await takeUpTrie({ store: rebuilt }))
+    const trie = await openStateTrie({ store: rebuilt, fullTrieLeaves: network.fullTrieLeaves })
     const state = await loadChain({ genesis: network.genesis, store: rebuilt, trie })
     return new Replay({ ...options, state, trie })
   }
@@ -98,8 +99,8 @@ export class Replay {
   }
 
   /** Trie of the replayed blocks. */
-  get trie(): StoredTrie {
-    return this.#trie.stored
+  get trie(): LocalStateTrie {
+    return this.#trie
   }
 
   /** Height of the last replayed block. */

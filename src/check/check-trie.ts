@@ -1,7 +1,7 @@
-// Compares the stored pages of the trie with the trie that `diseq check` computed from the blocks.
+// Compares the stored tries with those that `diseq check` computed from the blocks.
 import { sha256 } from '../crypto/native/index.ts'
 import { ChainReader, type KeyValueStore, unlessDamaged } from '../storage/index.ts'
-import { auditTrie, decodeCheckpoint, type StoredTrie, TrieError, TriePages } from '../trie/index.ts'
+import { auditTrie, extentOf, LocalStateTrie, TrieError, type TriePageSource } from '../trie/index.ts'
 import type { Genesis } from '../types/index.ts'
 
 /** A damaged checkpoint is reported by the check of all keys. Here it counts as missing. */
@@ -13,13 +13,13 @@ export async function checkTrie({
 }: {
   stored: KeyValueStore
   genesis: Genesis
-  /** Trie of all blocks that could be replayed. */
-  rebuilt: StoredTrie
+  /** State after all blocks that could be replayed. */
+  rebuilt: LocalStateTrie
   onProblem: (problem: string) => void
 }): Promise<void> {
   const reader = new ChainReader(stored, genesis)
-  const bytes = unlessDamaged(() => reader.readTrieCheckpoint())
-  if (bytes === undefined) return
+  const checkpoint = unlessDamaged(() => reader.readTrieCheckpoint())
+  if (checkpoint === undefined) return
   let isDamaged = false
   const source = {
     get: (id: number) =>
@@ -33,34 +33,34 @@ export async function checkTrie({
       ),
     from: () => [],
   }
-  const pages = new TriePages({ source, hash: sha256 })
-  const checkpoint = decoded(bytes, pages)
-  if (checkpoint === undefined) {
-    onProblem('meta (trie-checkpoint): it cannot be read')
-    return
-  }
-  const { root, height, firstId, nextId } = checkpoint
-  // The replay ended below this height, or is in a later era, so there is nothing to compare with.
-  if (height > rebuilt.height || height < rebuilt.firstHeight) return
-  const problems: string[] = []
-  const ids = auditTrie({
-    stored: { root, pages },
-    rebuilt,
-    height,
-    onProblem: (problem) => problems.push(problem),
-  })
+  const problems = compare(source, checkpoint, rebuilt)
   // Other problems that follow from a damaged page are not reported.
   if (!isDamaged) for (const problem of problems) onProblem(problem)
-  if (isDamaged || problems.length > 0) return
-  for (const id of ids)
-    if (id < firstId || id >= nextId) onProblem(`trie page (number ${id}): it is not one of the checkpoint's`)
 }
 
-function decoded(bytes: Uint8Array, pages: TriePages): ReturnType<typeof decodeCheckpoint> | undefined {
+function compare(source: TriePageSource, checkpoint: Uint8Array, rebuilt: LocalStateTrie): string[] {
+  const problems: string[] = []
+  const onProblem = (problem: string) => problems.push(problem)
   try {
-    return decodeCheckpoint(bytes, pages)
+    const { height, firstId, nextId } = extentOf(checkpoint)
+    const state = new LocalStateTrie({ source, hash: sha256, checkpoint, pastMax: 0 })
+    // The replay ended below this height, so there is nothing to compare with.
+    if (height > rebuilt.height) return []
+    const expected = rebuilt.tries()
+    for (const stored of state.tries()) {
+      const { value: due } = expected.next()
+      // The replay is in a later era.
+      if (due !== undefined && due.first > stored.first) break
+      if (due?.first !== stored.first) return [`trie from block ${stored.first}: the blocks start none there`]
+      const ids = auditTrie({ stored, rebuilt: due, height: stored.closed?.last ?? height, onProblem })
+      if (problems.length > 0) break
+      for (const id of ids)
+        if (id < firstId || id >= nextId)
+          onProblem(`trie page (number ${id}): it is not one of the checkpoint's`)
+    }
   } catch (error) {
-    if (error instanceof TrieError) return undefined
-    throw error
+    if (!(error instanceof TrieError)) throw error
+    onProblem(error.code === 'bad-checkpoint' ? 'meta (trie-checkpoint): it cannot be read' : error.message)
   }
+  return problems
 }

@@ -101,9 +101,11 @@ export async function checkDatabase(options: {
   partMessages?: number
   /** Fewest blocks of an era; by default those of a user's chain. */
   fewestEraBlocks?: number
+  /** Leaves of a full trie; by default those of a user's chain. */
+  fullTrieLeaves?: number
 }): Promise<CheckResult> {
-  const { genesis, fewestEraBlocks, onProgress = () => undefined, ...stores } = options
-  const network = { ...networkOf(genesis), fewestEraBlocks }
+  const { genesis, fewestEraBlocks, fullTrieLeaves, onProgress = () => undefined, ...stores } = options
+  const network = { ...networkOf(genesis), fewestEraBlocks, fullTrieLeaves }
   const found = new Problems()
   let height = 0
   await found.guard(async () => {
@@ -159,10 +161,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
     const kept = await rebuildBase({ network, stored, scratch, partMessages, onProblem })
     if (kept === 'halted') return { height: 0, network }
     const rebuilt = await ChainStore.open({ store: scratch, genesis, partMessages })
-    if (kept !== undefined) {
-      const { fewestEraBlocks } = network
-      network = { ...networkOf(genesis, await Sets.of(genesis, rebuilt)), fewestEraBlocks }
-    }
+    if (kept !== undefined) network = { ...network, ...networkOf(genesis, await Sets.of(genesis, rebuilt)) }
     const total = await lastStoredHeight(stored, network.context)
     const replay = await Replay.of({ network, stored, rebuilt })
     let step = await replay.next()

@@ -27,6 +27,8 @@ import {
   namespacePaths,
   type Paths,
   setsPath,
+  type TrieRange,
+  trieRangePath,
 } from './paths.ts'
 import {
   type BlockJson,
@@ -170,6 +172,12 @@ export class Client {
     return this.#getProof({
       path: `/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`,
     })
+  }
+
+  /** Proof that the blocks from `from` on have the data of a key (hex), or that they do not. Use it where a chain is too
+   *  long for one proof of absence. It may end before `to`. */
+  trieRangeProof(key: string, range: TrieRange): Promise<unknown> {
+    return this.#getProof({ path: trieRangePath(key, range) })
   }
 
   /** Consecutive headers from `from` on, with the finalization of the last. Undefined if block `from` is not final. */

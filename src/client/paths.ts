@@ -53,3 +53,15 @@ const limitMax = 999_999_999_999_999
 function rangeQuery({ from, limit }: Range): string {
   return `from=${from}${limit === undefined ? '' : `&limit=${limitText(limit)}`}`
 }
+
+export interface TrieRange {
+  readonly from: number
+  readonly to?: number | undefined
+  /** Height of the header to prove against; by default the latest. */
+  readonly height?: number | undefined
+}
+
+export function trieRangePath(key: string, { from, to, height }: TrieRange): string {
+  const query = Object.entries({ from, to, height }).filter(([, value]) => value !== undefined)
+  return `/v1/trie/${key}/range-proof?${query.map((pair) => pair.join('=')).join('&')}`
+}

@@ -14,10 +14,13 @@ import { parseStrictJson } from './json-text.ts'
 import {
   batchOverheadBytes,
   deltaMsBounds,
+  eraBlocksBounds,
   maxChainIdBytes,
   maxConfigurableBytes,
   maxSynchronousEntries,
   maxValidators,
+  protocolNumber,
+  protocolOfForest,
 } from './limits.ts'
 import type { Sha256 } from './message.ts'
 import { type Decoded, DecodeError, unwrap } from './reader.ts'
@@ -77,7 +80,9 @@ export function parseGenesis(
     const value = unwrap(parseStrictJson(text))
     const isSynchronous = (value as { faultModel?: unknown } | null)?.faultModel === 'synchronous'
     const names = ['chainId', 'time', 'faultModel', 'limits', 'validators'] as const
-    const fields = objectOf(value, 'genesis', isSynchronous ? [...names, 'deltaMs'] : names)
+    // The synchronous model has no eras.
+    const optional = isSynchronous ? (['protocol'] as const) : (['protocol', 'eraBlocks'] as const)
+    const fields = objectOf(value, 'genesis', isSynchronous ? [...names, 'deltaMs'] : names, optional)
     const validators = readValidators(fields.validators, context.keys)
     const limits = readLimits(fields.limits, isSynchronous)
     const genesis = {
@@ -87,6 +92,7 @@ export function parseGenesis(
       ...(isSynchronous ? { deltaMs: readInteger(fields.deltaMs, 'deltaMs', ...deltaMsBounds) } : {}),
       limits,
       validators,
+      ...readRules(fields),
     }
     return { ok: true, value: withHashes(genesis, context.sha256) }
   } catch (error) {
@@ -97,8 +103,8 @@ export function parseGenesis(
 
 /** The JSON file of a genesis, for people to read and share. */
 export function genesisToJson(genesis: Omit<Genesis, 'hash' | 'validatorsHash'>): string {
-  const { chainId, time, faultModel, deltaMs, limits, validators } = genesis
-  return `${JSON.stringify({ chainId, time, faultModel, deltaMs, limits, validators }, null, 2)}\n`
+  const { chainId, time, faultModel, deltaMs, protocol, eraBlocks, limits, validators } = genesis
+  return `${JSON.stringify({ chainId, time, faultModel, deltaMs, protocol, eraBlocks, limits, validators }, null, 2)}\n`
 }
 
 /** Canonical bytes of genesis. Their SHA-256 is the genesis hash, so blanks in the file do not matter. */
@@ -107,7 +113,10 @@ export function encodeGenesis(genesis: Omit<Genesis, 'hash' | 'validatorsHash'>)
   writer.u8(faultModels.indexOf(genesis.faultModel) + 1)
   if (genesis.deltaMs !== undefined) writer.u32(genesis.deltaMs)
   for (const name of limitNames) writer.u32(genesis.limits[name])
-  return writer.raw(encodeValidators(genesis.validators)).finish()
+  writer.raw(encodeValidators(genesis.validators))
+  if (genesis.protocol !== undefined) writer.u16(genesis.protocol)
+  if (genesis.eraBlocks !== undefined) writer.u32(genesis.eraBlocks)
+  return writer.finish()
 }
 
 /** Canonical bytes of a validator set; their SHA-256 is a header's `validatorsHash`. */
@@ -124,6 +133,20 @@ export function withHashes(genesis: Omit<Genesis, 'hash' | 'validatorsHash'>, sh
   const hash = bytesToHex(sha256(encodeGenesis(genesis))) as Hash
   const validatorsHash = bytesToHex(sha256(encodeValidators(genesis.validators))) as Hash
   return { ...genesis, hash, validatorsHash }
+}
+
+export function newerProtocol(protocol: number): string {
+  return `protocol ${protocol}, and this release knows none after ${protocolNumber}; install the current release`
+}
+
+function readRules(
+  fields: Record<'protocol' | 'eraBlocks', unknown>,
+): Pick<Genesis, 'protocol' | 'eraBlocks'> {
+  if (fields.protocol === undefined && fields.eraBlocks === undefined) return {}
+  const protocol = readInteger(fields.protocol, 'protocol', protocolOfForest, 0xffff)
+  if (protocol > protocolNumber) throw new DecodeError(newerProtocol(protocol))
+  if (fields.eraBlocks === undefined) return { protocol }
+  return { protocol, eraBlocks: readInteger(fields.eraBlocks, 'eraBlocks', ...eraBlocksBounds) }
 }
 
 function readValidators(value: unknown, keys: KeyRules): Validator[] {
@@ -204,11 +227,17 @@ function readInteger(value: unknown, at: string, min: number, max: number): numb
   throw new DecodeError(`${at}: an integer from ${min} to ${max} is needed`)
 }
 
-function objectOf<K extends string>(value: unknown, at: string, names: readonly K[]): Record<K, unknown> {
+function objectOf<K extends string>(
+  value: unknown,
+  at: string,
+  names: readonly K[],
+  optional: readonly K[] = [],
+): Record<K, unknown> {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw new DecodeError(`${at}: an object is needed`)
   for (const name of Object.keys(value)) {
-    if (!(names as readonly string[]).includes(name)) throw new DecodeError(`${at}.${name}: unknown field`)
+    if (!([...names, ...optional] as string[]).includes(name))
+      throw new DecodeError(`${at}.${name}: unknown field`)
   }
   for (const name of names) {
     if (!Object.hasOwn(value, name)) throw new DecodeError(`${at}.${name}: missing`)

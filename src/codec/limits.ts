@@ -53,3 +53,10 @@ export function commitmentEntriesMax(limits: ProtocolLimits, validatorCount: num
 export function commitmentBytesMax(entriesMax: number): number {
   return 21 + commitmentEntryBytes * entriesMax
 }
+
+/** The newest protocol version that this release supports (protocol §3.8, U2). */
+export const protocolNumber = 3
+/** The version that introduced the forest of tries (protocol §5), and the first that a genesis file can name. */
+export const protocolOfForest = 3
+/** Fewest and most blocks of an era (protocol E2). */
+export const eraBlocksBounds = [8_192, 2 ** 31 - 1] as const

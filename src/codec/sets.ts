@@ -11,15 +11,20 @@ import type {
   ValidatorSet,
   VrfPublicKey,
 } from '../types/index.ts'
-import { demandDistinctKeys, encodeValidators, limitNames, peerIdOf, readLimits } from './genesis.ts'
+import {
+  demandDistinctKeys,
+  encodeValidators,
+  limitNames,
+  newerProtocol,
+  peerIdOf,
+  readLimits,
+} from './genesis.ts'
 import { bytesToHex } from './hex.ts'
-import { maxNameBytes, maxRoll, maxValidators } from './limits.ts'
+import { maxNameBytes, maxRoll, maxValidators, protocolNumber } from './limits.ts'
 import type { Sha256 } from './message.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
-/** Number of the newest rules that this release knows (protocol §3.8, U2). */
-export const protocolNumber = 2
 const setLabel = 'diseq/1/set'
 /** Larger than any set: three keys, a power and the longest name for each entry of the roll. */
 export const maxSetBytes = 256 * 1024
@@ -27,9 +32,10 @@ export const maxSetBytes = 256 * 1024
 export const maxSetLinks = 1_000
 
 /** Set 0, which is in force from block 1 on. */
-export function setOfGenesis({ limits, validators, validatorsHash }: Genesis): ValidatorSet {
+export function setOfGenesis(genesis: Genesis): ValidatorSet {
+  const { limits, validators, validatorsHash, protocol = 1, eraBlocks = 0 } = genesis
   const bytes = encodeValidators(validators)
-  const rules = { number: 0, protocol: 1, firstEra: 0, eraBlocks: 0, limits }
+  const rules = { number: 0, protocol, firstEra: eraBlocks === 0 ? 0 : 1 + eraBlocks, eraBlocks, limits }
   return { ...rules, validators, convicted: [], bytes, hash: validatorsHash }
 }
 
@@ -76,10 +82,6 @@ export function decodeAnySet(bytes: Uint8Array, sha256: Sha256): Decoded<Validat
     return { number, firstEra, ...plan, convicted, bytes, hash: bytesToHex(sha256(bytes)) as Hash }
   })
   return decoded.ok || protocol <= protocolNumber ? decoded : { ok: false, reason: newerProtocol(protocol) }
-}
-
-function newerProtocol(protocol: number): string {
-  return `protocol ${protocol}, and this release knows none after ${protocolNumber}; install the current release`
 }
 
 /** Number of the rules that a set or request is for. */

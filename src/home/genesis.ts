@@ -1,7 +1,14 @@
 // Makes a genesis from validators' records, and reads that of a home.
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { defaultDeltaMs, defaultLimits, genesisToJson, parseGenesis, rulesOf } from '../codec/index.ts'
+import {
+  defaultDeltaMs,
+  defaultLimits,
+  genesisToJson,
+  parseGenesis,
+  protocolNumber,
+  rulesOf,
+} from '../codec/index.ts'
 import { isValidPublicKey, isValidVrfKey, sha256 } from '../crypto/native/index.ts'
 import type { FaultModel, Genesis, ProtocolLimits, TimeMs, ValidatorIndex } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
@@ -29,6 +36,8 @@ export function makeGenesis({
   deltaMs,
   time,
   limits = defaultLimits,
+  protocol = protocolNumber,
+  eraBlocks = 0,
 }: {
   chainId: string
   records: readonly RecordFile[]
@@ -37,6 +46,10 @@ export function makeGenesis({
   deltaMs?: number
   time: TimeMs
   limits?: ProtocolLimits
+  /** By default the newest. */
+  protocol?: number
+  /** By default 0: no eras. */
+  eraBlocks?: number
 }): Genesis {
   const validators = records.map(({ text, source }) => ({
     source,
@@ -61,11 +74,15 @@ export function makeGenesis({
       'wrong-genesis',
       `--delta-ms: only the synchronous fault model has a delay, not ${faultModel}`,
     )
+  if (eraBlocks > 0 && isSynchronous)
+    throw new HomeError('wrong-genesis', 'eraBlocks: the synchronous fault model has no eras')
   const text = genesisToJson({
     chainId,
     time,
     faultModel,
     ...(isSynchronous ? { deltaMs: deltaMs ?? defaultDeltaMs } : {}),
+    ...(protocol === 1 ? {} : { protocol }),
+    ...(eraBlocks === 0 ? {} : { eraBlocks }),
     limits,
     validators: validators.map(({ validator }) => validator),
   })

@@ -1,5 +1,5 @@
 // Parameters of the chain that a request changes, as an operator names them.
-import { limitNames, protocolNumber } from '../codec/index.ts'
+import { defaultLimits, limitNames, protocolNumber, protocolOfForest } from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { suggestion } from '../home/spelling.ts'
 import { checkParameters, protocolOfEras } from '../sequencing/index.ts'
@@ -27,28 +27,47 @@ type ParameterName = (typeof parameterNames)[number]
 /** The parameters of `set` with these changes. The bounds of limits are for the caller to check.
  *  @throws HomeError 'contradiction' */
 export function parametersFrom(set: ValidatorSet, wanted: readonly WantedParameter[]): Parameters {
-  const values = valuesOf(set)
-  const named = new Set<ParameterName>()
+  const named = resolveNames(wanted)
+  const { protocol, eraBlocks, ...limits } = { ...valuesOf(set), ...named }
+  // Eras need version 2 or any later one.
+  const needsEras = named.eraBlocks !== undefined && (named.protocol ?? protocolOfEras) === protocolOfEras
+  const changed = {
+    protocol: needsEras ? Math.max(set.protocol, protocolOfEras) : protocol,
+    eraBlocks,
+    limits,
+  }
+  const refusal = checkParameters(changed, set)
+  if (refusal !== undefined) throw contradiction(refusal)
+  if (protocol > protocolNumber)
+    throw contradiction(`protocol: this release knows none after ${protocolNumber}`)
+  return changed
+}
+
+/** The parameters of a new network: the defaults with these changes. Genesis checks the bounds of limits.
+ *  @throws HomeError 'contradiction' */
+export function genesisParameters(wanted: readonly WantedParameter[]): Parameters {
+  const { protocol = protocolNumber, eraBlocks = 0, ...limits } = resolveNames(wanted)
+  if (protocol > protocolNumber || (protocol < protocolOfForest && protocol !== 1))
+    throw contradiction(
+      `protocol: a network starts with version ${protocolNumber}, or with 1 if it has nodes of release 0.1.0`,
+    )
+  if (protocol === 1 && eraBlocks > 0)
+    throw contradiction('eraBlocks: a network of protocol 1 can enable eras only later, by a change request')
+  return { protocol, eraBlocks, limits: { ...defaultLimits, ...limits } }
+}
+
+function resolveNames(wanted: readonly WantedParameter[]): Partial<Record<ParameterName, number>> {
+  const values: Partial<Record<ParameterName, number>> = {}
   for (const { name: given, value } of wanted) {
     const name = parameterNames.find((known) => known.toLowerCase() === given.trim().toLowerCase())
     if (name === undefined)
       throw contradiction(
         `${given}: no such limit${suggestion(given, parameterNames)}; there are ${parameterNames.join(', ')}`,
       )
-    if (named.has(name)) throw contradiction(`${name}: it is set twice`)
-    named.add(name)
+    if (name in values) throw contradiction(`${name}: it is set twice`)
     values[name] = value
   }
-  // Eras need the rules that know them.
-  if (named.has('eraBlocks') && !named.has('protocol'))
-    values.protocol = Math.max(values.protocol, protocolOfEras)
-  const { protocol, eraBlocks, ...limits } = values
-  const changed = { protocol, eraBlocks, limits }
-  const refusal = checkParameters(changed, set)
-  if (refusal !== undefined) throw contradiction(refusal)
-  if (protocol > protocolNumber)
-    throw contradiction(`protocol: this release knows none after ${protocolNumber}`)
-  return changed
+  return values
 }
 
 export function changedParameters(before: Parameters, after: Parameters): ChangedParameter[] {

@@ -6,6 +6,7 @@ export const proofTypes = {
   finality: 'diseq/1/finality-proof',
   namespace: 'diseq/1/namespace-proof',
   trie: 'diseq/1/trie-proof',
+  trieRange: 'diseq/1/trie-range-proof',
   headers: 'diseq/1/header-chain',
   receipt: 'diseq/1/receipt',
   fork: 'diseq/1/fork',
@@ -98,6 +99,11 @@ export interface TrieProofJson extends FinalHeaderJson, CarriesSets {
   readonly proof: MerkleProof | AbsenceProof
 }
 
+/** Proves that a range of blocks has the data of a key, or that it does not. */
+export interface TrieRangeProofJson extends Omit<TrieProofJson, 'type'> {
+  readonly type: typeof proofTypes.trieRange
+}
+
 /** Consecutive headers, of which the last has a finalization. */
 export interface HeaderChainJson extends CarriesSets {
   readonly type: typeof proofTypes.headers
@@ -161,6 +167,7 @@ export type ProofJson =
   | FinalityProofJson
   | NamespaceProofJson
   | TrieProofJson
+  | TrieRangeProofJson
   | HeaderChainJson
   | ReceiptJson
   | ForkJson

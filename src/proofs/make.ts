@@ -22,6 +22,7 @@ import {
   type ReceiptJson,
   type SetChainJson,
   type TrieProofJson,
+  type TrieRangeProofJson,
 } from './formats.ts'
 import { toBase64 } from './json.ts'
 import type { ReceiptBody } from './receipt.ts'
@@ -75,6 +76,10 @@ export function makeTrieProof(
   proof: MerkleProof | AbsenceProof,
 ): TrieProofJson {
   return { type: proofTypes.trie, ...finalHeaderJson(block), key, proof }
+}
+
+export function makeTrieRangeProof(...parts: Parameters<typeof makeTrieProof>): TrieRangeProofJson {
+  return { ...makeTrieProof(...parts), type: proofTypes.trieRange }
 }
 
 /** One block of a namespace proof. */

@@ -1,11 +1,13 @@
-// Proof that the trie has data after a block, or that it has not. `trie/verify.ts` checks the path; this file ties its
+// Proof that the trie has data after a block, or that it has not. `trie/verify.ts` checks the paths; this file ties their
 // root to a final header.
 import { bytesToHex, demandBytes, hexToBytes } from '../codec/index.ts'
+import { eraStart } from '../sequencing/eras.ts'
 import {
   checkAbsence,
   checkInclusion,
   keyOfData,
   type MerkleProof,
+  type ProvenTries,
   readAbsenceProofValue,
   readProofValue,
 } from '../trie/verify.ts'
@@ -15,15 +17,26 @@ import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf, hasField, hexOf } from './json.ts'
 import { demand, type Verdict } from './refusals.ts'
-import type { Trust } from './trust.ts'
+import { setAt, type Trust } from './trust.ts'
 
 export interface ProvenKey {
   readonly kind: 'trie'
   readonly key: Hash
-  /** Data under the key; undefined if the key is absent. */
+  /** Data under the key; undefined if the key is absent from the whole chain or, with eras, from the header's era. */
   readonly data: Uint8Array<ArrayBuffer> | undefined
   /** Its header's `stateRoot` is the trie's after block `stateHeight`, which may be an earlier block. Absence then says
    *  nothing about the blocks in between. */
+  readonly block: FinalBlockHeader
+}
+
+/** A kind of its own, so that no program mistakes absence from some blocks for absence from all. */
+export interface ProvenKeyInRange {
+  readonly kind: 'trieRange'
+  readonly key: Hash
+  /** Data under the key, which one of the blocks `from` to `to` has; undefined if none of them has it. */
+  readonly data: Uint8Array<ArrayBuffer> | undefined
+  readonly from: Height
+  readonly to: Height
   readonly block: FinalBlockHeader
 }
 
@@ -53,9 +66,53 @@ export function verifyTrie({
   })
 }
 
+/** Whether `proof` (text or parsed) shows that a range of blocks has the data of a key, or that it does not. If given,
+ *  it has to be `key` (hex). Absence has to cover the blocks `from` and `to`; inclusion has to overlap their range. */
+export function verifyTrieRange({
+  trust,
+  proof,
+  key,
+  from,
+  to,
+}: {
+  readonly trust: Trust
+  readonly proof: unknown
+  readonly key?: string
+  readonly from?: Height | undefined
+  readonly to?: Height | undefined
+}): Verdict<ProvenKeyInRange> {
+  return verdictOn(trust, proof, (known, value) => {
+    const proven = readTrieRangeProof(known, value)
+    demand(key === undefined || key === proven.key, 'other-key', proven.key)
+    const covers = (height: Height | undefined) =>
+      height === undefined || (proven.from <= height && height <= proven.to)
+    const overlaps = proven.from <= (to ?? proven.from) && (from ?? proven.to) <= proven.to
+    const fits = proven.data === undefined ? covers(from) && covers(to) : overlaps
+    demand(fits, 'other-range', `blocks ${proven.from} to ${proven.to}`)
+    return proven
+  })
+}
+
 export function readTrieProof(trust: Trust, value: unknown): ProvenKey {
+  const { key, data, block } = readKeyProof(trust, value, 'trie')
+  return { kind: 'trie', key, data, block }
+}
+
+export function readTrieRangeProof(trust: Trust, value: unknown): ProvenKeyInRange {
+  const { tries, ...proven } = readKeyProof(trust, value, 'trieRange')
+  const { height, stateHeight } = proven.block.header
+  const set = setAt(trust, height)?.set
+  const from = tries?.first ?? (set && eraStart(set, stateHeight)) ?? 1
+  return { kind: 'trieRange', ...proven, from, to: tries?.last || stateHeight }
+}
+
+function readKeyProof(
+  trust: Trust,
+  value: unknown,
+  kind: 'trie' | 'trieRange',
+): Omit<ProvenKey, 'kind'> & { readonly tries: ProvenTries | undefined } {
   const fields = fieldsOf(value, ['type', 'header', 'finalization', 'key', 'proof'], 'the trie proof')
-  demand(fields.type === proofTypes.trie, 'other-type')
+  demand(fields.type === proofTypes[kind], 'other-type')
   const key = hexOf<Hash>(fields.key, 32, 'key')
   const proven = readHeader(trust, fields.header)
   const final = () => finalised(trust, proven, fields.finalization)
@@ -63,9 +120,9 @@ export function readTrieProof(trust: Trust, value: unknown): ProvenKey {
   if (hasField(fields.proof, 'absent')) {
     const reading = readAbsenceProofValue(fields.proof)
     demand(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
-    const verdict = checkAbsence({ ...walk, proof: reading.proof })
+    const verdict = checkAbsence({ ...walk, proof: reading.proof, isPartial: kind === 'trieRange' })
     demand(verdict.ok, 'not-absent', verdict.ok ? undefined : verdict.reason)
-    return { kind: 'trie', key, data: undefined, block: final() }
+    return { key, data: undefined, block: final(), tries: verdict.tries }
   }
   const reading = readProofValue(fields.proof)
   demand(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
@@ -73,7 +130,7 @@ export function readTrieProof(trust: Trust, value: unknown): ProvenKey {
   demand(data !== undefined, 'not-in-trie', 'its last node is no leaf with data')
   const verdict = checkInclusion({ ...walk, data, proof: reading.proof })
   demand(verdict.ok, 'not-in-trie', verdict.ok ? undefined : verdict.reason)
-  return { kind: 'trie', key, data, block: final() }
+  return { key, data, block: final(), tries: verdict.tries }
 }
 
 /** Data that the proof claims to be under the key. The check of the path decides whether it is. */

@@ -11,7 +11,7 @@ import { type ProvenNamespace, readNamespaceProof } from './namespace.ts'
 import { type ProvenReceipt, readReceipt } from './receipt.ts'
 import { demand, ProofRefused, type Verdict } from './refusals.ts'
 import { type ProvenSets, readSetChain } from './sets.ts'
-import { type ProvenKey, readTrieProof } from './trie.ts'
+import { type ProvenKey, type ProvenKeyInRange, readTrieProof, readTrieRangeProof } from './trie.ts'
 import type { Trust } from './trust.ts'
 
 /** Result of a proof, by its type. */
@@ -19,6 +19,7 @@ export type Proven =
   | ProvenMessage
   | ProvenNamespace
   | ProvenKey
+  | ProvenKeyInRange
   | ProvenHeaders
   | ProvenReceipt
   | ProvenFork
@@ -29,6 +30,7 @@ const readers: { readonly [kind in ProofKind]: (trust: Trust, value: unknown) =>
   finality: readFinalityProof,
   namespace: readNamespaceProof,
   trie: readTrieProof,
+  trieRange: readTrieRangeProof,
   headers: readHeaderChain,
   receipt: readReceipt,
   fork: readFork,

@@ -1,7 +1,7 @@
 // One node without sockets: the process of a node and the simulator both run it.
 export { ChainHead, type FinalEvent } from './blocks/chain-head.ts'
 export { BlockExecution, type Executed } from './blocks/execution.ts'
-export { openStateTrie, openTrie, type TrieSettings, takeUpTrie } from './blocks/open-trie.ts'
+export { openStateTrie, openTrie, prepareTrie } from './blocks/open-trie.ts'
 export { isUnsigned } from './blocks/unsigned.ts'
 export { Joining, type JoiningOptions } from './history/joining.ts'
 export { Pruning } from './history/pruning.ts'

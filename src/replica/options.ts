@@ -1,8 +1,8 @@
 // Everything that a replica needs to run: its settings, and its disk, keys, network and clock.
 import type { ChainStore } from '../storage/index.ts'
+import type { StateTrie, TrieSettings } from '../trie/index.ts'
 import type { SyncPorts } from '../sync/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
-import type { openStateTrie, TrieSettings } from './blocks/open-trie.ts'
 import type { OldBlocks } from './peers/old-blocks.ts'
 import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
 import type { Sets } from './sets.ts'
@@ -33,7 +33,10 @@ export interface ReplicaOptions {
   /** Only the simulator sets them: small ones, so that short runs have checkpoints too. */
   readonly trieSettings?: TrieSettings
   /** By default the trie runs in this thread. */
-  readonly openTrie?: typeof openStateTrie
+  readonly openTrie?: (
+    options: TrieSettings & { readonly store: ChainStore },
+    onMissing?: () => void,
+  ) => Promise<StateTrie>
   readonly keys: Keys
   /** Undefined if the node only follows and signs nothing. */
   readonly signing: AnySigning | undefined

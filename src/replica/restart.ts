@@ -1,11 +1,16 @@
 // Restores a node's state at its start (protocol D2): the chain's state from the last blocks, the current height from
 // its saved frames and the signing record, and the pool.
-import { type ChainState, genesisState, restoreState, restoreWindowBlocks } from '../chain/index.ts'
+import {
+  type ChainState,
+  genesisState,
+  restoreState,
+  restoreWindowBlocks,
+  trieRulesAt,
+} from '../chain/index.ts'
 import { decodingLimits, predecessorsOf } from '../codec/index.ts'
 import type { RestoredHeight } from '../consensus/index.ts'
 import { beaconOf, sha256 } from '../crypto/native/index.ts'
 import { assert, mark } from '../quorum/index.ts'
-import { beginsEra, noEras } from '../sequencing/index.ts'
 import {
   type ChainStore,
   corrupted,
@@ -28,7 +33,7 @@ import type { BatchesInHand } from './blocks/batches-in-hand.ts'
 import type { PoolAdmission } from './pool/pool-admission.ts'
 import type { Renewal } from './pool/renewal.ts'
 import { type Keys, trusted, type Verifier } from './ports.ts'
-import { Sets } from './sets.ts'
+import { Sets, storedRules } from './sets.ts'
 import { nativeSchemes, type Schemes } from './signature-schemes.ts'
 import { statementOf } from './voting/own-statements.ts'
 import type { AnySigning } from './voting/signing.ts'
@@ -43,7 +48,7 @@ export async function loadChain(options: {
 }): Promise<ChainState> {
   const { genesis, store, trie, schemes = nativeSchemes } = options
   const { height } = store.tip
-  await catchUpTrie(store, trie)
+  await catchUpTrie(genesis, store, trie)
   if (height === 0) return genesisState(genesis, sha256)
   const blocks = []
   for (let at = Math.max(1, height - restoreWindowBlocks + 1); at <= height; at++) {
@@ -74,18 +79,17 @@ export async function loadChain(options: {
 
 /** Inserts the messages of blocks since the checkpoint into the trie, and compares each root with its header. A
  *  difference means a damaged database: LevelDB silently drops damaged records of its log, also from its middle. */
-async function catchUpTrie(store: ChainStore, trie: StateTrie): Promise<void> {
+async function catchUpTrie(genesis: Genesis, store: ChainStore, trie: StateTrie): Promise<void> {
   const { tip } = store
   if (trie.height > tip.height)
     throw corrupted('trie', `it is of block ${trie.height}, and the last one is ${tip.height}`)
-  // Once a set has eras, all later ones have the same.
-  const eras = (await store.readSets()).at(-1)?.set ?? noEras
+  const rulesAt = await storedRules(genesis, store)
   for (let height = trie.height + 1; height <= tip.height; height++) {
     const [messages, block] = [await store.readMessages(height), await store.readHeader(height)]
     if (messages === undefined || block === undefined)
       throw corrupted(`block ${height}`, `it is missing, and the last one is ${tip.height}`)
     const data = messages.map(({ message }) => message.data)
-    const executed = await trie.execute(height - 1, data, beginsEra(eras, height))
+    const executed = await trie.execute(height - 1, data, trieRulesAt(rulesAt(height).set, height))
     if (executed?.stateRoot !== block.header.stateRoot)
       throw corrupted(`block ${height}`, "its messages give another trie than its header's")
     const writes = await trie.append(executed)

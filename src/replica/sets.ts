@@ -307,8 +307,9 @@ export async function storedRules(
   store: Pick<ChainStore, 'readSets'>,
 ): Promise<(height: Height) => SetRules> {
   const stored = await store.readSets()
+  const first = setOfGenesis(genesis)
   return (height) => {
-    const set = stored.findLast(({ from }) => from <= height)?.set ?? setOfGenesis(genesis)
+    const set = stored.findLast(({ from }) => from <= height)?.set ?? first
     return rulesOfSet(set, genesis.faultModel)
   }
 }

@@ -1,12 +1,10 @@
 // Parameters of a chain that a request may change, and how (protocol §3.8, U1 and U2).
-import { limitNames } from '../codec/index.ts'
+import { eraBlocksBounds, limitNames } from '../codec/index.ts'
 import type { SetPlan, ValidatorSet } from '../types/index.ts'
 
 /** The rules that know eras. */
 export const protocolOfEras = 2
-/** Fewest blocks of an era. */
-const shortestEra = 8_192
-const longestEra = 2 ** 31 - 1
+const [shortestEra, longestEra] = eraBlocksBounds
 
 type Parameters = Omit<SetPlan, 'validators'>
 
@@ -16,7 +14,7 @@ type Parameters = Omit<SetPlan, 'validators'>
 export function checkParameters(
   wanted: Parameters,
   set: Pick<ValidatorSet, keyof Parameters>,
-  fewestBlocks = shortestEra,
+  fewestBlocks: number = shortestEra,
 ): string | undefined {
   const { protocol, limits } = wanted
   if (protocol < set.protocol)

@@ -86,6 +86,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const firstLimits = hasChanges ? { ...limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 } : limits
   const rising = Random.stream(seed, 'limits')
   const upgrade = Random.stream(seed, 'upgrade')
+  const genesisRules = genesisRulesOf(Random.stream(seed, 'genesis'), hasChanges)
   const setWishes = hasChanges
     ? setWishesOf({
         ...{ random: changing, nodes: nodes + newcomers, healMs, faultModel, frail: frail.chosen },
@@ -93,15 +94,12 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
         protocol: {
           newest: newestProtocol,
           atMs: upgrade.between(0, Math.ceil(healMs / 2)),
-          eraBlocks: upgrade.chance(0.7) ? upgrade.pick([4, 7, 12]) : undefined,
+          eraBlocks: genesisRules?.eraBlocks ?? (upgrade.chance(0.7) ? upgrade.pick(eraLengths) : undefined),
         },
       })
     : []
-  const lateUpgrades = setWishes.some(({ protocol }) => protocol !== undefined)
-    ? [...Array(nodes + newcomers).keys()].flatMap((node) =>
-        upgrade.chance(0.3) ? [{ node, atMs: upgrade.between(0, healMs) }] : [],
-      )
-    : []
+  const upgrades = genesisRules === undefined && setWishes.some(({ protocol }) => protocol !== undefined)
+  const lateUpgrades = upgrades ? lateUpgradesOf(upgrade, nodes + newcomers, healMs) : []
   const messages = Random.stream(seed, 'messages')
   const submissions = submissionsOf(messages, { nodes, healMs })
   // Only a promise of an honest node can be checked.
@@ -114,6 +112,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     powers,
     faultModel,
     limits: firstLimits,
+    genesisRules,
     newcomers,
     setWishes,
     lateUpgrades,
@@ -153,6 +152,25 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     // Grows with the run, because all messages have to fit blocks that may be small.
     settleMs: 240_000 * longer,
   }
+}
+
+const eraLengths = [4, 7, 12]
+
+/** Half of the chains start with the newest protocol, some of them with eras. */
+function genesisRulesOf(random: Random, mayHaveEras: boolean): Scenario['genesisRules'] {
+  if (random.chance(0.5)) return undefined
+  const eras = mayHaveEras && random.chance(0.25) ? { eraBlocks: random.pick(eraLengths) } : {}
+  return { protocol: newestProtocol, ...eras }
+}
+
+function lateUpgradesOf(
+  random: Random,
+  nodes: number,
+  healMs: number,
+): NonNullable<Scenario['lateUpgrades']> {
+  return [...Array(nodes).keys()].flatMap((node) =>
+    random.chance(0.3) ? [{ node, atMs: random.between(0, healMs) }] : [],
+  )
 }
 
 function powersOf(random: Random, count: number): number[] {

@@ -22,7 +22,7 @@ export function nodeOfPeerId(peerId: PeerId): number {
 const startMs: TimeMs = 1_000_000_000
 
 export function genesisOf(
-  scenario: Pick<Scenario, 'seed' | 'powers' | 'faultModel' | 'deltaMs' | 'limits'>,
+  scenario: Pick<Scenario, 'seed' | 'powers' | 'faultModel' | 'deltaMs' | 'limits' | 'genesisRules'>,
 ): Genesis {
   const { powers, faultModel, deltaMs, limits } = scenario
   const validators = powers.map((power, index) => {
@@ -31,5 +31,8 @@ export function genesisOf(
   })
   const timing = deltaMs === undefined ? {} : { deltaMs }
   const chainId = `sim-${scenario.seed}`
-  return withHashes({ chainId, time: startMs, faultModel, ...timing, limits, validators }, sha256)
+  return withHashes(
+    { chainId, time: startMs, faultModel, ...timing, limits, validators, ...scenario.genesisRules },
+    sha256,
+  )
 }

@@ -1,5 +1,6 @@
 // A simulated node: the machine with disk, record and clock, and the process that runs on it. It starts, crashes
 // anywhere, and starts again from the data on its disk.
+import { protocolNumber } from '../codec/index.ts'
 import type { RequestName } from '../codec/index.ts'
 import { signingInput } from '../crypto/native/index.ts'
 import type { AnySigning, Replica, Submission } from '../replica/index.ts'
@@ -39,7 +40,7 @@ interface NodeOptions {
 }
 
 /** Rules that the releases of a run know, but for late upgrades. */
-export const newestProtocol = 2
+export const newestProtocol = protocolNumber
 
 export class SimulatedNode implements Machine {
   readonly number: number

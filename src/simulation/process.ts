@@ -7,6 +7,7 @@ import type { AnySigning, FinalEvent } from '../replica/index.ts'
 import {
   openStateTrie,
   Replica,
+  type ReplicaOptions,
   type ReplicaSettings,
   Sets,
   SharedSigning,
@@ -101,6 +102,7 @@ interface ProcessOptions {
 /** So small that a run of a few dozen blocks begins, interrupts, completes and resumes checkpoints, and drops pages
  *  from memory. */
 const trieSettings = {
+  fullTrieLeaves: 8,
   cachedBytesMax: 30_000,
   rule: { dirtyBytesMax: 20_000, leavesMax: 40, blocksMax: 6, pieceBytes: 3_000, slackBytes: 5_000 },
 }
@@ -227,7 +229,7 @@ export class SimulatedProcess {
     })
   }
 
-  readonly #openLateTrie: typeof openStateTrie = async (...given) => {
+  readonly #openLateTrie: NonNullable<ReplicaOptions['openTrie']> = async (...given) => {
     const { common, trieRandom } = this.#options
     const { scheduler } = common
     return new LateTrie(await openStateTrie(...given), {

@@ -1,6 +1,6 @@
 // The description of a run: plain data that a seed decides, so that it can be printed, reduced and run again.
 import type { ReplicaSettings } from '../replica/index.ts'
-import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
+import type { FaultModel, Genesis, Message, ProtocolLimits } from '../types/index.ts'
 import type { Distance } from './world/weather.ts'
 
 /** Names of lies; each is a file of byzantine/. */
@@ -126,6 +126,8 @@ export interface Scenario {
   /** Frames may take longer than D. Forks are possible then, and have to convict. */
   readonly isOverdue?: boolean
   readonly limits: ProtocolLimits
+  /** Absent for a chain that starts with protocol 1. */
+  readonly genesisRules?: Pick<Genesis, 'protocol' | 'eraBlocks'> | undefined
   readonly settings: ReplicaSettings
   readonly hasRealCrypto: boolean
   /** Every trie answers at once. Otherwise the seed gives half of the processes one that answers late, like a thread. */

@@ -10,6 +10,7 @@ import {
   decodingLimits,
   encodeHeaderWithIds,
   type FrameContext,
+  setOfGenesis,
 } from '../codec/index.ts'
 import { sha256, sha256Hex } from '../crypto/native/index.ts'
 import type { LeafReference, TriePageSource } from '../trie/ports.ts'
@@ -26,6 +27,7 @@ import type {
   SequencedMessage,
   SetLink,
   ValidatorIndex,
+  ValidatorSet,
 } from '../types/index.ts'
 import {
   batchCountOf,
@@ -69,6 +71,8 @@ export interface CertifiedBlock {
 export class ChainReader {
   /** The trie's pages (src/trie/ports.ts). */
   readonly triePages: TriePageSource
+  /** The validator set before all those of `readSets`. */
+  readonly genesisSet: ValidatorSet
   protected readonly store: CheckedStore
   protected readonly context: FrameContext
   /** Height of the first whole block: 1, unless the node joined at an era or prunes old blocks. */
@@ -82,6 +86,7 @@ export class ChainReader {
     this.store = checked(store)
     this.context = { ...decodingLimits(genesis), sha256, sha256Hex }
     this.triePages = store.pages
+    this.genesisSet = setOfGenesis(genesis)
     this.firstHeight = readFirstHeight(store)
   }
 

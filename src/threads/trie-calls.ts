@@ -1,24 +1,24 @@
 // Calls and answers between the main thread (trie-thread.ts) and the trie's thread (trie-worker.ts).
 import type { StorageCode } from '../storage/errors.ts'
 import type {
-  CheckpointRule,
   ExecutedTrie,
   NewCheckpoint,
   PagePiece,
+  SearchResult,
+  SearchScope,
   TrieFailure,
-  TriePath,
+  TrieRules,
+  TrieSettings,
   TrieTop,
 } from '../trie/index.ts'
 
-/** Data that the thread starts with, taken from the store after `takeUpTrie` prepared it. */
-export interface TrieThreadData {
+/** Data that the thread starts with, taken from the store after `prepareTrie` prepared it. */
+export interface TrieThreadData extends TrieSettings {
   readonly role: typeof trieThreadRole
   /** Directory of the files of pages. */
   readonly directory: string
   readonly checkpoint: Uint8Array | undefined
   readonly pastMax: number
-  readonly cachedBytesMax: number | undefined
-  readonly rule: CheckpointRule | undefined
 }
 
 /** Marks a thread that runs trie-worker.ts, so that the file knows its role. */
@@ -40,11 +40,11 @@ export interface Appended {
 
 /** All calls by name, with their arguments and results. */
 export interface TrieCalls {
-  execute(base: number, data: PackedData, isAnew: boolean): ExecutedTrie | undefined
+  execute(base: number, data: PackedData, rules: TrieRules): ExecutedTrie | undefined
   append(executed: ExecutedTrie): Appended | undefined
   /** The next piece of the last `append`; undefined after the last. */
   nextPiece(): PagePiece | undefined
-  path(key: Uint8Array, height: number): TriePath | undefined
+  search(key: Uint8Array, height: number, scope: SearchScope): SearchResult | undefined
 }
 
 export type CallName = keyof TrieCalls

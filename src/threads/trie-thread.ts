@@ -5,15 +5,18 @@
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Transferable, Worker } from 'node:worker_threads'
-import { openStateTrie, type TrieSettings, takeUpTrie } from '../replica/index.ts'
+import { openStateTrie, prepareTrie } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
 import { type ChainStore, provableRoots, StorageError } from '../storage/index.ts'
 import {
   type ExecutedTrie,
   type PagePiece,
+  type SearchResult,
+  type SearchScope,
   type StateTrie,
   TrieError,
-  type TriePath,
+  type TrieRules,
+  type TrieSettings,
   type TrieTop,
   type TrieWrites,
 } from '../trie/index.ts'
@@ -53,7 +56,7 @@ export function wantsTrieThread(trieThread: 'auto' | 'always' | 'never', cores: 
 }
 
 /** Opens the trie on a thread of its own, or in this thread if none can be started. `onMissing` is that of
- *  `takeUpTrie`. */
+ *  `prepareTrie`. */
 export async function openTrieThread(
   { log, ...options }: TrieThreadOptions & { readonly log: Pick<Log, 'warn'> },
   onMissing?: () => void,
@@ -100,14 +103,22 @@ export class TrieThread implements StateTrie {
     worker.on('exit', () => this.#fail(new Error('it ended')))
   }
 
-  /** Opens the trie of a store whose pages are files in `directory`, as `takeUpTrie` leaves it.
+  /** Opens the trie of a store whose pages are files in `directory`, as `prepareTrie` leaves it.
    *  @param onMissing as there.
-   *  Rejects if no thread can be started, and with the errors of `takeUpTrie`. */
+   *  Rejects if no thread can be started, and with the errors of `prepareTrie`. */
   static async open(
-    { store, directory, cachedBytesMax, rule, onFailed, file = workerFile() }: TrieThreadOptions,
+    {
+      store,
+      directory,
+      cachedBytesMax,
+      rule,
+      fullTrieLeaves,
+      onFailed,
+      file = workerFile(),
+    }: TrieThreadOptions,
     onMissing?: () => void,
   ): Promise<TrieThread> {
-    await takeUpTrie({ store }, onMissing)
+    await prepareTrie(store, onMissing)
     const checkpoint = store.readTrieCheckpoint()
     const data: TrieThreadData = {
       role: trieThreadRole,
@@ -116,6 +127,7 @@ export class TrieThread implements StateTrie {
       pastMax: provableRoots,
       cachedBytesMax,
       rule,
+      fullTrieLeaves,
     }
     const worker = new Worker(file, { name: 'trie', workerData: data, resourceLimits })
     // The thread keeps the process alive until `close`: during a start or a stop nothing else may.
@@ -130,9 +142,13 @@ export class TrieThread implements StateTrie {
     return this.#top
   }
 
-  execute(base: number, data: readonly Uint8Array[], isAnew = false): Promise<ExecutedTrie | undefined> {
+  execute(
+    base: number,
+    data: readonly Uint8Array[],
+    rules: TrieRules = {},
+  ): Promise<ExecutedTrie | undefined> {
     const packed = pack(data)
-    return this.#call('execute', [base, packed, isAnew], [packed.bytes.buffer, packed.ends.buffer])
+    return this.#call('execute', [base, packed, rules], [packed.bytes.buffer, packed.ends.buffer])
   }
 
   async append(executed: ExecutedTrie): Promise<TrieWrites | undefined> {
@@ -143,12 +159,12 @@ export class TrieThread implements StateTrie {
     return { pages: this.#piecesOf(appended), checkpoint: appended.checkpoint }
   }
 
-  async path(key: Uint8Array, height: number): Promise<TriePath | undefined> {
+  async search(key: Uint8Array, height: number, scope: SearchScope): Promise<SearchResult | undefined> {
     if (this.#pathsUnderWay >= pathsMax)
       await new Promise<void>((resolve) => this.#pathsWaiting.push(resolve))
     this.#pathsUnderWay += 1
     try {
-      return await this.#call('path', [Uint8Array.from(key), height])
+      return await this.#call('search', [Uint8Array.from(key), height, scope])
     } finally {
       this.#pathsUnderWay -= 1
       this.#pathsWaiting.shift()?.()

@@ -4,7 +4,7 @@ import { type MessagePort, parentPort, type Transferable, workerData } from 'nod
 import { sha256 } from '../crypto/native/hash.ts'
 import { StorageError } from '../storage/errors.ts'
 import { PageFileReader } from '../storage/pages/page-reader.ts'
-import { LocalStateTrie, openStoredTrie, type PagePiece, TrieError } from '../trie/index.ts'
+import { LocalStateTrie, type PagePiece, TrieError } from '../trie/index.ts'
 import {
   type Answer,
   type Call,
@@ -19,10 +19,7 @@ import {
 
 function serve(port: MessagePort, data: TrieThreadData): void {
   const reader = new PageFileReader(data.directory)
-  const { checkpoint, pastMax, cachedBytesMax, rule } = data
-  const trie = new LocalStateTrie(
-    openStoredTrie({ source: reader, hash: sha256, checkpoint, pastMax, cachedBytesMax, rule }),
-  )
+  const trie = new LocalStateTrie({ ...data, source: reader, hash: sha256 })
   let pieces: Iterator<PagePiece> = [].values()
   /** Files before this page are released when their write is complete. */
   let releasable = 0
@@ -33,7 +30,7 @@ function serve(port: MessagePort, data: TrieThreadData): void {
   // No call waits for anything, so each is finished before the next arrives.
   const calls: { [K in CallName]: (...args: Parameters<TrieCalls[K]>) => Promise<ReturnType<TrieCalls[K]>> } =
     {
-      execute: (base, packed, isAnew) => trie.execute(base, unpack(packed), isAnew),
+      execute: (base, packed, rules) => trie.execute(base, unpack(packed), rules),
       append: async (executed) => {
         // The files now have the pages of the last append, and the released ones are gone.
         reader.release(releasable)
@@ -44,7 +41,7 @@ function serve(port: MessagePort, data: TrieThreadData): void {
         return { top: trie.top, checkpoint: writes.checkpoint, piece: nextPiece() }
       },
       nextPiece: async () => nextPiece(),
-      path: (key, height) => trie.path(key, height),
+      search: (key, height, scope) => trie.search(key, height, scope),
     }
   const answer = (reply: Answer, transferred: readonly Transferable[] = []) =>
     port.postMessage(reply, [...transferred])

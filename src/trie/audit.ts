@@ -4,6 +4,8 @@
 import { entryOf, PageBuilder, sideOf } from './building.ts'
 import { equalBytes, HASH_BYTES } from './encoding.ts'
 import { TrieError } from './errors.ts'
+import { type ClosedTrie, passesFilter } from './forest-log.ts'
+import type { PagedTrie } from './leaves.ts'
 import type { Entry, Page } from './page.ts'
 import { PAGE_ENTRIES_MAX } from './page-layout.ts'
 import type { TriePages } from './pages.ts'
@@ -27,8 +29,8 @@ export function auditTrie({
   height,
   onProblem,
 }: {
-  readonly stored: { readonly root: TrieRoot; readonly pages: TriePages }
-  readonly rebuilt: { readonly root: TrieRoot; readonly pages: TriePages }
+  readonly stored: PagedTrie & { readonly closed?: ClosedTrie }
+  readonly rebuilt: PagedTrie
   readonly height: number
   readonly onProblem: (problem: string) => void
 }): Set<number> {
@@ -49,6 +51,10 @@ export function auditTrie({
       if (!isSame(next.value, due)) {
         report(`a leaf is another than message ${due.index} of block ${due.height} made`)
         break
+      }
+      if (stored.closed !== undefined && !passesFilter(stored.closed, due.key, stored.pages)) {
+        report(`its key filter lacks message ${due.index} of block ${due.height}`)
+        return ids
       }
     }
     if (found.next().done !== true) report('it has leaves that no message made')

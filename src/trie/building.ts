@@ -20,7 +20,7 @@ import type { TrieSide } from './root.ts'
 import type { SlabRow } from './slab.ts'
 
 export class PageBuilder {
-  readonly #pages: TriePages
+  readonly pages: TriePages
   readonly #row: SlabRow
   /** Branches to hash in round 1, 2, … */
   readonly #rounds: Round[] = []
@@ -44,7 +44,7 @@ export class PageBuilder {
   #nodeLevel = 0
 
   constructor(pages: TriePages) {
-    this.#pages = pages
+    this.pages = pages
     this.#row = pages.newRow()
   }
 
@@ -97,7 +97,7 @@ export class PageBuilder {
   /** Hashes all new branches. Call it after the last page, and earlier if many branches wait. */
   hash(): void {
     for (const round of this.#rounds) {
-      if (round.count > 0) this.#pages.hashBranches(round)
+      if (round.count > 0) this.pages.hashBranches(round)
       round.clear()
     }
     const { count, leftIn, leftAt, outIn, outAt } = this.#copies

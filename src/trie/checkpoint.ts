@@ -34,6 +34,11 @@ export const GENESIS: Checkpoint = {
   firstHeight: 0,
 }
 
+/** Checkpoint of an empty trie that starts after block `height`, at page `nextId`. */
+export function emptyCheckpoint(height: number, nextId: number): Checkpoint {
+  return { ...GENESIS, height, firstHeight: height + 1, firstId: nextId, nextId }
+}
+
 // Height, first page number, next page number, bytes of its pages: u64 each · sides u8 (1 left, 2 right, 3 both) · each
 // side as an entry of a page · root 32 · first height u64, only if it is not 0.
 const SIDES_AT = 32
@@ -47,8 +52,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   const rootAt = SIDES_AT + 1 + sides.length * ENTRY_BYTES
   const bytes = new Uint8Array(rootAt + HASH_BYTES + (firstHeight === 0 ? 0 : FIRST_HEIGHT_BYTES))
   const view = new DataView(bytes.buffer)
-  for (const [at, value] of [height, firstId, nextId, storedBytes].entries())
-    view.setBigUint64(8 * at, BigInt(value))
+  writeNumbers(bytes, [height, firstId, nextId, storedBytes])
   bytes[SIDES_AT] = (root.left === null ? 0 : HAS_LEFT) | (root.right === null ? 0 : HAS_RIGHT)
   for (const [at, side] of sides.entries()) packEntry(bytes, SIDES_AT + 1 + at * ENTRY_BYTES, entryOf(side))
   bytes.set(root.hash ?? new Uint8Array(HASH_BYTES), rootAt)
@@ -65,16 +69,55 @@ export function decodeCheckpoint(bytes: Uint8Array, pages: TriePages): Checkpoin
   const restBytes = bytes.length - rootAt - HASH_BYTES
   if (flags > 3 || (restBytes !== 0 && restBytes !== FIRST_HEIGHT_BYTES)) throw bad
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const number = (at: number) => Number(view.getBigUint64(8 * at))
   const sides = Array.from({ length: count }, (_, at) => decodeSide(bytes, SIDES_AT + 1 + at * ENTRY_BYTES))
   const left = (flags & HAS_LEFT) === 0 ? null : (sides.shift() ?? null)
   const right = sides.shift() ?? null
   const root = count === 0 ? EMPTY_TRIE : rootOf(left, right, pages)
   if (!equalBytes(root.hash ?? new Uint8Array(HASH_BYTES), bytes.subarray(rootAt, rootAt + HASH_BYTES)))
     throw bad
-  const [height, firstId, nextId, storedBytes] = [number(0), number(1), number(2), number(3)]
   const firstHeight = restBytes === 0 ? 0 : Number(view.getBigUint64(rootAt + HASH_BYTES))
-  return { root, height, firstId, nextId, storedBytes, firstHeight }
+  return { root, ...extentOf(bytes), storedBytes: numberAt(bytes, 3), firstHeight }
+}
+
+/** Checkpoint of a state with closed tries (forest-log.ts). */
+export interface ForestCheckpoint extends Pick<Checkpoint, 'height' | 'firstId' | 'nextId'> {
+  readonly descriptorId: number
+  /** Root hash of the open trie. */
+  readonly openHash: Uint8Array
+}
+
+// Height, first page number, next page number, newest descriptor: u64 each · 4, in place of the sides · open hash 32.
+const IS_FOREST = 4
+
+export function encodeForestCheckpoint(checkpoint: ForestCheckpoint): Uint8Array {
+  const { height, firstId, nextId, descriptorId, openHash } = checkpoint
+  const bytes = new Uint8Array(SIDES_AT + 1 + HASH_BYTES)
+  writeNumbers(bytes, [height, firstId, nextId, descriptorId])
+  bytes[SIDES_AT] = IS_FOREST
+  bytes.set(openHash, SIDES_AT + 1)
+  return bytes
+}
+
+/** Undefined for the checkpoint of a single trie. */
+export function decodeForestCheckpoint(bytes: Uint8Array): ForestCheckpoint | undefined {
+  if (bytes[SIDES_AT] !== IS_FOREST) return undefined
+  return { ...extentOf(bytes), descriptorId: numberAt(bytes, 3), openHash: bytes.subarray(SIDES_AT + 1) }
+}
+
+/** The block and the pages of either kind of checkpoint, or of genesis. @throws TrieError `bad-checkpoint`. */
+export function extentOf(bytes: Uint8Array | undefined): Pick<Checkpoint, 'height' | 'firstId' | 'nextId'> {
+  if (bytes === undefined) return GENESIS
+  if (bytes.length <= SIDES_AT) throw new TrieError({ code: 'bad-checkpoint' })
+  return { height: numberAt(bytes, 0), firstId: numberAt(bytes, 1), nextId: numberAt(bytes, 2) }
+}
+
+function writeNumbers(bytes: Uint8Array, numbers: readonly number[]): void {
+  const view = new DataView(bytes.buffer)
+  for (const [at, value] of numbers.entries()) view.setBigUint64(8 * at, BigInt(value))
+}
+
+function numberAt(bytes: Uint8Array, at: number): number {
+  return Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(8 * at))
 }
 
 function decodeSide(bytes: Uint8Array, at: number): TrieSide {

@@ -4,9 +4,11 @@
 //
 //   Root    00 · left · right: each 00, or 01 · length 32 (u64 little-endian) · 32 bytes     43 or 83 bytes
 //   Branch  length 1 · bit index · 00 · 01 length 32 left · 01 length 32 right             92 bytes
+//   Join    length 0 · 00 · left · right, both present (in a forest)                        91 bytes
+//   Head    length 16 · first height · last height · 00 · left · right, as in a root        67 or 107 bytes
 //   Leaf    00 · length 256 · one byte for each bit of the key · 00 · 01 length data       275 bytes and the data
 //
-// No two kinds have a length in common (43 and 83, 92, 275 and more), so a hash of one is never that of another.
+// No two kinds have a length in common, so a hash of one is never that of another.
 
 import type { Hasher } from './ports.ts'
 
@@ -138,6 +140,30 @@ export function encodeRoot(left: Uint8Array | null, right: Uint8Array | null): U
     at += child === null ? 1 : CHILD_BYTES
   }
   return bytes
+}
+
+/** The bytes hashed for a head or a join. */
+export function encodeForestBranch(
+  key: Uint8Array,
+  left: Uint8Array | null,
+  right: Uint8Array | null,
+): Uint8Array {
+  const children = encodeRoot(left, right)
+  const bytes = new Uint8Array(LENGTH_BYTES + key.length + children.length)
+  writeLength(bytes, 0, key.length)
+  bytes.set(key, LENGTH_BYTES)
+  bytes.set(children, LENGTH_BYTES + key.length)
+  return bytes
+}
+
+export const HEAD_KEY_BYTES = 16
+
+/** The key of a head: two heights, as big-endian u64. */
+export function headKey(first: number, last: number): Uint8Array {
+  const view = new DataView(new ArrayBuffer(HEAD_KEY_BYTES))
+  view.setBigUint64(0, BigInt(first))
+  view.setBigUint64(8, BigInt(last))
+  return new Uint8Array(view.buffer)
 }
 
 /** Writes a u64, little-endian. Lengths in memory stay far below 2^32. */

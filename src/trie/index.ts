@@ -2,7 +2,13 @@
 
 export { auditTrie } from './audit.ts'
 export { createBranchHasher } from './branch-lanes.ts'
-export { type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
+export {
+  type Checkpoint,
+  decodeCheckpoint,
+  emptyCheckpoint,
+  encodeCheckpoint,
+  extentOf,
+} from './checkpoint.ts'
 export {
   bitOf,
   encodeBranch,
@@ -17,6 +23,7 @@ export {
 export { TrieError, type TrieFailure } from './errors.ts'
 export { type Inserted, insertGroup } from './insert.ts'
 export { LeafGroup, type NewLeaf } from './leaf-group.ts'
+export { LocalStateTrie } from './local-state-trie.ts'
 export { TriePages, type TriePagesOptions } from './pages.ts'
 export type * from './ports.ts'
 export { nextPageId, PAGE_LENGTH_BYTES, PAGE_ROOM_BYTES, pagesOf } from './ports.ts'
@@ -37,12 +44,13 @@ export {
   type TrieTop,
   topOf,
 } from './root.ts'
+export type { SearchResult, SearchScope } from './search.ts'
 export {
   type ExecutedTrie,
   executionsMax,
-  LocalStateTrie,
-  openStoredTrie,
   type StateTrie,
+  type TrieRules,
+  type TrieSettings,
 } from './state-trie.ts'
 export {
   type CheckpointRule,

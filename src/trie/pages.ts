@@ -84,6 +84,13 @@ export class TriePages {
     return page
   }
 
+  /** The bytes stored under a number, which the next read may overwrite. @throws TrieError if there are none. */
+  record(id: number): Uint8Array {
+    const bytes = this.#source.get(id)
+    if (bytes === undefined) throw new TrieError({ code: 'missing-page', id })
+    return bytes
+  }
+
   /** Stored pages from `id` on, as `TriePageSource.from` returns them. */
   storedFrom(id: number): readonly StoredPage[] {
     return this.#source.from(id)
@@ -141,8 +148,7 @@ export class TriePages {
   #read(ref: PageRef): Page {
     const { id } = ref
     if (id === undefined) throw new RangeError('a page of a trie that is no longer kept')
-    const bytes = this.#source.get(id)
-    if (bytes === undefined) throw new TrieError({ code: 'missing-page', id })
+    const bytes = this.record(id)
     const { slab, start } = this.#slabs.roomForLoaded(bytes.length)
     slab.bytes.set(bytes, start)
     const page = decodePage(slab.bytes, { start, sizeBytes: bytes.length, slab })

@@ -6,8 +6,8 @@
 import { entryOf, PageBuilder, sideOf } from './building.ts'
 import { bitOf, HASH_BYTES, KEY_BITS } from './encoding.ts'
 import { rootOf } from './insert.ts'
+import type { PagedTrie } from './leaves.ts'
 import type { Entry } from './page.ts'
-import type { TriePages } from './pages.ts'
 import { EMPTY_TRIE, type TrieRoot, type TrieSide } from './root.ts'
 
 const BUCKET_BITS = 8
@@ -20,7 +20,6 @@ interface Note {
 }
 
 export class PastTries {
-  readonly #pages: TriePages
   readonly #blocksMax: number
   /** Notes of consecutive blocks, the latest last. */
   readonly #notes: Note[] = []
@@ -28,17 +27,14 @@ export class PastTries {
   readonly #remade = new Map<number, ReadonlyMap<number, Uint8Array | null>>()
 
   /** @param blocksMax number of earlier blocks whose trie can be restored. */
-  constructor(pages: TriePages, blocksMax: number) {
-    this.#pages = pages
+  constructor(blocksMax: number) {
     this.#blocksMax = blocksMax
   }
 
   /** Call when a block became final. @param before the trie without it. @param changedBuckets first bytes of the keys
    *  it added. */
-  note(height: number, before: TrieRoot, changedBuckets: readonly number[]): void {
-    const hashes = new Map(
-      changedBuckets.map((bucket) => [bucket, hashOf(partOf(before, bucket, this.#pages))]),
-    )
+  note(height: number, before: PagedTrie, changedBuckets: readonly number[]): void {
+    const hashes = new Map(changedBuckets.map((bucket) => [bucket, hashOf(partOf(before, bucket))]))
     this.#notes.push({ height, before: hashes })
     // Until the store has the block, callers count from the one before.
     const oldest = height - 1 - this.#blocksMax
@@ -47,16 +43,17 @@ export class PastTries {
   }
 
   /** Returns the trie after block `height`, which serves only for proofs of `key`.
-   *  @param latest the present trie, after `latestHeight`. */
-  at(height: number, key: Uint8Array, latest: TrieRoot, latestHeight: number): TrieRoot {
-    if (height === latestHeight) return latest
-    const builder = new PageBuilder(this.#pages)
+   *  @param latest the present trie. */
+  at(height: number, key: Uint8Array, latest: PagedTrie & { readonly height: number }): TrieRoot {
+    if (height === latest.height) return latest.root
+    const { pages } = latest
+    const builder = new PageBuilder(pages)
     const entries: Entry[] = []
     const hashes = this.#hashesAt(height, latest)
     const bucket = bucketOnPath(key, hashes)
     for (let each = 0; each < BUCKETS; each += 1) {
       if (each === bucket) {
-        const part = builder.join(this.#filtered(partOf(latest, each, this.#pages).entries, height, builder))
+        const part = builder.join(this.#filtered(partOf(latest, each).entries, height, builder))
         if (part !== undefined) entries.push({ ...part, isChanged: true })
         continue
       }
@@ -69,18 +66,17 @@ export class PastTries {
     builder.hash()
     if (left === undefined && right === undefined) return EMPTY_TRIE
     const toSide = (entry: Entry | undefined): TrieSide | null => (entry === undefined ? null : sideOf(entry))
-    return rootOf(toSide(left), toSide(right), this.#pages)
+    return rootOf(toSide(left), toSide(right), pages)
   }
 
   /** Hashes of all parts after block `height`. They come from the notes of later blocks or, if those are missing after
    *  a restart, from the leaves. */
-  #hashesAt(height: number, latest: TrieRoot): ReadonlyMap<number, Uint8Array | null> {
+  #hashesAt(height: number, latest: PagedTrie): ReadonlyMap<number, Uint8Array | null> {
     const hashes = new Map<number, Uint8Array | null>()
     const oldest = this.#notes[0]
     const isNoted = oldest !== undefined && oldest.height <= height + 1
     if (!isNoted) return this.#remadeAt(height, latest)
-    for (let bucket = 0; bucket < BUCKETS; bucket += 1)
-      hashes.set(bucket, hashOf(partOf(latest, bucket, this.#pages)))
+    for (let bucket = 0; bucket < BUCKETS; bucket += 1) hashes.set(bucket, hashOf(partOf(latest, bucket)))
     // From the latest block down, so that the earliest block above `height` has the last word: it noted the hash of
     // that time.
     for (const note of this.#notes.toReversed()) {
@@ -90,13 +86,13 @@ export class PastTries {
     return hashes
   }
 
-  #remadeAt(height: number, latest: TrieRoot): ReadonlyMap<number, Uint8Array | null> {
+  #remadeAt(height: number, latest: PagedTrie): ReadonlyMap<number, Uint8Array | null> {
     const known = this.#remade.get(height)
     if (known !== undefined) return known
     const hashes = new Map<number, Uint8Array | null>()
     for (let bucket = 0; bucket < BUCKETS; bucket += 1) {
-      const builder = new PageBuilder(this.#pages)
-      const { entries } = partOf(latest, bucket, this.#pages)
+      const builder = new PageBuilder(latest.pages)
+      const { entries } = partOf(latest, bucket)
       const part = builder.join(this.#filtered(entries, height, builder))
       builder.hash()
       hashes.set(bucket, part === undefined ? null : sideOf(part).hash)
@@ -125,7 +121,7 @@ export class PastTries {
 
   #older(entry: Entry, height: number, builder: PageBuilder): Entry | undefined {
     if (entry.below === undefined) return undefined
-    const page = this.#pages.load(entry.below)
+    const page = builder.pages.load(entry.below)
     const entries = Array.from({ length: page.count }, (_, at) => page.entry(at))
     const left = builder.join(this.#filtered(entries, height, builder))
     return left === undefined ? undefined : { ...left, isChanged: true }
@@ -157,7 +153,7 @@ function hashOf(part: Part): Uint8Array | null {
   return part.hash
 }
 
-function partOf(root: TrieRoot, bucket: number, pages: TriePages): Part {
+function partOf({ root, pages }: PagedTrie, bucket: number): Part {
   const side = bucket < BUCKETS / 2 ? root.left : root.right
   if (side === null) return EMPTY_PART
   let entry = entryOf(side)

@@ -34,6 +34,12 @@ export const PAGE_ROOM_BYTES = 6
  *  belong to the log. */
 export const PAGE_LENGTH_BYTES = 2
 
+/** Pages of the log: from `first` on, before `next`. */
+export interface PageRange {
+  readonly first: number
+  readonly next: number
+}
+
 /** Consecutive pages in the form of the log. */
 export interface PagePiece {
   /** Number of the first page, if there is one. */

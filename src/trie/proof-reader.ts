@@ -11,6 +11,7 @@ import {
   type JsonBytes,
   type MerkleProof,
   PROOF_NODES_MAX,
+  PROOF_TRIES_MAX,
   type ProofNode,
   type ProofStep,
 } from './proof.ts'
@@ -38,9 +39,14 @@ export function readProofValue(value: unknown): Reading<MerkleProof> {
 /** As `readProofValue`, for an absence proof. */
 export function readAbsenceProofValue(value: unknown): Reading<AbsenceProof> {
   return readingOf(() => {
-    const { absent, key, nodes } = fieldsOf(value, ['absent', 'key', 'nodes'], 'the proof')
+    const names = isObject(value) && Object.hasOwn(value, 'earlier') ? ['earlier'] : []
+    const { absent, key, nodes, earlier } = fieldsOf(value, ['absent', 'key', 'nodes', ...names], 'the proof')
     demand(absent === true, 'absent has to be true')
-    return { absent, key: readBytes(key, 'the key'), nodes: readSteps(nodes) }
+    const proof: AbsenceProof = { absent, key: readBytes(key, 'the key'), nodes: readSteps(nodes) }
+    if (names.length === 0) return proof
+    const isList = Array.isArray(earlier) && earlier.length > 0 && earlier.length < PROOF_TRIES_MAX
+    demand(isList, `earlier must be a list of 1 to ${PROOF_TRIES_MAX - 1} paths`)
+    return { ...proof, earlier: Array.from(earlier, readSteps) }
   })
 }
 

@@ -9,7 +9,7 @@ export interface ProofRoot {
   readonly right: JsonBytes | null
 }
 export interface ProofBranch {
-  /** One entry: the index of the bit. */
+  /** One entry, the index of the bit. In a forest also none for a join, and sixteen for a head. */
   readonly key: JsonBytes
   readonly hash: JsonBytes | null
   readonly left: JsonBytes | null
@@ -40,11 +40,17 @@ export interface AbsenceProof {
   readonly absent: true
   /** 256 entries of 0 or 1. */
   readonly key: JsonBytes
+  /** The path in the newest of the tries. */
   readonly nodes: readonly ProofStep[]
+  /** In a forest, the paths in the tries before that one, oldest first. */
+  readonly earlier?: readonly (readonly ProofStep[])[]
 }
 
-/** A path has the root, at most 255 branches (bits 1 to 255, each once) and a leaf. */
+/** A path has the root, at most 255 branches (bits 1 to 255, each once) and a leaf. Nobody can find keys for a path that
+ *  is nearly so long, which leaves room for the nodes of a forest. */
 export const PROOF_NODES_MAX = 257
+/** Most tries in one absence proof. */
+export const PROOF_TRIES_MAX = 128
 
 /** All fields, in the order of the original's structs. */
 const FIELD_ORDER = [
@@ -56,6 +62,7 @@ const FIELD_ORDER = [
   'right',
   'data',
   'nodes',
+  'earlier',
   'Root',
   'Branch',
   'Leaf',

@@ -43,10 +43,17 @@ export function inclusionOf(
   return isThere(path, key) ? { nodes: nodesOf(path, dataOf) } : undefined
 }
 
-/** Proves that no leaf has this 32-byte `key`; undefined if one does. */
-export function absenceOf(path: TriePath, key: Uint8Array, dataOf: LeafDataSource): AbsenceProof | undefined {
-  if (isThere(path, key)) return undefined
-  return { absent: true, key: keyToBits(key), nodes: nodesOf(path, dataOf) }
+/** Proves that no leaf has this 32-byte `key`; undefined if one does.
+ *  @param paths one in each trie, oldest first. */
+export function absenceOf(
+  paths: readonly TriePath[],
+  key: Uint8Array,
+  dataOf: LeafDataSource,
+): AbsenceProof | undefined {
+  if (paths.some((path) => isThere(path, key))) return undefined
+  const earlier = paths.map((path) => nodesOf(path, dataOf))
+  const nodes = earlier.pop() ?? []
+  return { absent: true, key: keyToBits(key), nodes, ...(earlier.length === 0 ? {} : { earlier }) }
 }
 
 /** Whether the path ends at the leaf with `key`. */

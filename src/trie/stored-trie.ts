@@ -7,17 +7,23 @@
 // that the trie still uses join the next checkpoint like changed pages, and once that is complete the oldest part can
 // be deleted. So each page is written once, and now and then once more.
 
-import { type Checkpoint, decodeCheckpoint, encodeCheckpoint, GENESIS } from './checkpoint.ts'
+import {
+  type Checkpoint,
+  decodeCheckpoint,
+  emptyCheckpoint,
+  encodeCheckpoint,
+  GENESIS,
+} from './checkpoint.ts'
 import { DeadPages } from './dead-pages.ts'
 import { bitOf, HASH_BYTES, KEY_BITS } from './encoding.ts'
 import { TrieError } from './errors.ts'
 import type { Inserted } from './insert.ts'
+import { dirtyPages, packPages } from './log-pieces.ts'
 import { decodePage, type Page, type PageRef } from './page.ts'
-import { packPage } from './page-packing.ts'
 import { pageCostBytes, type TriePages } from './pages.ts'
 import { PastTries } from './past.ts'
-import { nextPageId, type PagePiece } from './ports.ts'
-import { EMPTY_TRIE, type TrieRoot, type TrieSide } from './root.ts'
+import { nextPageId, type PagePiece, type PageRange } from './ports.ts'
+import type { TrieRoot, TrieSide } from './root.ts'
 
 /** The trie's writes with a final block. */
 export interface TrieWrites {
@@ -72,10 +78,6 @@ interface Writing extends Omit<Checkpoint, 'nextId'> {
   readonly pending: Set<PageRef>
 }
 
-/** Bytes of pages that are packed at a time. A large block writes tens of megabytes, and a single array for them would
- *  stay in memory until the next full garbage collection. */
-const packedBytes = 256 * 1024
-
 /** Writes as this trie makes them, without a thread in between. */
 export interface StoredTrieWrites extends TrieWrites {
   readonly pages: Iterable<PagePiece>
@@ -86,7 +88,7 @@ const NO_WRITES: StoredTrieWrites = { pages: [], checkpoint: undefined }
 export class StoredTrie {
   readonly pages: TriePages
   readonly #rule: CheckpointRule
-  readonly #past: PastTries
+  readonly past: PastTries
   readonly #pastMax: number
   #root: TrieRoot
   #height: number
@@ -119,15 +121,15 @@ export class StoredTrie {
     rule = defaultCheckpointRule,
   }: {
     readonly pages: TriePages
-    readonly checkpoint: Uint8Array | undefined
+    readonly checkpoint: Uint8Array | Checkpoint | undefined
     readonly pastMax: number
     readonly rule?: CheckpointRule
   }) {
     const { root, height, firstId, nextId, storedBytes, firstHeight } =
-      checkpoint === undefined ? GENESIS : decodeCheckpoint(checkpoint, pages)
+      checkpoint instanceof Uint8Array ? decodeCheckpoint(checkpoint, pages) : (checkpoint ?? GENESIS)
     this.pages = pages
     this.#rule = rule
-    this.#past = new PastTries(pages, pastMax)
+    this.past = new PastTries(pastMax)
     this.#pastMax = pastMax
     this.#root = root
     this.#height = height
@@ -138,30 +140,15 @@ export class StoredTrie {
     this.#firstHeight = firstHeight
   }
 
-  /** An empty trie for the next block, which goes on with the same log. Nothing may be appended to this one any more. Its
-   *  pages leave the log whole, with the first checkpoint of the new one. */
-  anew(): StoredTrie {
-    const next = new StoredTrie({
-      pages: this.pages.anew(),
-      checkpoint: undefined,
-      pastMax: this.#pastMax,
-      rule: this.#rule,
-    })
-    next.#height = this.#height
-    next.#firstHeight = this.#height + 1
-    next.#firstId = this.#firstId
-    next.#nextId = this.#nextId
-    next.#cleanedTo = this.#nextId
+  /** An empty trie for the next block, which continues the log. Nothing may be appended to this one any more. All pages
+   *  of `log` are deleted with the new trie's first checkpoint. */
+  anew(pages: TriePages, log: PageRange, rule: CheckpointRule): StoredTrie {
+    const checkpoint = emptyCheckpoint(this.#height, log.next)
+    const next = new StoredTrie({ pages, checkpoint, pastMax: this.#pastMax, rule })
+    next.#firstId = log.first
     // A checkpoint is due at once.
-    next.#blocksSince = this.#rule.blocksMax
+    next.#blocksSince = rule.blocksMax
     return next
-  }
-
-  /** The checkpoint of an empty trie after a block, which goes on with the same log. */
-  emptyCheckpoint(height: number): NewCheckpoint {
-    const nextId = this.#nextId
-    const place = { height, firstHeight: height + 1, firstId: nextId, nextId }
-    return { bytes: encodeCheckpoint({ root: EMPTY_TRIE, ...place, storedBytes: 0 }), firstPageId: nextId }
   }
 
   /** Root after block `height`. */
@@ -180,25 +167,18 @@ export class StoredTrie {
 
   /** Pages that the log needs for the last complete checkpoint: from `first` on, before `next`. Later pages belong to
    *  no checkpoint. Read this before the first `append`. */
-  get pageRange(): { readonly first: number; readonly next: number } {
+  get pageRange(): PageRange {
     return { first: this.#firstId, next: this.#nextId }
+  }
+
+  /** Pages of the log that the present root may use. */
+  get liveRange(): PageRange {
+    return { first: this.#cleanedTo, next: this.#nextId }
   }
 
   /** Approximate size in bytes of the pages that only memory holds. */
   get dirtyBytes(): number {
     return this.#dirtyBytes
-  }
-
-  /** Whether `rootAt` works for this height: the last block, `pastMax` blocks before it, and one more, because callers
-   *  count from the block before until the store has the last. */
-  hasRootAt(height: number): boolean {
-    const oldest = Math.max(this.#firstHeight, this.#height - 1 - this.#pastMax)
-    return height <= this.#height && height >= oldest
-  }
-
-  /** Returns the trie after an earlier block, which serves only for proofs of `key`. */
-  rootAt(height: number, key: Uint8Array): TrieRoot {
-    return this.#past.at(height, key, this.#root, this.#height)
   }
 
   /** Appends the next final block and returns its writes. The store has to have the writes of the append before, and no
@@ -208,7 +188,7 @@ export class StoredTrie {
       throw new RangeError(`block ${height} does not follow block ${this.#height}`)
     for (const ref of this.#given) this.pages.hold(ref)
     this.#given = []
-    this.#past.note(height, this.#root, inserted.changedBuckets)
+    this.past.note(height, this, inserted.changedBuckets)
     const dirtyBytes = this.#dirtyBytes
     this.pages.keep(inserted)
     for (const ref of inserted.replacedPages) this.#replace(ref)
@@ -348,39 +328,6 @@ export class StoredTrie {
       this.#dirtyBytes -= pageCostBytes(page)
       room -= pageCostBytes(page)
     }
-    return packed(pages, firstId)
+    return packPages(pages, firstId)
   }
-}
-
-/** Packs the pages in the log's form, in pieces. */
-function* packed(pages: readonly Page[], firstId: number): Generator<PagePiece, void> {
-  let id = firstId
-  for (let next = 0; next < pages.length; ) {
-    const start = next
-    let size = 0
-    for (; next < pages.length && size < packedBytes; next += 1) size += pages[next]?.storedBytes ?? 0
-    const bytes = new Uint8Array(size)
-    let at = 0
-    for (const page of pages.slice(start, next)) {
-      packPage(bytes, at, page)
-      at += page.storedBytes
-    }
-    yield { firstId: id, bytes }
-    id += size
-  }
-}
-
-/** Pages that only memory holds, each after those below it. Pages below a stored page are stored too. */
-function dirtyPages(root: TrieRoot): Set<PageRef> {
-  const found = new Set<PageRef>()
-  for (const side of [root.left, root.right]) if (side?.below !== undefined) addDirty(side.below, found)
-  return found
-}
-
-/** Recursion is as deep as pages are nested: 255 at most, and only if an attacker finds keys that agree in many
- *  bits. */
-function addDirty(ref: PageRef, found: Set<PageRef>): void {
-  if (ref.id !== undefined) return
-  for (const below of ref.page?.below ?? []) if (below !== undefined) addDirty(below, found)
-  found.add(ref)
 }

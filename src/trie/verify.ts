@@ -2,18 +2,20 @@
 // clients import the trie through this file, so all its imports are portable. It hashes the nodes exactly as they were
 // sent; the original's verifier filled in hashes itself and so accepted forged proofs.
 //
-// The bits of the wanted key choose one child at every node, and each node is bound to the one before by its hash. So a
-// root hash allows exactly one path for a key. That path ends at the key's leaf, at another leaf or at an empty side of
-// the root. No key can have both an inclusion and an absence proof under one root, honest or not.
+// The bits of the wanted key choose one child at every node of a trie, and each node is bound to the one before by its
+// hash. So a trie allows exactly one path for a key. That path ends at the key's leaf, at another leaf or at an empty
+// side of the root. In a forest the prover chooses the trie, so absence takes a path in each.
 
 import { sha256 } from '../crypto/portable/hash.ts'
 import {
   bitOf,
   encodeBranch,
+  encodeForestBranch,
   encodeLeaf,
   encodeRoot,
   equalBytes,
   HASH_BYTES,
+  HEAD_KEY_BYTES,
   keyFromBits,
   keyOf,
 } from './encoding.ts'
@@ -53,10 +55,20 @@ export type ProofRefusal =
   | 'other-data'
   | 'key-is-present'
   | 'side-is-not-empty'
+  | 'trie-left-out'
 
-export type Verdict = { readonly ok: true } | { readonly ok: false; readonly reason: ProofRefusal }
+/** The consecutive tries of a forest that a proof is about. */
+export interface ProvenTries {
+  /** Height of the first block of the oldest. */
+  readonly first: number
+  /** Height of the last block of the newest; 0 if that trie is open. */
+  readonly last: number
+}
 
-const ACCEPTED: Verdict = { ok: true }
+/** `tries` is undefined if the root is that of a single trie. */
+export type Verdict =
+  | { readonly ok: true; readonly tries?: ProvenTries }
+  | { readonly ok: false; readonly reason: ProofRefusal }
 
 /** Key (32 bytes) of a message's data in the trie. */
 export function keyOfData(data: Uint8Array): Uint8Array {
@@ -82,28 +94,51 @@ export function checkInclusion({
   if (path.kind === 'refused') return refuse(path.reason)
   if (path.kind === 'empty-side') return refuse('not-a-leaf-last')
   if (!equalBytes(path.key, keyOfData)) return refuse('other-key')
-  return equalBytes(path.data, data) ? ACCEPTED : refuse('other-data')
+  return equalBytes(path.data, data) ? accept([path.head]) : refuse('other-data')
 }
 
 /** Checks that no leaf has this 32-byte `key` in the trie with this root hash (32 bytes; all zero for the empty trie,
- *  as in headers). The root has to be that of a canonical trie, as in a finalised header. Takes at most 259 hashes. */
+ *  as in headers). The root has to be that of a canonical trie, as in a finalised header. Takes at most 259 hashes
+ *  for each path.
+ *  @param isPartial accepts a proof for some consecutive tries of a forest. Otherwise it has to cover all. */
 export function checkAbsence({
   rootHash,
   key,
   proof,
+  isPartial = false,
 }: {
   readonly rootHash: Uint8Array
   readonly key: Uint8Array
   readonly proof: AbsenceProof
+  readonly isPartial?: boolean
 }): Verdict {
-  const { key: bits, nodes } = proof
+  const { key: bits, nodes, earlier = [] } = proof
   const provenKey = keyFromBits(bits)
   if (provenKey === undefined || !equalBytes(provenKey, key)) return refuse('other-key')
-  if (rootHash.length === HASH_BYTES && rootHash.every((byte) => byte === 0)) return checkEmptyTrie(nodes)
-  const path = followPath(rootHash, key, nodes)
-  if (path.kind === 'refused') return refuse(path.reason)
-  if (path.kind === 'leaf' && equalBytes(path.key, key)) return refuse('key-is-present')
-  return ACCEPTED
+  const isEmpty = rootHash.length === HASH_BYTES && rootHash.every((byte) => byte === 0)
+  if (isEmpty) return earlier.length === 0 ? checkEmptyTrie(nodes) : refuse('wrong-length')
+  const heads: (Head | undefined)[] = []
+  for (const steps of [...earlier, nodes]) {
+    const path = followPath(rootHash, key, steps)
+    if (path.kind === 'refused') return refuse(path.reason)
+    if (path.kind === 'leaf' && equalBytes(path.key, key)) return refuse('key-is-present')
+    if (heads.length > 0 && !areAdjacent(heads.at(-1), path.head)) return refuse('trie-left-out')
+    heads.push(path.head)
+  }
+  const isWhole = !heads[0]?.edges.includes('1') && !heads.at(-1)?.edges.includes('0')
+  return isWhole || isPartial ? accept(heads) : refuse('trie-left-out')
+}
+
+/** Two heads are neighbours if their paths part at one node, and then keep as close to each other as they can. */
+function areAdjacent(left: Head | undefined, right: Head | undefined): boolean {
+  const fork = left?.edges.lastIndexOf('0') ?? -1
+  if (left === undefined || right === undefined || fork < 0) return false
+  return right.edges.lastIndexOf('1') === fork && right.edges.startsWith(left.edges.slice(0, fork))
+}
+
+function accept(heads: readonly (Head | undefined)[]): Verdict {
+  const [oldest, newest] = [heads[0], heads.at(-1)]
+  return oldest && newest ? { ok: true, tries: { first: oldest.first, last: newest.last } } : { ok: true }
 }
 
 function refuse(reason: ProofRefusal): Verdict {
@@ -119,17 +154,28 @@ function checkEmptyTrie(nodes: readonly ProofStep[]): Verdict {
   if (!('Root' in node)) return refuse('not-a-root-first')
   if (isRight) return refuse('wrong-direction')
   const { hash, left, right } = node.Root
-  return hash === null && left === null && right === null ? ACCEPTED : refuse('hash-mismatch')
+  return hash === null && left === null && right === null ? { ok: true } : refuse('hash-mismatch')
 }
 
 /** End of the path along a key's bits, or the reason why the nodes do not show it. */
 type Path =
-  | { readonly kind: 'leaf'; readonly key: Uint8Array; readonly data: Uint8Array }
-  | { readonly kind: 'empty-side' }
+  | {
+      readonly kind: 'leaf'
+      readonly key: Uint8Array
+      readonly data: Uint8Array
+      readonly head?: Head | undefined
+    }
+  | { readonly kind: 'empty-side'; readonly head: Head | undefined }
   | Refused
 interface Refused {
   readonly kind: 'refused'
   readonly reason: ProofRefusal
+}
+
+/** The head of a trie in a forest. */
+interface Head extends ProvenTries {
+  /** From the root to the head: 0 for left, 1 for right. */
+  readonly edges: string
 }
 
 /** Side and hash that the next node must have. */
@@ -149,38 +195,71 @@ interface Walked {
 /** Follows the nodes and refuses the first that does not fit. */
 function followPath(rootHash: Uint8Array, key: Uint8Array, nodes: readonly ProofStep[]): Path {
   const [first, ...others] = nodes
-  const leaf = others.pop()
   if (first === undefined || nodes.length > PROOF_NODES_MAX) return refused('wrong-length')
   if (key.length !== HASH_BYTES) return refused('other-key')
   const [isRight, root] = first
   if (!('Root' in root)) return refused('not-a-root-first')
   if (isRight) return refused('wrong-direction')
 
-  let edge = throughRoot(root.Root, rootHash, key)
+  const sides = sidesOf(root.Root, rootHash, encodeRoot)
+  const top = 'reason' in sides ? sides : throughForest(sides, others)
+  if ('reason' in top) return top
+  const { head } = top
+  const branches = others.slice(head?.edges.length ?? 0)
+  const leaf = branches.pop()
+  let edge: Edge | Refused = edgeAt(0, key, top.left, top.right)
   const bits = [0]
-  for (const step of others) {
-    if ('reason' in edge) return edge
+  for (const step of branches) {
     if (!('Branch' in step[1])) return refused('not-a-branch-between')
     edge = throughBranch(step[0], step[1].Branch, edge, key)
-    if (!('reason' in edge)) bits.push(edge.bit)
+    if ('reason' in edge) return edge
+    bits.push(edge.bit)
   }
-  if ('reason' in edge) return edge
-  if (leaf === undefined) return edge.hash === null ? { kind: 'empty-side' } : refused('side-is-not-empty')
-  return toLeaf(leaf, edge, { key, bits })
+  if (leaf === undefined)
+    return edge.hash === null ? { kind: 'empty-side', head } : refused('side-is-not-empty')
+  const end = toLeaf(leaf, edge, { key, bits })
+  return end.kind === 'leaf' ? { ...end, head } : end
 }
 
 function refused(reason: ProofRefusal): Refused {
   return { kind: 'refused', reason }
 }
 
-function throughRoot(root: ProofRoot, rootHash: Uint8Array, key: Uint8Array): Edge | Refused {
-  const left = childOf(root.left)
-  const right = childOf(root.right)
+/** The children of a root, a join or a head. */
+interface Sides {
+  readonly left: Uint8Array | null
+  readonly right: Uint8Array | null
+}
+
+function sidesOf(node: ProofRoot, expected: Uint8Array | null, encode: typeof encodeRoot): Sides | Refused {
+  const left = childOf(node.left)
+  const right = childOf(node.right)
   if (left === undefined || right === undefined) return refused('hash-mismatch')
   // A root without children is the empty trie, whose hash is null and which is never hashed.
   if (left === null && right === null) return refused('hash-mismatch')
-  const wrong = checkHash({ Root: root }, encodeRoot(left, right), rootHash)
-  return wrong ?? edgeAt(0, key, left, right)
+  return checkHash({ Root: node }, encode(left, right), expected) ?? { left, right }
+}
+
+/** Follows the joins to a head, whose sides are those of its trie. Returns `root` if the steps start with neither. */
+function throughForest(
+  root: Sides,
+  steps: readonly ProofStep[],
+): (Sides & { readonly head?: Head }) | Refused {
+  let sides: Sides | Refused = root
+  let edges = ''
+  for (const [isRight, node] of steps) {
+    if (!('Branch' in node)) break
+    const key = Uint8Array.from(node.Branch.key)
+    if (key.length !== 0 && key.length !== HEAD_KEY_BYTES) break
+    const expected: Uint8Array | null = isRight ? sides.right : sides.left
+    sides = sidesOf(node.Branch, expected, (left, right) => encodeForestBranch(key, left, right))
+    if ('reason' in sides) return sides
+    edges += isRight ? '1' : '0'
+    if (key.length === 0) continue
+    const heightAt = (at: number) => Number(new DataView(key.buffer).getBigUint64(at))
+    return { ...sides, head: { edges, first: heightAt(0), last: heightAt(8) } }
+  }
+  return edges === '' ? root : refused('bad-branch')
 }
 
 function throughBranch(isRight: boolean, branch: ProofBranch, edge: Edge, key: Uint8Array): Edge | Refused {

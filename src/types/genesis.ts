@@ -39,6 +39,10 @@ export interface Genesis {
   readonly deltaMs?: number
   readonly limits: ProtocolLimits
   readonly validators: readonly Validator[]
+  /** Protocol version from block 1 on, at least 3; absent for version 1. */
+  readonly protocol?: number
+  /** Length of the eras; absent if the chain starts without them. Requires `protocol`. */
+  readonly eraBlocks?: number
   /** SHA-256 of the canonical encoding: id(0), and part of every signature. */
   readonly hash: Hash
   readonly validatorsHash: Hash

@@ -2,10 +2,11 @@
 // pages, with checkpoints and cleaning every few blocks.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
-import type { TrieSettings } from '../../src/replica/blocks/open-trie.ts'
 import type { ChainStore } from '../../src/storage/index.ts'
 import {
   absenceOf,
+  checkAbsence,
+  checkInclusion,
   type ExecutedTrie,
   executionsMax,
   inclusionOf,
@@ -13,8 +14,11 @@ import {
   rootToJson,
   type StateTrie,
   stateRootOf,
+  type TrieSettings,
   topOf,
 } from '../../src/trie/index.ts'
+import { ForestModel } from '../support/forest-model.ts'
+import { pathIn } from '../support/trie.ts'
 import { MemoryTrie, sha256, someMessages } from '../unit/trie/memory-trie.ts'
 
 export interface StateTrieUnderTest {
@@ -28,6 +32,7 @@ export interface StateTrieUnderTest {
 /** Files of pages are added and removed every few dozen blocks. */
 const settings: TrieSettings = {
   cachedBytesMax: 20_000,
+  fullTrieLeaves: 100,
   rule: { dirtyBytesMax: 60_000, leavesMax: 1e9, blocksMax: 1e9, pieceBytes: 15_000, slackBytes: 20_000 },
 }
 
@@ -89,14 +94,61 @@ export function stateTrieContract({ name, open, aStore }: StateTrieUnderTest): v
       const [data] = dataOf(40)
       const key = keyOf(data ?? assert.fail(), sha256)
       for (let height = 6; height <= 70; height += 1) {
-        const path = there(await trie.path(key, height))
+        const path = there(await pathIn(trie, key, height))
         const included = inclusionOf(path, key, ({ height: of, index }) => dataOf(of)[index])
-        const absent = absenceOf(path, key, ({ height: of, index }) => dataOf(of)[index])
+        const absent = absenceOf([path], key, ({ height: of, index }) => dataOf(of)[index])
         assert.deepEqual([included !== undefined, absent !== undefined], [height >= 40, height < 40])
         const [, first] = (included ?? absent)?.nodes[0] ?? []
         assert(first !== undefined && 'Root' in first)
         assert.equal(Buffer.from(first.Root.hash ?? []).toString('hex'), roots[height])
       }
+    })
+
+    it('is a forest that proves every key at every recent height, during writes and over restarts', async () => {
+      const { store, ...first } = await aTrie()
+      let { trie } = first
+      const model = new ForestModel(100)
+      // Every seventh block is empty, and every fifth repeats an early one.
+      const blockAt = (height) => (height % 7 === 0 ? [] : dataOf(height % 5 === 0 ? 2 : height))
+      const rulesAt = (height) => ({ isForest: height >= 12, beginsEra: height === 61 })
+      const leafData = ({ height, index }) => blockAt(height)[index]
+      const search = async (height) => {
+        const rootHash = Buffer.from(model.roots[height], 'hex')
+        for (const from of [2, height - 6, height, height + 1]) {
+          const data = there(dataOf(from)[height % 25])
+          const key = keyOf(data, sha256)
+          const { paths } = there(await trie.search(key, height, { pathsMax: 128 }))
+          const verdict = model.has(data, height)
+            ? checkInclusion({ rootHash, data, proof: there(inclusionOf(paths[0], key, leafData)) })
+            : checkAbsence({ rootHash, key, proof: there(absenceOf(paths, key, leafData)) })
+          assert.ok(verdict.ok, `${verdict.reason}: data of block ${from} after block ${height}`)
+        }
+      }
+      const append = async (height) => {
+        // A candidate that loses must leave no trace, whether or not it would close the trie.
+        await trie.execute(height - 1, blockAt(height).length === 0 ? dataOf(0) : [], rulesAt(height))
+        const executed = there(await trie.execute(height - 1, blockAt(height), rulesAt(height)))
+        assert.equal(executed.stateRoot, model.roots[height], `root after block ${height}`)
+        return there(await trie.append(executed))
+      }
+      let longestReplay = 0
+      for (let height = 1; height <= 90; height += 1) {
+        model.add(blockAt(height), rulesAt(height))
+        const writes = await append(height)
+        const again = await trie.execute(height - 1, blockAt(height), rulesAt(height))
+        assert.equal(again?.stateRoot, model.roots[height])
+        for (const at of [height - 1, height]) if (at > 0) await search(at)
+        await store.saveTrie(writes)
+        if (height % 17 === 0) {
+          await trie.close()
+          trie = await openAgain(store)
+          longestReplay = Math.max(longestReplay, height - trie.height)
+          while (trie.height < height) await store.saveTrie(await append(trie.height + 1))
+        }
+        const earlier = height - 2 - ((height * 7) % 30)
+        if (earlier >= (height > 60 ? 61 : 1)) await search(earlier)
+      }
+      assert.ok(longestReplay < 10, `a restart replayed ${longestReplay} blocks`)
     })
 
     it('executes on the last block and the one before, on no other', async () => {
@@ -143,7 +195,7 @@ export function stateTrieContract({ name, open, aStore }: StateTrieUnderTest): v
           assert.deepEqual([on?.top, after?.top], [executed.top, executed.top])
           for (const at of [height - 1, height]) {
             const key = keyOf(there(dataOf(1 + (height % at || 0))[3]), sha256)
-            const { steps } = there(await trie.path(key, at))
+            const { steps } = there(await pathIn(trie, key, at))
             assert.deepEqual(steps[0], [false, { Root: rootToJson(there(tops[at])) }])
           }
         }
@@ -164,7 +216,7 @@ export function stateTrieContract({ name, open, aStore }: StateTrieUnderTest): v
       for (let height = 1; height <= 70; height += 1) await grow(trie, store)
       const key = keyOf(new Uint8Array(1), sha256)
       const heights = [0, 4, 5, 70, 71]
-      const found = await Promise.all(heights.map((height) => trie.path(key, height)))
+      const found = await Promise.all(heights.map((height) => pathIn(trie, key, height)))
       assert.deepEqual(
         found.map((path) => path !== undefined),
         [false, false, true, true, false],

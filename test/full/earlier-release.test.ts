@@ -32,7 +32,7 @@ const earlierProgram = join(release, 'src', 'cli', 'main.ts')
 test('two nodes of the last release and two of this one make blocks, and upgrade one after another', {
   skip,
 }, async (t) => {
-  const network = await TestNetwork.make(t)
+  const network = await TestNetwork.make(t, { protocol: 1 })
   const [first, second, third, fourth] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
   for (const node of [first, second]) node.program = earlierProgram
   await network.start()

@@ -127,8 +127,14 @@ export class FakeNode implements ApiPorts {
     return this.proofTexts.get(`namespace ${namespace} from ${range.from} count ${range.count}`)
   }
 
-  async trieProof(key: Uint8Array, height: number | undefined): Promise<ProofText | 'too-old'> {
+  async trieProof(key: Uint8Array, height: number | undefined): ReturnType<ApiPorts['trieProof']> {
     return this.proofTexts.get(`key ${bytesToHex(key)} at ${height ?? 'latest'}`)
+  }
+
+  async trieRangeProof(
+    ...[key, { from }]: Parameters<ApiPorts['trieRangeProof']>
+  ): Promise<ProofText | 'too-old'> {
+    return this.proofTexts.get(`key ${bytesToHex(key)} from ${from}`)
   }
 
   async headers({ from, count }: { from: number; count: number }): Promise<ProofText> {

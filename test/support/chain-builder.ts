@@ -34,7 +34,7 @@ import { Sets } from '../../src/replica/index.ts'
 import { nativeSchemes, verifySignedOf } from '../../src/replica/signature-schemes.ts'
 import { makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
 import { ChainStore, defaultPartMessages, type KeyValueStore } from '../../src/storage/index.ts'
-import { type CheckpointRule, LocalStateTrie } from '../../src/trie/index.ts'
+import type { CheckpointRule, LocalStateTrie } from '../../src/trie/index.ts'
 import type {
   Batch,
   BatchId,
@@ -67,6 +67,10 @@ export interface ChainBuilderOptions {
   /** Default `byzantine`; `synchronous` with a delay of a second. */
   readonly faultModel?: FaultModel
   readonly limits?: Partial<ProtocolLimits>
+  /** By default protocol 1. */
+  readonly rules?: Pick<Genesis, 'protocol' | 'eraBlocks'>
+  /** Leaves at which a trie is closed; by default as in a real chain. */
+  readonly fullTrieLeaves?: number
   /** Store of the chain; by default in memory. */
   readonly store?: KeyValueStore
   /** Rule for writing the trie; by default it is written often. */
@@ -122,12 +126,16 @@ export class ChainBuilder {
   private constructor(
     genesis: Genesis,
     keys: readonly NodeKeys[],
-    { store, rule }: { store: ChainStore; rule: CheckpointRule },
+    {
+      store,
+      rule,
+      fullTrieLeaves,
+    }: { store: ChainStore; rule: CheckpointRule; fullTrieLeaves: number | undefined },
   ) {
     this.genesis = genesis
     this.keys = keys
     this.store = store
-    this.trie = new LocalStateTrie(openTrie({ store, rule }))
+    this.trie = openTrie({ store, rule, fullTrieLeaves })
     this.mempool = new Mempool({ maxBytes: 1 << 24, maxBatches: 1_000, reservedAuthors: [], nextHeight: 1 })
     this.#voters = keys.map(({ votingSeed }) => createSigner(votingSeed))
     this.#nodes = keys.map(({ nodeSeed }) => createSigner(nodeSeed))
@@ -163,11 +171,14 @@ export class ChainBuilder {
     const limits = { ...defaultLimits, ...options.limits }
     const { faultModel = 'byzantine' } = options
     const model = faultModel === 'synchronous' ? { faultModel, deltaMs: 1_000 } : { faultModel }
-    const genesis = withHashes({ chainId, time: builderTimeMs, ...model, limits, validators }, sha256)
+    const genesis = withHashes(
+      { chainId, time: builderTimeMs, ...model, limits, validators, ...options.rules },
+      sha256,
+    )
     const { store: disk = new MemoryStore(), partMessages = defaultPartMessages } = options
     const store = await ChainStore.open({ store: disk, genesis, partMessages })
     const { checkpointRule: rule = oftenRule } = options
-    return new ChainBuilder(genesis, keys, { store, rule })
+    return new ChainBuilder(genesis, keys, { store, rule, fullTrieLeaves: options.fullTrieLeaves })
   }
 
   /** State after the last block. */

@@ -56,9 +56,14 @@ export class ChainNode extends FakeNode {
     return this.#textOf(await this.chain.maker.namespace(namespace, range))
   }
 
-  override async trieProof(key: Uint8Array, height: number | undefined): Promise<ProofText | 'too-old'> {
-    const proof = await this.chain.maker.trie(key, height)
-    return proof === 'too-old' ? proof : this.#textOf(proof)
+  override async trieProof(key: Uint8Array, height: number | undefined) {
+    const proof = await this.chain.maker.trie.whole(key, height)
+    return typeof proof === 'string' ? proof : this.#textOf(proof)
+  }
+
+  override async trieRangeProof(...given: Parameters<FakeNode['trieRangeProof']>) {
+    const proof = await this.chain.maker.trie.range(...given)
+    return typeof proof === 'string' ? proof : this.#textOf(proof)
   }
 
   override async headers(range: { from: number; count: number }): Promise<ProofText> {

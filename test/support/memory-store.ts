@@ -79,6 +79,10 @@ export class MemoryPageLog implements PageLog {
     return this.#pages.get(id)
   }
 
+  all(): StoredPage[] {
+    return Array.from(this.#pages, ([id, bytes]) => ({ id, bytes }))
+  }
+
   from(id: number): readonly StoredPage[] {
     const bytes = this.#pages.get(id)
     return bytes === undefined ? [] : [{ id, bytes }]

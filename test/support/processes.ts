@@ -17,6 +17,8 @@ import { attachLog } from './wait.ts'
 export { NodeProcess, type Reply } from './node-process.ts'
 
 export interface NetworkShape {
+  /** By default the newest. */
+  readonly protocol?: number
   /** Power of each validator; default four of power 1. */
   readonly powers?: readonly number[]
   readonly faultModel?: FaultModel
@@ -67,7 +69,7 @@ export class TestNetwork {
   }
 
   private constructor(shape: NetworkShape, keys: readonly NodeKeys[], folder: string) {
-    const { powers, faultModel = 'byzantine', deltaMs } = shape
+    const { powers, faultModel = 'byzantine', deltaMs, protocol } = shape
     const records = keys.map((own, index) => {
       const record = validatorRecordOf(own, { name: `node${index}`, power: powers?.[index] ?? 1 })
       return { source: `node${index}`, text: JSON.stringify(record) }
@@ -75,6 +77,7 @@ export class TestNetwork {
     this.genesis = makeGenesis({
       ...{ chainId: 'e2e', records, faultModel, time: Date.now() },
       ...(deltaMs === undefined ? {} : { deltaMs }),
+      ...(protocol === undefined ? {} : { protocol }),
     })
     this.#folder = folder
     this.#shape = shape

@@ -11,6 +11,8 @@ import {
   LeafGroup,
   pathTo,
   rootToJson,
+  type StateTrie,
+  type StoredTrie,
   type TriePages,
   type TrieRoot,
 } from '../../src/trie/index.ts'
@@ -25,7 +27,13 @@ export const proveInclusion = (root: TrieRoot, key: Uint8Array, pages: TriePages
   inclusionOf(pathTo(root, key, pages), key, dataOf)
 
 export const proveAbsence = (root: TrieRoot, key: Uint8Array, pages: TriePages, dataOf: LeafDataSource) =>
-  absenceOf(pathTo(root, key, pages), key, dataOf)
+  absenceOf([pathTo(root, key, pages)], key, dataOf)
+
+/** The path to a key in a state with a single trie. */
+export const pathIn = async (trie: StateTrie, key: Uint8Array, height: number) =>
+  (await trie.search(key, height, { pathsMax: 1 }))?.paths[0]
+
+export const rootAt = (trie: StoredTrie, height: number, key: Uint8Array) => trie.past.at(height, key, trie)
 
 export const rootToJsonText = (root: Parameters<typeof rootToJson>[0]) => JSON.stringify(rootToJson(root))
 

@@ -32,7 +32,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain|recent-map)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
   quorum: /^assert\.ts$/,
-  sequencing: /^(evidence|header|merkle|order|roots)\.ts$/,
+  sequencing: /^(eras|evidence|header|merkle|order|roots)\.ts$/,
   proofs: /^(attach-sets|make|refusal-sentences)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,

@@ -41,6 +41,7 @@ export function registerProofRoutes(scope: FastifyInstance, context: ApiContext)
   addNamespaceBlock(scope, context)
   addNamespaceRange(scope, context)
   addTrie(scope, context)
+  addTrieRange(scope, context)
   addHeaders(scope, context)
 }
 
@@ -164,23 +165,22 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
   }
 }
 
+const trieHeight = {
+  ...heightParam,
+  description: 'Height of the header to prove against: the latest (default), or one of the 64 before it.',
+} as const
+
 function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getTrieProof',
-    summary: 'Proof that a key is in the trie, or that it is not',
+    summary: 'Prove that a key is in the trie, or that it is absent',
     tags,
     params: objectOf({ key: hexHash }),
-    querystring: objectOf(
-      {
-        height: {
-          ...heightParam,
-          description: 'Of which header; absent: the latest. Those of the 64 before it are kept.',
-        },
-        sets,
-      },
-      { optional: ['height', 'sets'] },
-    ),
-    response: fixedProofReply('TrieProof', 'The proof, of inclusion or absence.'),
+    querystring: objectOf({ height: trieHeight, sets }, { optional: ['height', 'sets'] }),
+    response: {
+      ...fixedProofReply('TrieProof', 'A proof of inclusion, or of absence from the whole chain or era.'),
+      ...problems(['proof-too-large']),
+    },
   }
   scope.get<{ Params: { key: string }; Querystring: { height?: string } }>(
     '/v1/trie/:key/proof',
@@ -189,17 +189,63 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
       const { height } = request.query
       const key = hexToBytes(request.params.key)
       const proof = await ports.trieProof(key, height === undefined ? undefined : heightOf(height))
-      if (proof === 'too-old') {
+      if (proof === 'too-old') throw stateNotKept(height)
+      if (proof === 'too-large')
         throw new ApiError(
-          'not-found',
-          `The trie of block ${height} is no longer kept; those of the last 65 are.`,
+          'proof-too-large',
+          'The key is absent, but the chain is too long for one proof of that; request a range of heights with /v1/trie/{key}/range-proof?from=HEIGHT, or "diseq proof --key KEY --from HEIGHT".',
         )
-      }
       const text = await withSets(ports, request, proof)
       if (height === undefined) return sendProof(reply, text, 'There is no final block yet.')
       return sendFixedProof(request, reply, text, `There is no final block ${height} yet.`)
     },
   )
+}
+
+function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
+  const schema = {
+    operationId: 'getTrieRangeProof',
+    summary: 'Prove that a range of blocks has the data of a key, or that it does not',
+    description:
+      'The range is widened to whole tries, and limited to the era of the header. A proof of absence may end before `to`; ' +
+      'continue after the last height that it proves.',
+    tags,
+    params: objectOf({ key: hexHash }),
+    querystring: objectOf(
+      {
+        from: { ...heightParam, description: 'First height of the range.' },
+        to: { ...heightParam, description: "Last height of the range; by default the header's." },
+        height: trieHeight,
+        sets,
+      },
+      { optional: ['to', 'height', 'sets'] },
+    ),
+    response: proofReply('TrieRangeProof', 'A proof of inclusion or absence.'),
+  }
+  scope.get<{ Params: { key: string }; Querystring: { from: string; to?: string; height?: string } }>(
+    '/v1/trie/:key/range-proof',
+    { schema },
+    async (request, reply) => {
+      const { query } = request
+      const from = heightOf(query.from)
+      const [to, height] = [query.to, query.height].map((text) =>
+        text === undefined ? undefined : heightOf(text),
+      )
+      if (to !== undefined && to < from)
+        throw new ApiError('invalid-parameter', 'to must not be less than from.')
+      const proof = await ports.trieRangeProof(hexToBytes(request.params.key), { from, to, height })
+      if (proof === 'too-old') throw stateNotKept(query.height)
+      return sendProof(
+        reply,
+        await withSets(ports, request, proof),
+        `There is no final block ${Math.max(from, height ?? 0)} yet, or from is above height.`,
+      )
+    },
+  )
+}
+
+function stateNotKept(height: string | undefined): ApiError {
+  return new ApiError('not-found', `The trie of block ${height} is no longer kept; those of the last 65 are.`)
 }
 
 function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {

@@ -29,11 +29,15 @@ const merkleProof = {
   anyOf: [
     // This variant comes first: readers that ignore unknown fields take the first variant that fits, and the other fits
     // both.
-    objectOf({
-      absent: { type: 'boolean', description: 'Always true.' },
-      key: byteList,
-      nodes: trieNodes,
-    }),
+    objectOf(
+      {
+        absent: { type: 'boolean', description: 'Always true.' },
+        key: byteList,
+        nodes: trieNodes,
+        earlier: listOf(trieNodes),
+      },
+      { optional: ['earlier'] },
+    ),
     objectOf({ nodes: trieNodes }),
   ],
   description: "The original's form of a proof; with `absent`, that nothing is there.",
@@ -75,19 +79,17 @@ const sets = {
   description: 'With sets=true: the changes of the validators since genesis, if there are any.',
 }
 
+function keyProof(type: string): Schema {
+  return objectOf(
+    { type: typeOf(type), header: headerBytes, finalization, key: hexHash, proof: merkleProof, sets },
+    { optional: ['sets'] },
+  )
+}
+
 /** By name. */
 export const proofSchemas = {
-  TrieProof: objectOf(
-    {
-      type: typeOf('trie-proof'),
-      header: headerBytes,
-      finalization,
-      key: hexHash,
-      proof: merkleProof,
-      sets,
-    },
-    { optional: ['sets'] },
-  ),
+  TrieProof: keyProof('trie-proof'),
+  TrieRangeProof: keyProof('trie-range-proof'),
   FinalityProof: objectOf(
     {
       type: typeOf('finality-proof'),

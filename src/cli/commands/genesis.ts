@@ -2,15 +2,18 @@
 import type { Command } from 'commander'
 import { genesisToJson, makeGenesis } from '../../home/genesis.ts'
 import { readSentFile } from '../../home/sent-json.ts'
+import { genesisParameters, type WantedParameter } from '../../membership/parameters.ts'
 import type { FaultModel } from '../../types/index.ts'
 import { type CommonOptions, type Context, deltaOption, faultModelOption, newCommand } from '../command.ts'
 import { plural } from '../format.ts'
+import { addParameter } from '../parameter-option.ts'
 
 interface Options extends CommonOptions {
   readonly chain: string
   readonly validator: readonly string[]
   readonly faultModel: FaultModel
   readonly deltaMs?: number
+  readonly set?: readonly WantedParameter[]
 }
 
 export function addGenesisCommand(program: Command, context: Context): void {
@@ -22,13 +25,22 @@ export function addGenesisCommand(program: Command, context: Context): void {
     )
     .addOption(faultModelOption().default('byzantine'))
     .addOption(deltaOption())
+    .option(
+      '--set <name=n...>',
+      'set a limit, such as maxBlockBytes=3000000; eraBlocks=N enables eras; protocol=1 admits nodes of release 0.1.0',
+      addParameter,
+    )
     .action((options: Options) => printGenesis(options, context))
 }
 
-function printGenesis({ chain, validator, faultModel, deltaMs }: Options, { terminal }: Context): void {
+function printGenesis(
+  { chain, validator, faultModel, deltaMs, set = [] }: Options,
+  { terminal }: Context,
+): void {
   const records = validator.map((source) => ({ source, text: readSentFile(source, 'validator-record') }))
   const genesis = makeGenesis({
     ...{ chainId: chain, records, faultModel, time: Date.now() },
+    ...genesisParameters(set),
     ...(deltaMs === undefined ? {} : { deltaMs }),
   })
   terminal.print(genesisToJson(genesis).trimEnd())

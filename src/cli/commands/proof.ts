@@ -24,13 +24,15 @@ interface Options extends CommonOptions {
   readonly bare?: true
   readonly height?: number
   readonly blocks?: number
+  readonly from?: number
+  readonly to?: number
 }
 
 const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addProofCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" checks without any node')
-  noteIdleOptions(command, context, { blocks: ['namespace', 'headers'] })
+  noteIdleOptions(command, context, { blocks: ['namespace', 'headers'], from: ['key'], to: ['from'] })
   command
     .argument('[id]', 'id of a final message: proves its place')
     .addOption(nodeOption())
@@ -56,6 +58,8 @@ export function addProofCommand(program: Command, context: Context): void {
       integerOption({ min: 1, max: 1_000 }),
       1,
     )
+    .option('--from <height>', 'with --key: prove it only for the blocks from this height on', heightOption)
+    .option('--to <height>', 'with --from: the last height of the range', heightOption)
     .action((id: string | undefined, options: Options) => printProof(id, options, context))
 }
 
@@ -86,7 +90,10 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     return found ?? fail(`message ${id}: ${await whyNotFinal(client, hashOf(id, 'id'), node)}`)
   }
   if (key !== undefined) {
-    const found = await client.trieProof(hashOf(key, '--key'), height === undefined ? {} : { height })
+    const { from, to } = options
+    const found = await (from === undefined
+      ? client.trieProof(hashOf(key, '--key'), height === undefined ? {} : { height })
+      : client.trieRangeProof(hashOf(key, '--key'), { from, to, height }))
     return found ?? fail(`--height: ${node} has no trie of block ${height ?? 1} to prove against`)
   }
   if (options.evidence !== undefined) {

@@ -24,6 +24,7 @@ import { confirm } from '../confirm.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatText, table } from '../format.ts'
 import { addHomeOfNode, askNodeOfHome } from '../home-node.ts'
+import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { differenceLines } from './validators/difference-lines.ts'
@@ -193,16 +194,6 @@ function addPower(text: string, before: readonly WantedPower[] | undefined): rea
   if (who === '' || Number(power) > u32Max)
     throw new InvalidArgumentError('A validator and its power are needed, such as anna=2.')
   return [...(before ?? []), { who, power: Number(power) }]
-}
-
-function addParameter(
-  text: string,
-  before: readonly WantedParameter[] | undefined,
-): readonly WantedParameter[] {
-  const [, name = '', value = ''] = /^([^=]+)=\s*(\d{1,10})\s*$/.exec(text) ?? []
-  if (name === '' || Number(value) > u32Max)
-    throw new InvalidArgumentError('A limit and a whole number are needed, such as maxBlockBytes=3000000.')
-  return [...(before ?? []), { name, value: Number(value) }]
 }
 
 function capital(text: string): string {

@@ -69,6 +69,7 @@ export function apiView(options: ApiViewOptions): ApiPorts {
     ...blockPorts(options),
     ...poolPorts(options),
     ...triePorts(options),
+    ...proofPorts(options.proofs),
     ...attestationPorts(options),
     submitMessages: (messages, { isGroup, address }) =>
       replica.submit(messages, { isGroup, client: isLoopback(address) ? undefined : address }),
@@ -79,7 +80,6 @@ export function apiView(options: ApiViewOptions): ApiPorts {
       const known = (await store.readSets()).findLast(({ from }) => from <= height)
       return known ?? { from: 1, set: setOfGenesis(genesis) }
     },
-    setChain: async (after) => textOf(await options.proofs.sets(after)),
     validators: () => ({
       faultModel: genesis.faultModel,
       powerTotal: replica.thresholds.powerTotal,
@@ -93,14 +93,6 @@ export function apiView(options: ApiViewOptions): ApiPorts {
         lastSignedHeight: options.attendance.lastSignedBy(index) ?? null,
       })),
     }),
-    finalityProof: async (id, wanted) => textOf(await options.proofs.finality(id, wanted)),
-    namespaceProof: async (namespace, range) => textOf(await options.proofs.namespace(namespace, range)),
-    trieProof: async (key, height) => {
-      const proof = await options.proofs.trie(key, height)
-      return proof === 'too-old' ? proof : textOf(proof)
-    },
-    headers: async (range) => textOf(await options.proofs.headers(range)),
-    receipt: (ids) => JSON.stringify(options.proofs.receipt(ids)),
     submitSigned: async (kind, signed) =>
       takeSigned(
         {
@@ -172,6 +164,25 @@ function peersView({ network, statusOf }: ApiViewOptions): ReturnType<ApiPorts['
     finalHeight: statusOf(peer)?.finalHeight ?? null,
     latencyMs: latencyMs === undefined ? null : Math.round(latencyMs * 10) / 10,
   }))
+}
+
+function proofPorts(
+  proofs: ProofMaker,
+): Pick<
+  ApiPorts,
+  'setChain' | 'finalityProof' | 'namespaceProof' | 'trieProof' | 'trieRangeProof' | 'headers' | 'receipt'
+> {
+  const textOrReason = <T extends string>(proof: object | T | undefined) =>
+    typeof proof === 'string' ? proof : textOf(proof)
+  return {
+    setChain: async (after) => textOf(await proofs.sets(after)),
+    finalityProof: async (id, wanted) => textOf(await proofs.finality(id, wanted)),
+    namespaceProof: async (namespace, range) => textOf(await proofs.namespace(namespace, range)),
+    trieProof: async (key, height) => textOrReason(await proofs.trie.whole(key, height)),
+    trieRangeProof: async (key, range) => textOrReason(await proofs.trie.range(key, range)),
+    headers: async (range) => textOf(await proofs.headers(range)),
+    receipt: (ids) => JSON.stringify(proofs.receipt(ids)),
+  }
 }
 
 function progressView({ replica, network, heights }: ApiViewOptions): ProgressView {

@@ -1,13 +1,12 @@
 // Reads the stored chain and makes proofs for strangers (docs/proofs.md). `proofs` defines the proofs; this file finds
 // their data and limits how much is read for one request.
-import { bytesToHex, type Sha256 } from '../../codec/index.ts'
+import type { Sha256 } from '../../codec/index.ts'
 import type {
   FinalityProofJson,
   HeaderChainJson,
   NamespaceProofJson,
   ReceiptJson,
   SetChainJson,
-  TrieProofJson,
 } from '../../proofs/index.ts'
 import { encodeReceiptBody } from '../../proofs/index.ts'
 import {
@@ -16,24 +15,23 @@ import {
   makeHeaderChain,
   makeNamespaceProof,
   makeSetChain,
-  makeTrieProof,
   type NamespaceBlockJson,
   namespaceBlock,
   receiptJson,
 } from '../../proofs/make.ts'
 import type { Clock } from '../../replica/ports.ts'
-import { type ChainStore, provableRoots } from '../../storage/index.ts'
-import { absenceOf, inclusionOf, keyOf, type StateTrie } from '../../trie/index.ts'
+import type { ChainStore } from '../../storage/index.ts'
+import { keyOf, type StateTrie } from '../../trie/index.ts'
 import type {
   Finalization,
-  Hash,
   Header,
   Height,
   MessageId,
   PublicKey,
   SequencedMessage,
 } from '../../types/index.ts'
-import { finalizationAt, headersAt, leafData, type ProofStore } from './proof-data.ts'
+import { finalizationAt, headersAt, type ProofStore } from './proof-data.ts'
+import { TrieProofs } from './trie-proofs.ts'
 
 export interface ReceiptSigner {
   /** The node's key. */
@@ -45,7 +43,7 @@ export interface ReceiptSigner {
 interface ProofMakerOptions {
   readonly store: ProofStore &
     Pick<ChainStore, 'tip' | 'firstHeight' | 'messagePlaces' | 'readMessages' | 'readSetLinks'>
-  readonly trie: Pick<StateTrie, 'path'>
+  readonly trie: Pick<StateTrie, 'search'>
   readonly sha256: Sha256
   readonly receiptSigner: ReceiptSigner
   readonly clock: Pick<Clock, 'nowMs'>
@@ -69,11 +67,13 @@ const messageBytes = 200
 const keptBlocksMax = 4
 
 export class ProofMaker {
+  readonly trie: TrieProofs
   readonly #options: ProofMakerOptions
   readonly #kept = new Map<Height, readonly SequencedMessage[]>()
 
   constructor(options: ProofMakerOptions) {
     this.#options = options
+    this.trie = new TrieProofs({ ...options, finalHeader: (height) => this.#header(height) })
   }
 
   /** Proves the message's newest place, or that in the block at `height`. Undefined: it is not final there. On request it
@@ -90,10 +90,8 @@ export class ProofMaker {
     const message = messages?.[index]?.message
     if (block === undefined || messages === undefined || message === undefined) return undefined
     const proof = { block, messages, index, sha256 }
-    if (!withTrie) return makeFinalityProof(proof)
-    const trie = await this.trie(keyOf(message.data, sha256))
-    const isThere = trie !== undefined && trie !== 'too-old' && !('absent' in trie.proof)
-    return makeFinalityProof(isThere ? { ...proof, trie } : proof)
+    const trie = withTrie ? await this.trie.inclusion(keyOf(message.data, sha256)) : undefined
+    return makeFinalityProof(trie === undefined ? proof : { ...proof, trie })
   }
 
   /** Undefined: block `from` is not final, or is genesis. */
@@ -112,23 +110,6 @@ export class ProofMaker {
     const finalization = await this.#finalizationOf(headers)
     if (finalization === undefined) return undefined
     return makeNamespaceProof(namespace, headers, finalization, blocks)
-  }
-
-  /** Proof for the root in the header at `height`, or in the latest: the trie after the header's `stateHeight`.
-   *  Undefined: there is no such block, or it is genesis. `too-old`: that trie is no longer kept. */
-  async trie(key: Uint8Array, height?: Height): Promise<TrieProofJson | 'too-old' | undefined> {
-    const { store, trie, sha256 } = this.#options
-    if (height !== undefined && height >= 1 && height < store.firstHeight) return 'too-old'
-    const block = await this.#header(height ?? store.tip.height)
-    if (block === undefined) return undefined
-    if (block.header.stateHeight < store.tip.height - provableRoots) return 'too-old'
-    const path = await trie.path(key, block.header.stateHeight)
-    // New blocks may have come during the search.
-    if (path === undefined) return 'too-old'
-    const data = path.leaf && (await leafData(store, path.leaf, sha256))
-    const dataOf = () => data
-    const proof = inclusionOf(path, key, dataOf) ?? absenceOf(path, key, dataOf)
-    return proof === undefined ? undefined : makeTrieProof(block, bytesToHex(key) as Hash, proof)
   }
 
   /** Undefined: block `from` is not final, or is genesis. */

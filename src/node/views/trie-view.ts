@@ -3,7 +3,7 @@ import type { ApiPorts } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
-import { inclusionOf, isThere, proofToJsonText, type TriePath } from '../../trie/index.ts'
+import { inclusionOf, proofToJsonText, type TriePath } from '../../trie/index.ts'
 import type { PendingKeys } from './pending-keys.ts'
 import { leafData } from './proof-data.ts'
 
@@ -18,8 +18,8 @@ export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'm
   return {
     stateRoot: async () => replica.head.state.trie,
     merkleProof: async (key) => {
-      const path = await latestPath(replica, key)
-      if (path.leaf === undefined || !isThere(path, key)) return undefined
+      const { path } = await searchLatest(replica, key)
+      if (path?.leaf === undefined) return undefined
       const data = await leafData(store, path.leaf, sha256)
       const proof = inclusionOf(path, key, () => data)
       return proof === undefined ? undefined : proofToJsonText(proof)
@@ -28,12 +28,18 @@ export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'm
   }
 }
 
-/** Path in the trie of the last block. */
-async function latestPath({ trie, head }: Replica, key: Uint8Array): Promise<TriePath> {
+/** The path to a key in the state after the last block, if it is there.
+ *  @param from skips the tries that were closed before this height. */
+async function searchLatest(
+  { trie, head }: Replica,
+  key: Uint8Array,
+  from = 1,
+): Promise<{ readonly path: TriePath | undefined; readonly height: number }> {
   for (;;) {
-    const path = await trie.path(key, head.state.height)
+    const { height } = head.state
+    const found = await trie.search(key, height, { from, pathsMax: 0 })
     // Otherwise more blocks came meanwhile than are kept.
-    if (path !== undefined) return path
+    if (found !== undefined) return { path: found.paths[0], height }
   }
 }
 
@@ -48,9 +54,11 @@ async function waitForKey(options: TrieOptions, key: Uint8Array, signal: AbortSi
   })
   signal.addEventListener('abort', () => onBlock(), { once: true })
   try {
-    for (;;) {
+    for (let from = 1; ; ) {
       const seen = blocks
-      if (isThere(await latestPath(replica, key), key)) return true
+      const { path, height } = await searchLatest(replica, key, from)
+      if (path !== undefined) return true
+      from = height + 1
       if (signal.aborted) return false
       if (blocks > seen) continue
       if (!pendingKeys.has(key)) return false

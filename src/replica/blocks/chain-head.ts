@@ -1,11 +1,11 @@
 // The tip of the chain: the state on which the next block builds. Only this file appends blocks to the chain.
-import { advance, type ChainState, convictedBy } from '../../chain/index.ts'
+import { advance, type ChainState, convictedBy, trieRulesAt } from '../../chain/index.ts'
 import { type FinalBlock, rulesOf } from '../../codec/index.ts'
 import { type HeightContext, leaderOrder, type Voters } from '../../consensus/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Mempool, Settlement } from '../../mempool/index.ts'
 import { assert, mark } from '../../quorum/index.ts'
-import { absentValidators, beginsEra, type EraPlan, lastHeightOf, nextSet } from '../../sequencing/index.ts'
+import { absentValidators, type EraPlan, lastHeightOf, nextSet } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { StateTrie, TrieWrites } from '../../trie/index.ts'
 import type {
@@ -178,7 +178,7 @@ export class ChainHead {
     if (writes !== undefined) return writes
     // The trie keeps only a bounded number of executions.
     const data = content.messages.map(({ message }) => message.data)
-    const again = await this.#trie.execute(state.height - 1, data, beginsEra(this.#state.set, state.height))
+    const again = await this.#trie.execute(state.height - 1, data, trieRulesAt(this.#state.set, state.height))
     assert(again?.stateRoot === state.stateRoot, 'a final block executed again gives another trie')
     const written = await this.#trie.append(again)
     assert(written !== undefined, 'a final block that does not follow the trie')

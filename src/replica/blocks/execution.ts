@@ -1,11 +1,10 @@
 // Computes a block from the attached commitments and the chain before it. A leader does it to make a block; every voter
 // and block sync do it again to check one. Nothing in a header is believed (protocol §3.3 to §3.5). Reads the store and
 // the pool without changing them.
-import type { ChainState } from '../../chain/index.ts'
+import { type ChainState, trieRulesAt } from '../../chain/index.ts'
 import { bytesToHex, decodingLimits, isListable, rulesOf, type Sha256 } from '../../codec/index.ts'
 import { beaconOf, merkleRootOfIds, vrfInput } from '../../crypto/native/index.ts'
 import {
-  beginsEra,
   blockTime,
   checkAttached,
   checkHeader,
@@ -205,7 +204,7 @@ export class BlockExecution {
     const state = await trie.execute(
       chain.height,
       content.messages.map(({ message }) => message.data),
-      beginsEra(set, height),
+      trieRulesAt(set, height),
     )
     if (state === undefined) return { kind: 'overtaken' }
     const made = makeHeader({

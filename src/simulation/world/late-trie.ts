@@ -1,6 +1,15 @@
 // A trie that answers as if it had a thread of its own (threads/trie-thread.ts). It works on each call at once, in
 // order, and answers in that order some time later.
-import type { ExecutedTrie, PagePiece, StateTrie, TriePath, TrieTop, TrieWrites } from '../../trie/index.ts'
+import type {
+  ExecutedTrie,
+  PagePiece,
+  SearchResult,
+  SearchScope,
+  StateTrie,
+  TrieRules,
+  TrieTop,
+  TrieWrites,
+} from '../../trie/index.ts'
 import type { Random } from './random.ts'
 
 interface LateTrieOptions {
@@ -38,8 +47,8 @@ export class LateTrie implements StateTrie {
     return this.#top
   }
 
-  execute(base: number, data: readonly Uint8Array[], isAnew = false): Promise<ExecutedTrie | undefined> {
-    return this.#late(this.#trie.execute(base, data, isAnew))
+  execute(base: number, data: readonly Uint8Array[], rules?: TrieRules): Promise<ExecutedTrie | undefined> {
+    return this.#late(this.#trie.execute(base, data, rules))
   }
 
   async append(executed: ExecutedTrie): Promise<TrieWrites | undefined> {
@@ -52,8 +61,8 @@ export class LateTrie implements StateTrie {
     return { ...writes, pages: this.#piecesOf(writes.pages) }
   }
 
-  path(key: Uint8Array, height: number): Promise<TriePath | undefined> {
-    return this.#late(this.#trie.path(key, height))
+  search(key: Uint8Array, height: number, scope: SearchScope): Promise<SearchResult | undefined> {
+    return this.#late(this.#trie.search(key, height, scope))
   }
 
   close(): Promise<void> {

@@ -1,13 +1,9 @@
 // Interface of the log of the trie's pages, which stands beside the ordered keys. The pages follow from the blocks, and
 // LevelDB would sort them again and again. `PageFiles` keeps them on disk, tests and the simulator in memory;
 // test/contract/page-log.ts tests all.
-import type { PagePiece, TriePageSource } from '../../trie/ports.ts'
+import type { PagePiece, PageRange, TriePageSource } from '../../trie/ports.ts'
 
-/** Pages that the log must have: from `first` on, before `next`. */
-export interface PageRange {
-  readonly first: number
-  readonly next: number
-}
+export type { PageRange }
 
 /** Consecutive pages, each found by its offset. Calls that change the log must not overlap. Failures are
  *  `StorageError`s: `corrupted` and `read-failed` when reading, `write-failed` when changing. */

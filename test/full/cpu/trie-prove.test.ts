@@ -149,7 +149,7 @@ describe('proofs of random tries', () => {
       for (const [height, root] of roots.entries()) {
         for (const [other, data] of all.entries()) {
           const key = keyOf(data, sha256)
-          const past = trie.stored.rootAt(height, key)
+          const past = rootAt(trie.stored, height, key)
           assert.equal(stateRootOf(past), stateRootOf(root))
           const inclusion = proveInclusion(past, key, trie.pages, trie.dataOf)
           const absence = proveAbsence(past, key, trie.pages, trie.dataOf)
@@ -186,7 +186,7 @@ describe('proofs of random tries', () => {
       // The store is one block behind the trie.
       const oldest = Math.max(0, height - 1 - pastMax)
       hashed = 0
-      assert.equal(stateRootOf(stored.rootAt(oldest, sha256(Uint8Array.of(height)))), roots[oldest])
+      assert.equal(stateRootOf(rootAt(stored, oldest, sha256(Uint8Array.of(height)))), roots[oldest])
       // Branches between the 256 parts and within one part, but not those of all leaves.
       assert.ok(hashed < 300, `${hashed} branches hashed for the root of block ${oldest} after ${height}`)
     }
@@ -215,8 +215,8 @@ describe('proofs of random tries', () => {
         const late = new MemoryTrie({ source, cachedBytesMax: 3000 })
         for (const [height, root] of roots.entries()) {
           const key = keyOf(Uint8Array.of(height), sha256)
-          assert.equal(stateRootOf(built.stored.rootAt(height, key)), root)
-          if (height <= late.stored.height) assert.equal(stateRootOf(late.stored.rootAt(height, key)), root)
+          assert.equal(stateRootOf(rootAt(built.stored, height, key)), root)
+          if (height <= late.stored.height) assert.equal(stateRootOf(rootAt(late.stored, height, key)), root)
         }
       }),
       { numRuns: 20 },

@@ -67,7 +67,7 @@ test('every bit of a trie proof counts, of inclusion and of absence', async () =
   const id = there((await idsOf(chain, 1))[0])
   const { trie } = there(await chain.maker.finality(id, { withTrie: true }))
   assertEveryBitCounts(chain.trust, trie)
-  const absence = await chain.maker.trie(new Uint8Array(32).fill(0x81))
+  const absence = await chain.maker.trie.whole(new Uint8Array(32).fill(0x81))
   assert(typeof absence === 'object')
   assertEveryBitCounts(chain.trust, absence)
 })
@@ -163,7 +163,7 @@ test('every bit of what the caller claims counts', async () => {
   const key = dataKey(new TextEncoder().encode('block 1 message 0'))
   const node = there(trust.genesis.validators[0]).nodeKey
   const finality = await maker.finality(id)
-  const trie = await maker.trie(Buffer.from(key, 'hex'))
+  const trie = await maker.trie.whole(Buffer.from(key, 'hex'))
   const receipt = maker.receipt([id])
   const headers = await maker.headers({ from: 1, count: 2 })
   const namespace = await maker.namespace('b', { from: 1, count: 2 })

@@ -102,13 +102,13 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
 
   'newer rules begin': async (life) => {
     await life.manual.follow('docs/run/upgrade.md', 'Protocol upgrades', { words: withoutDan(life) })
-    await life.clients.untilStatus(life.manual.machine('anna'), ({ rules }) => rules === 2)
+    await life.clients.untilStatus(life.manual.machine('anna'), ({ rules }) => rules === 3)
   },
 
   'eras begin, and a validator forgets old ones': async (life) => {
     const { manual, clients } = life
     const words = { ...withoutDan(life), dora: 'dan', 100000: '64', start: `start ${withSigner}` }
-    await manual.follow('docs/run/eras.md', undefined, { words, otherLines: /^protocol/ })
+    await manual.follow('docs/run/eras.md', undefined, { words })
     const machine = manual.machine('anna')
     const { finalHeight } = await statusOf(machine)
     while (((await statusOf(machine)).firstHeight ?? 1) === 1)

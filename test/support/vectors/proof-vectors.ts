@@ -100,7 +100,8 @@ export async function makeProofVectors(): Promise<ProofVectors> {
   }
   for (const data of ['hello', 'x', 'absent', 'absent 2', 'absent 3']) {
     const key = Buffer.from(dataKey(new TextEncoder().encode(data)), 'hex')
-    for (const height of [1, 3]) accept(`data "${data}" after block ${height}`, await maker.trie(key, height))
+    for (const height of [1, 3])
+      accept(`data "${data}" after block ${height}`, await maker.trie.whole(key, height))
   }
   accept('headers', await maker.headers({ from: 1, count: 9 }))
   accept('one header, made in view 1 and final in view 3', await maker.headers({ from: 2, count: 1 }))
@@ -167,7 +168,9 @@ export async function makeProofVectors(): Promise<ProofVectors> {
   })
   const lagging = await withLaggingState(chain, 1)
   const keyed = async (from: ProvenChain, data: string) =>
-    there(await from.maker.trie(Buffer.from(dataKey(new TextEncoder().encode(data)), 'hex'), 3)) as object
+    there(
+      await from.maker.trie.whole(Buffer.from(dataKey(new TextEncoder().encode(data)), 'hex'), 3),
+    ) as object
   accept('data "hello", the state being of the block before', await keyed(lagging, 'hello'))
   accept('data of the block itself, absent from the state of the block before', await keyed(lagging, 'x'))
   const late = there(await lagging.maker.finality(there(ids[2]), { withTrie: true }))
@@ -321,6 +324,10 @@ export function summaryOf(proven: Proven): Readonly<Record<string, unknown>> {
         height: block.header.height,
         stateHeight: block.header.stateHeight,
       }
+    }
+    case 'trieRange': {
+      const { key, data, from, to } = proven
+      return { key, data: data === undefined ? null : Buffer.from(data).toString('hex'), from, to }
     }
     case 'headers':
       return { from: proven.headers[0]?.header.height, to: proven.block.header.height, id: proven.block.id }

@@ -11,7 +11,7 @@ import {
 import { hashConcat, sha256, sha256Hex } from '../../../src/crypto/native/index.ts'
 import { messageOfEvidence } from '../../../src/sequencing/index.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
-import { EMPTY_STATE_ROOT, keyOf, LocalStateTrie, StoredTrie, TriePages } from '../../../src/trie/index.ts'
+import { EMPTY_STATE_ROOT, keyOf, LocalStateTrie } from '../../../src/trie/index.ts'
 import type {
   Batch,
   BatchId,
@@ -58,21 +58,18 @@ describe('the trie of a chain', () => {
     const batch = aBatch([aMessage('a'), aMessage('b', { namespace: 'diseq/evidence' })])
     await chain.finalise([batch])
 
-    const { root } = chain.stored
+    const [{ root, pages }] = chain.trie.tries()
     for (const [index, text] of ['a', 'b'].entries()) {
       const key = keyOf(dataOf(text), sha256)
       const asked: unknown[] = []
-      const proof = proveInclusion(root, key, chain.stored.pages, (reference) => {
+      const proof = proveInclusion(root, key, pages, (reference) => {
         asked.push(reference)
         return chain.store.dataOf(reference)
       })
       assert.ok(proof !== undefined)
       assert.deepEqual(asked, [{ height: 1, index }])
     }
-    assert.equal(
-      proveInclusion(root, keyOf(dataOf('c'), sha256), chain.stored.pages, chain.store.dataOf),
-      undefined,
-    )
+    assert.equal(proveInclusion(root, keyOf(dataOf('c'), sha256), pages, chain.store.dataOf), undefined)
   })
 
   it('leaves the trie as it is where a block brings no new data', async () => {
@@ -172,7 +169,7 @@ describe('restoreState', () => {
       const restored = await restoreFrom(store, chain.state.beacon)
       assert.deepEqual(restored, chain.state)
 
-      const again = new LocalStateTrie(aTrieOf(await ChainStore.open({ store, genesis })))
+      const again = aTrieOf(await ChainStore.open({ store, genesis }))
       const [next, other] = [chain.trie, again].map((trie) => trie.execute(heights, [dataOf('one more')]))
       assert.equal((await other)?.stateRoot, (await next)?.stateRoot)
     })
@@ -199,14 +196,12 @@ describe('restoreState', () => {
 /** A chain of made-up blocks in a store. */
 class TestChain {
   readonly store: ChainStore
-  readonly stored: StoredTrie
   readonly trie: LocalStateTrie
   state: ChainState = genesisState(genesis, sha256)
 
   constructor(store: ChainStore) {
     this.store = store
-    this.stored = aTrieOf(store)
-    this.trie = new LocalStateTrie(this.stored)
+    this.trie = aTrieOf(store)
   }
 
   async finalise(
@@ -256,10 +251,15 @@ async function aChain() {
 }
 
 /** The trie is written with every block. */
-function aTrieOf(store: ChainStore): StoredTrie {
-  const pages = new TriePages({ source: store.triePages, hash: sha256, cachedBytesMax: 2000 })
+function aTrieOf(store: ChainStore): LocalStateTrie {
   const rule = { dirtyBytesMax: 1, leavesMax: 1, blocksMax: 1, pieceBytes: 1e6, slackBytes: 1e6 }
-  return new StoredTrie({ pages, checkpoint: store.readTrieCheckpoint(), pastMax: 64, rule })
+  return new LocalStateTrie({
+    source: store.triePages,
+    hash: sha256,
+    checkpoint: store.readTrieCheckpoint(),
+    pastMax: 64,
+    rule,
+  })
 }
 
 async function restoreFrom(store: MemoryStore, beacon: Hash): Promise<ChainState> {
@@ -271,7 +271,7 @@ async function restoreFrom(store: MemoryStore, beacon: Hash): Promise<ChainState
     if (final === undefined) throw new Error(`block ${at} is missing`)
     recent.push({ block: final.block, batchIds: final.batches.map(({ id }) => id) })
   }
-  const stored = new LocalStateTrie(aTrieOf(chainStore))
+  const stored = aTrieOf(chainStore)
   for (let at = stored.height + 1; at <= height; at += 1) {
     const messages = (await chainStore.readMessages(at)) ?? []
     const executed = await stored.execute(

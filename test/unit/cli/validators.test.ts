@@ -232,7 +232,7 @@ test('wrong calls say what to do', async () => {
     [['propose', '--set', 'maxBlockBytes=4000000'], /maxBlockBytes: an integer from 128 to 3145728/],
     [['propose', '--set', 'maxBlockBytes=3000000', 'maxblockbytes=3000001'], /set twice/],
     [['propose', '--set', 'maxBlockBytes=2097152'], /everything would stay as it is/],
-    [['propose', '--set', 'protocol=3'], /this release knows none after 2/],
+    [['propose', '--set', 'protocol=4'], /this release knows none after 3/],
     [['propose', '--set', 'eraBlocks=8191'], /8192 to 2147483647 are possible/],
     [['propose', '--add', record(4)], /validator already/],
     [['propose', '--add', `${record(4)}=0`], /a power from 1/],

@@ -11,6 +11,6 @@ test('a pruned block has no proofs, and is not taken for a damaged one', async (
   assert.equal(await maker.finality(id), undefined)
   assert.equal(await maker.headers({ from: 1, count: 2 }), undefined)
   assert.equal(await maker.namespace('a', { from: 1, count: 2 }), undefined)
-  assert.equal(await maker.trie(new Uint8Array(32), 1), 'too-old')
+  assert.equal(await maker.trie.whole(new Uint8Array(32), 1), 'too-old')
   assert.notEqual(await maker.headers({ from: 2, count: 2 }), undefined)
 })

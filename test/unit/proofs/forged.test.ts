@@ -297,7 +297,7 @@ test('a trie proof is of its key, and its root of a final header', async () => {
   const older = there(await maker.headers({ from: 1, count: 1 }))
   const moved = { ...trie, header: older.headers[0], finalization: older.finalization }
   assertRefused(verifyTrie({ trust, proof: moved }), 'not-in-trie')
-  const absent = await maker.trie(new Uint8Array(32))
+  const absent = await maker.trie.whole(new Uint8Array(32))
   assert(typeof absent === 'object')
   assertProven(verifyTrie({ trust, proof: absent }))
   assertRefused(verifyTrie({ trust, proof: { ...absent, key: trie.key } }), 'not-absent')

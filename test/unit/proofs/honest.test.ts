@@ -76,7 +76,7 @@ test('every data has an inclusion proof against the latest tries, and other data
     [undefined, true],
   ] as const) {
     const key = dataKey(late)
-    const proof = there(await maker.trie(Buffer.from(key, 'hex'), height))
+    const proof = there(await maker.trie.whole(Buffer.from(key, 'hex'), height))
     assert(proof !== 'too-old')
     const verdict = verifyTrie({ trust, proof: JSON.stringify(proof), key })
     assertProven(verdict)
@@ -88,7 +88,7 @@ test('every data has an inclusion proof against the latest tries, and other data
 test('a key is absent from the empty trie', async () => {
   const chain = await chainOf([[]])
   const key = new Uint8Array(32).fill(5)
-  const verdict = verifyProof({ trust: chain.trust, proof: there(await chain.maker.trie(key)) })
+  const verdict = verifyProof({ trust: chain.trust, proof: there(await chain.maker.trie.whole(key)) })
   assertProven(verdict)
   assert(verdict.kind === 'trie' && verdict.data === undefined)
 })
@@ -98,12 +98,12 @@ test('a trie is proven against the latest root and those of the 64 blocks before
   await chain.builder.addBlocksUpTo(70)
   const key = Buffer.from(dataKey(new TextEncoder().encode('block 5')), 'hex')
   for (const height of [6, 30, 70]) {
-    const proof = there(await chain.maker.trie(key, height))
+    const proof = there(await chain.maker.trie.whole(key, height))
     assertProven(verifyProof({ trust: chain.trust, proof }))
   }
-  assert.equal(await chain.maker.trie(key, 5), 'too-old')
-  assert.equal(await chain.maker.trie(key, 71), undefined)
-  assert.equal(await chain.maker.trie(key, 0), undefined)
+  assert.equal(await chain.maker.trie.whole(key, 5), 'too-old')
+  assert.equal(await chain.maker.trie.whole(key, 71), undefined)
+  assert.equal(await chain.maker.trie.whole(key, 0), undefined)
 })
 
 test('a finality proof may bring the trie proof of its data, of a later block', async () => {

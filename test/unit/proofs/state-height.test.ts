@@ -23,7 +23,7 @@ async function aLaggingChain(): Promise<ProvenChain> {
 const keyOf = (text: string) => dataKey(new TextEncoder().encode(text))
 
 async function trieOf({ maker }: ProvenChain, text: string, height: number) {
-  const proof = there(await maker.trie(Buffer.from(keyOf(text), 'hex'), height))
+  const proof = there(await maker.trie.whole(Buffer.from(keyOf(text), 'hex'), height))
   assert(proof !== 'too-old')
   return proof
 }
@@ -103,7 +103,7 @@ test('a trie that is no longer kept is too old, by the block that it is of', asy
   await chain.builder.addBlocksUpTo(70)
   const { maker } = await withLaggingState(chain, 3)
   const key = Buffer.from(keyOf('block 1 message 0'), 'hex')
-  assert.equal(await maker.trie(key, 8), 'too-old')
+  assert.equal(await maker.trie.whole(key, 8), 'too-old')
   const { trust } = chain
-  assertProven(verifyTrie({ trust, proof: await maker.trie(key, 9), height: 9 }))
+  assertProven(verifyTrie({ trust, proof: await maker.trie.whole(key, 9), height: 9 }))
 })

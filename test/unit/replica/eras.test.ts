@@ -11,6 +11,7 @@ import type { Height, Message } from '../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { powerChange } from '../../support/power-change.ts'
+import { pathIn } from '../../support/trie.ts'
 
 const eraBlocks = 6
 /** Block 2 takes the request, so that it is in force from 4 on. */
@@ -80,7 +81,7 @@ describe('a chain with eras', () => {
     await grow(chain, firstEra + 2)
     const isThere = async (height: Height, at: Height) => {
       const key = keyOf(aMessage(`${height}`).data, sha256)
-      const path = await chain.trie.path(key, at)
+      const path = await pathIn(chain.trie, key, at)
       return path && inclusionOf(path, key, chain.store.dataOf) !== undefined
     }
     const tip = firstEra + 2
@@ -92,7 +93,7 @@ describe('a chain with eras', () => {
   test('proves by the last trie of an era until the next block is stored', async () => {
     const { chain } = await aChain(firstEra)
     const key = keyOf(aMessage(`${firstEra - 1}`).data, sha256)
-    const path = await chain.trie.path(key, firstEra - 1)
+    const path = await pathIn(chain.trie, key, firstEra - 1)
     assert.notEqual(path && inclusionOf(path, key, chain.store.dataOf), undefined)
   })
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openStateTrie, takeUpTrie } from '../../../src/replica/blocks/open-trie.ts'
+import { openStateTrie } from '../../../src/replica/blocks/open-trie.ts'
 import { heightFrom, loadChain, signedEarlier } from '../../../src/replica/restart.ts'
 import { Signing } from '../../../src/replica/voting/signing.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
@@ -59,13 +59,12 @@ test('pages that are gone are made of the blocks again, and none of them is take
   const chain = await aChain(backing)
   const { top } = chain.trie
   const store = await ChainStore.open({ store: backing, genesis: chain.genesis })
-  const { next } = (await takeUpTrie({ store })).pageRange
-  assert.ok(next > 1)
+  assert.ok((await openStateTrie({ store })).height > 0)
   // As if the files were lost. Pages that an interrupted start writes under the same numbers must not count.
   await backing.pages.cut({ first: 1, next: 1 })
   for (let start = 0; start < 2; start += 1) {
     let missing = 0
-    const trie = await takeUpTrie({ store }, () => (missing += 1))
+    const trie = await openStateTrie({ store }, () => (missing += 1))
     assert.equal(missing, start === 0 ? 1 : 0)
     assert.equal(trie.height, 0)
     await backing.pages.append(pieceOf([{ id: 1, bytes: new Uint8Array(1_000) }]))

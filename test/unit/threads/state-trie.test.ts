@@ -19,6 +19,7 @@ import { ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { tempDir } from '../../support/scope.ts'
 import { aGenesis } from '../storage/chain-fixture.ts'
+import { pathIn } from '../../support/trie.ts'
 
 const parent = tempDir()
 const directories = new Map<ChainStore, string>()
@@ -96,7 +97,7 @@ test('damage that the thread finds is told as what it is', async () => {
     await writeFile(path, Buffer.alloc(100_000, 1), { flag: 'r+' })
   }
   trie = await onThread(store, settings)
-  await assert.rejects(trie.path(new Uint8Array(32), trie.height), {
+  await assert.rejects(pathIn(trie, new Uint8Array(32), trie.height), {
     name: 'StorageError',
     code: 'corrupted',
   })
@@ -123,7 +124,7 @@ test('pages that are missing are told of, and the trie is made from the beginnin
 test('calls to a thread that was closed or failed are refused, also those in progress', async () => {
   const store = await aStore()
   const trie = await onThread(store)
-  const underWay = [trie.execute(0, []), trie.path(new Uint8Array(32), 0)]
+  const underWay = [trie.execute(0, []), pathIn(trie, new Uint8Array(32), 0)]
   const refused = Promise.all(underWay.map((one) => assert.rejects(one, { code: 'closed' })))
   await trie.close()
   await refused
@@ -136,9 +137,9 @@ test('calls to a thread that was closed or failed are refused, also those in pro
     file: await aFileThat('fails'),
   })
   const text = 'the thread of the trie failed: at work'
-  const paths = Array.from({ length: 20 }, () => failing.path(new Uint8Array(32), 0))
+  const paths = Array.from({ length: 20 }, () => pathIn(failing, new Uint8Array(32), 0))
   await Promise.all([failing.execute(0, []), ...paths].map((one) => assert.rejects(one, { message: text })))
-  await assert.rejects(failing.path(new Uint8Array(32), 0), { message: text })
+  await assert.rejects(pathIn(failing, new Uint8Array(32), 0), { message: text })
   await failing.close()
   assert.deepEqual(failures, [text])
 })
@@ -161,7 +162,7 @@ test('blocks do not wait for all the proofs that strangers ask for', async () =>
   for (let height = 1; height <= 20; height += 1) await grow(trie, store)
   const done: string[] = []
   const paths = Array.from({ length: 100 }, async () => {
-    assert.ok(await trie.path(new Uint8Array(32), 10))
+    assert.ok(await pathIn(trie, new Uint8Array(32), 10))
     done.push('path')
   })
   await trie.execute(20, [])

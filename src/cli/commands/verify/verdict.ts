@@ -49,13 +49,15 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       const rest = messages.length - listed.length
       return [table(rows), ...listed, ...(rest > 0 ? [`  and ${rest} more (--json lists all)`] : [])]
     }
-    case 'trie': {
+    case 'trie':
+    case 'trieRange': {
       const { key, data, block } = proven
+      const where =
+        proven.kind === 'trie'
+          ? `the trie after block ${block.header.stateHeight}`
+          : `blocks ${proven.from} to ${proven.to}`
       const rows: [string, string][] = [
-        [
-          'proven',
-          `the key is ${data === undefined ? 'not ' : ''}in the trie after block ${block.header.stateHeight}`,
-        ],
+        ['proven', `the key is ${data === undefined ? 'not ' : ''}in ${where}`],
         ['key', key],
       ]
       if (data !== undefined) rows.push(['data', formatData(data)])

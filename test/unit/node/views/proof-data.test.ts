@@ -16,7 +16,7 @@ test('proofs of a damaged block are those of the whole one, which a peer sends a
   const { messages, id: batchId } = whole.get(4).batches[0]
   const key = keyOf(messages[0].data, sha256)
   const proofs = {
-    trie: () => maker.trie(key),
+    trie: () => maker.trie.whole(key),
     'headers up to it': () => maker.headers({ from: 2, count: 3 }),
     'headers beyond it': () => maker.headers({ from: 2, count: 6 }),
     'its batch for a peer': () => chain.readBatches([batchId]),

@@ -12,7 +12,7 @@ import { BlockExecution } from '../../../../src/replica/blocks/execution.ts'
 import { openTrie } from '../../../../src/replica/blocks/open-trie.ts'
 import { Sets } from '../../../../src/replica/sets.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
-import { type CheckpointRule, executionsMax, LocalStateTrie } from '../../../../src/trie/index.ts'
+import { type CheckpointRule, executionsMax } from '../../../../src/trie/index.ts'
 import type { Batch, BlockId, Height } from '../../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
@@ -57,7 +57,7 @@ async function aFollowerOf(
   const { genesis } = chain
   const store = await ChainStore.open({ store: disk, genesis })
   const mempool = new Mempool({ maxBytes: 1e7, maxBatches: 100, reservedAuthors: [], nextHeight: 1 })
-  const trie = new LocalStateTrie(openTrie({ store, ...(rule === undefined ? {} : { rule }) }))
+  const trie = openTrie({ store, rule })
   const batches = new BatchesInHand({ get: (id) => held.find((batch) => batch.id === id) })
   const head = new ChainHead({
     store,

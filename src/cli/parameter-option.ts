@@ -1,0 +1,13 @@
+// Parses `--set NAME=N`, with which `genesis` and `validators propose` set the chain's parameters.
+import { InvalidArgumentError } from 'commander'
+import type { WantedParameter } from '../membership/parameters.ts'
+
+export function addParameter(
+  text: string,
+  before: readonly WantedParameter[] | undefined,
+): readonly WantedParameter[] {
+  const [, name = '', value = ''] = /^([^=]+)=\s*(\d{1,10})\s*$/.exec(text) ?? []
+  if (name === '' || Number(value) > 0xffff_ffff)
+    throw new InvalidArgumentError('A limit and a whole number are needed, such as maxBlockBytes=3000000.')
+  return [...(before ?? []), { name, value: Number(value) }]
+}

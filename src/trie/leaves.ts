@@ -1,0 +1,32 @@
+// Visits the leaves of a trie, in the order of their keys.
+
+import { entryOf } from './building.ts'
+import type { Entry } from './page.ts'
+import type { TriePages } from './pages.ts'
+import type { TrieRoot } from './root.ts'
+
+/** A root, and where its pages are. */
+export interface PagedTrie {
+  readonly root: TrieRoot
+  readonly pages: TriePages
+}
+
+/** @param after skips the leaves of blocks up to this height.
+ *  @param limit stops after so many. */
+export function listLeaves(
+  { root, pages }: PagedTrie,
+  { after = 0, limit = Number.POSITIVE_INFINITY }: { readonly after?: number; readonly limit?: number } = {},
+): Entry[] {
+  const leaves: Entry[] = []
+  const visit = (entry: Entry): void => {
+    if (entry.newest <= after || leaves.length >= limit) return
+    if (entry.below === undefined) {
+      leaves.push(entry)
+      return
+    }
+    const page = pages.load(entry.below)
+    for (let at = 0; at < page.count; at += 1) visit(page.entry(at))
+  }
+  for (const side of [root.left, root.right]) if (side !== null) visit(entryOf(side))
+  return leaves
+}

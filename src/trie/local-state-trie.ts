@@ -1,0 +1,251 @@
+// The state in the caller's own thread: the open trie, and the closed ones before it (protocol §5).
+
+import { createBranchHasher } from './branch-lanes.ts'
+import { type Checkpoint, decodeForestCheckpoint, emptyCheckpoint } from './checkpoint.ts'
+import { appendHead, createHead, type ForestNode, forestTop } from './forest.ts'
+import { type ClosedTrie, ForestLog, readClosedTrie } from './forest-log.ts'
+import { type Inserted, insertGroup } from './insert.ts'
+import { LeafGroup } from './leaf-group.ts'
+import { listLeaves, type PagedTrie } from './leaves.ts'
+import { TriePages } from './pages.ts'
+import { PastTries } from './past.ts'
+import type { Hasher, TriePageSource } from './ports.ts'
+import { EMPTY_TRIE, stateRootOf, type TrieTop, topOf } from './root.ts'
+import { type SearchResult, type SearchScope, searchKey } from './search.ts'
+import {
+  type ExecutedTrie,
+  executionsMax,
+  type StateTrie,
+  type TrieRules,
+  type TrieSettings,
+} from './state-trie.ts'
+import {
+  type CheckpointRule,
+  defaultCheckpointRule,
+  StoredTrie,
+  type StoredTrieWrites,
+} from './stored-trie.ts'
+
+/** A trie with so many leaves is closed (protocol F1). */
+const fullTrieLeaves = 2 ** 17
+
+/** The open trie of a forest stays in memory, and `ForestLog` stores it. */
+const neverStored: CheckpointRule = {
+  dirtyBytesMax: Number.POSITIVE_INFINITY,
+  leavesMax: Number.POSITIVE_INFINITY,
+  blocksMax: Number.POSITIVE_INFINITY,
+  pieceBytes: 0,
+  slackBytes: Number.POSITIVE_INFINITY,
+}
+
+interface LocalStateTrieOptions extends TrieSettings {
+  readonly source: TriePageSource
+  readonly hash: Hasher
+  /** The last complete checkpoint; undefined for a chain without one. */
+  readonly checkpoint: Uint8Array | undefined
+  /** Number of earlier blocks whose state can be searched. */
+  readonly pastMax: number
+}
+
+/** The state after a block. */
+interface Snapshot extends PagedTrie {
+  readonly height: number
+  /** First block of the open trie; 0 if it began with genesis. */
+  readonly firstHeight: number
+  readonly closed: readonly ClosedTrie[]
+  /** Leaves of the open trie, exact up to `fullTrieLeaves`. No checkpoint has the number, so it is counted on demand. */
+  leaves: number | undefined
+}
+
+interface Execution {
+  readonly inserted: Inserted
+  readonly pages: TriePages
+  /** Why the block starts an empty trie, if it does. */
+  readonly start: 'era' | 'full' | undefined
+  readonly top: TrieTop
+}
+
+export class LocalStateTrie implements StateTrie {
+  readonly #rule: CheckpointRule
+  readonly #pastMax: number
+  readonly #fullLeaves: number
+  #open: StoredTrie
+  /** Undefined while no trie is closed. Until then `#open` stores itself. */
+  #log: ForestLog | undefined
+  #latest: Snapshot
+  /** The state before the last block. Its pages remain until the next append. */
+  #before: Snapshot | undefined
+  #top: TrieTop
+  /** Earlier roots of recently closed tries, by their last height. */
+  readonly #closedPasts = new Map<number, PastTries>()
+  /** Pages of the trie that the next block starts, if it starts one. */
+  #nextPages: TriePages | undefined
+  /** Executions of the height after the last block, the oldest first. */
+  readonly #executions = new Map<number, Execution>()
+  #nextExecution = 0
+
+  /** @throws TrieError if the checkpoint, or a page that it names, cannot be read. */
+  constructor(options: LocalStateTrieOptions) {
+    const { source, hash, checkpoint, pastMax, cachedBytesMax, rule = defaultCheckpointRule } = options
+    const cache = cachedBytesMax === undefined ? {} : { cachedBytesMax }
+    const pages = new TriePages({ source, hash, hashBranches: createBranchHasher(), ...cache })
+    this.#rule = rule
+    this.#pastMax = pastMax
+    this.#fullLeaves = options.fullTrieLeaves ?? fullTrieLeaves
+    const forest = checkpoint && decodeForestCheckpoint(checkpoint)
+    if (forest === undefined) {
+      this.#open = new StoredTrie({ pages, checkpoint, pastMax, rule })
+    } else {
+      const { log, root } = ForestLog.load(forest, pages)
+      const start = emptyCheckpoint(log.closed.at(-1)?.last ?? 0, forest.nextId)
+      this.#log = log
+      this.#open = this.#inMemory({ ...start, root, height: forest.height }, pages)
+    }
+    this.#latest = this.#snapshot(undefined)
+    const { root, closed, firstHeight } = this.#latest
+    this.#top = topOver(closed.at(-1)?.joined, topOf(root), firstHeight, hash)
+  }
+
+  get height(): number {
+    return this.#latest.height
+  }
+
+  get top(): TrieTop {
+    return this.#top
+  }
+
+  /** All tries, oldest first, each read when it is reached. The store has to have the writes of the last append. */
+  *tries(): Generator<PagedTrie & { readonly first: number; readonly closed?: ClosedTrie }, void> {
+    const { root, pages, firstHeight, closed } = this.#latest
+    for (const trie of closed) yield { ...readClosedTrie(trie, pages), first: trie.first, closed: trie }
+    yield { root, pages, first: Math.max(1, firstHeight) }
+  }
+
+  async execute(
+    base: number,
+    data: readonly Uint8Array[],
+    rules: TrieRules = {},
+  ): Promise<ExecutedTrie | undefined> {
+    const before = this.#after(base)
+    if (before === undefined) return undefined
+    const height = base + 1
+    const isFull = rules.isForest === true && data.length > 0 && this.#isFull(before)
+    const start = rules.beginsEra === true ? 'era' : isFull ? 'full' : undefined
+    const { root, pages } = start === undefined ? before : { root: EMPTY_TRIE, pages: this.#emptyPages(base) }
+    const { hash } = pages
+    const inserted = insertGroup(root, LeafGroup.ofBlock(height, data, hash), pages)
+    let joined = start === 'era' ? undefined : before.closed.at(-1)?.joined
+    if (start === 'full') {
+      const heights = { first: Math.max(1, before.firstHeight), last: base }
+      joined = appendHead(joined, createHead(topOf(before.root), heights, hash), hash)
+    }
+    const top = topOver(joined, topOf(inserted.root), start === undefined ? before.firstHeight : height, hash)
+    const execution = this.#nextExecution++
+    // An execution on the state before the last block can no longer become final, so it is not kept.
+    if (base === this.height) this.#keep(execution, { inserted, pages, start, top })
+    return { height, top, stateRoot: stateRootOf(top), execution }
+  }
+
+  async append({ height, execution }: ExecutedTrie): Promise<StoredTrieWrites | undefined> {
+    const executed = this.#executions.get(execution)
+    if (executed === undefined) return undefined
+    const { inserted, pages, start, top } = executed
+    const previous = this.#open
+    if (start === 'era') this.#beginEra(pages)
+    if (start === 'full') this.#beginNextTrie(pages)
+    const ownWrites = this.#open.append({ height, inserted })
+    const closing = start === 'full' ? previous : undefined
+    const writes = this.#log?.append(this.#open, closing, this.#rule.blocksMax) ?? ownWrites
+    const leaves = start === undefined ? this.#latest.leaves : 0
+    this.#before = this.#latest
+    this.#latest = this.#snapshot(leaves === undefined ? undefined : leaves + inserted.added)
+    this.#top = top
+    this.#closedPasts.delete(this.#oldestHeight - 1)
+    this.#nextPages = undefined
+    this.#executions.delete(execution)
+    for (const other of this.#executions.values()) other.pages.discard(other.inserted)
+    this.#executions.clear()
+    return writes
+  }
+
+  async search(key: Uint8Array, height: number, scope: SearchScope): Promise<SearchResult | undefined> {
+    const state = this.#after(height) ?? this.#latest
+    // The empty trie before an era is not that of the block before it.
+    const firstHeight = state.closed[0]?.first ?? state.firstHeight
+    if (height > state.height || height < Math.max(firstHeight, this.#oldestHeight)) return undefined
+    const before = this.#before
+    const unwritten = state.closed.findLast(({ last }) => last === before?.height)
+    const read = (trie: ClosedTrie): PagedTrie =>
+      trie === unwritten && before !== undefined ? before : readClosedTrie(trie, state.pages)
+    const closed = state.closed.filter(({ last }) => last < height)
+    // The trie that was open at that height may be closed by now.
+    const later = state.closed[closed.length]
+    const now = later === undefined ? state : { ...read(later), height: later.last }
+    const root = this.#pastOf(later).at(height, key, now)
+    return searchKey({ closed, open: { root, pages: now.pages }, read, unwritten }, key, scope)
+  }
+
+  async close(): Promise<void> {
+    // Nothing to close: this trie holds no resources.
+  }
+
+  /** One more than `pastMax` blocks back, because callers count from the block before until the store has the last. */
+  get #oldestHeight(): number {
+    return this.height - 1 - this.#pastMax
+  }
+
+  #pastOf(closed: ClosedTrie | undefined): PastTries {
+    if (closed === undefined) return this.#open.past
+    const past = this.#closedPasts.get(closed.last) ?? new PastTries(this.#pastMax)
+    this.#closedPasts.set(closed.last, past)
+    return past
+  }
+
+  #isFull(state: Snapshot): boolean {
+    state.leaves ??= listLeaves(state, { limit: this.#fullLeaves }).length
+    return state.leaves >= this.#fullLeaves
+  }
+
+  #emptyPages(base: number): TriePages {
+    if (base !== this.height) return this.#latest.pages.anew()
+    this.#nextPages ??= this.#latest.pages.anew()
+    return this.#nextPages
+  }
+
+  #beginEra(pages: TriePages): void {
+    this.#open = this.#open.anew(pages, (this.#log ?? this.#open).pageRange, this.#rule)
+    this.#log = undefined
+  }
+
+  #beginNextTrie(pages: TriePages): void {
+    const { height, past, liveRange } = this.#open
+    this.#log ??= new ForestLog(liveRange)
+    this.#closedPasts.set(height, past)
+    this.#open = this.#inMemory(emptyCheckpoint(height, liveRange.next), pages)
+  }
+
+  #inMemory(checkpoint: Checkpoint, pages: TriePages): StoredTrie {
+    return new StoredTrie({ pages, checkpoint, pastMax: this.#pastMax, rule: neverStored })
+  }
+
+  #snapshot(leaves: number | undefined): Snapshot {
+    const { root, pages, height, firstHeight } = this.#open
+    return { root, pages, height, firstHeight, closed: this.#log?.closed ?? [], leaves }
+  }
+
+  #keep(execution: number, executed: Execution): void {
+    this.#executions.set(execution, executed)
+    const [oldest] = this.#executions
+    if (this.#executions.size <= executionsMax || oldest === undefined) return
+    this.#executions.delete(oldest[0])
+    oldest[1].pages.discard(oldest[1].inserted)
+  }
+
+  #after(height: number): Snapshot | undefined {
+    return [this.#latest, this.#before].find((state) => state?.height === height)
+  }
+}
+
+function topOver(closed: ForestNode | undefined, open: TrieTop, first: number, hash: Hasher): TrieTop {
+  return closed === undefined ? open : forestTop(closed, createHead(open, { first, last: 0 }, hash), hash)
+}
