@@ -65,7 +65,7 @@ function makeProgram(): Command {
   return new Command('bench:compare')
     .description('measure DISEQ and its peers in turns, with the same work, on this machine')
     .addOption(
-      new Option('--peers <list>', 'any of cometbft, nats and etcd, separated by commas')
+      new Option('--peers <list>', 'any of cometbft, nats and etcd, comma-separated')
         .default(peerNames, 'all')
         .argParser(peersOf),
     )
@@ -74,44 +74,41 @@ function makeProgram(): Command {
     .option('--etcd <path>', 'its program', 'etcd')
     .option('--rounds <n>', 'turns of each system', count(1, 100), 3)
     .addOption(
-      new Option(
-        '--rate <list>',
-        'messages a second, one stage for each number; max: as fast as systems accept them',
-      )
+      new Option('--rate <list>', 'messages/s, one stage per number; max: as fast as systems accept them')
         .default(['max'], 'max')
         .argParser(ratesOf),
     )
     .addOption(
-      new Option('--form <form>', 'single: one message a request; array: many')
+      new Option('--form <form>', 'single: one message per request; array: many')
         .choices(['single', 'array'])
         .default('array'),
     )
-    .option('--group <n>', 'messages in one request, except with --form single', count(2, 10_000), 100)
+    .option('--group <n>', 'messages per request, except with --form single', count(2, 10_000), 100)
     .option('--size <bytes>', 'size of each message', count(8, 65_536), 200)
-    .option('--data <file>', 'file of messages to send instead of random ones, one a line in hex')
-    .option('--warm-up <seconds>', 'time under load before the measurement', count(0, 3_600), 10)
-    .option('--duration <seconds>', 'length of each stage', count(1, 3_600), 20)
-    .option('--in-flight <n>', 'most open requests', count(1, 4_096), 64)
+    .option('--data <file>', 'file of messages to send instead of random ones, in hex, one per line')
+    .option('--warm-up <seconds>', 'warm-up time before measuring', count(0, 3_600), 10)
+    .option('--duration <seconds>', 'duration of each stage', count(1, 3_600), 20)
+    .option('--in-flight <n>', 'maximum concurrent requests', count(1, 4_096), 64)
     .option(
       '--pending <n>',
-      'with rate max: most messages that are not final yet',
+      'with rate max: maximum number of pending messages',
       count(1, 10_000_000),
       20_000,
     )
     .option(
       '--prefill <n>',
-      'least number of messages in each chain before the first stage',
+      'prefill each chain to this many messages before the first stage',
       count(0, 100_000_000),
       0,
     )
     .option(
       '--sync <seconds>',
-      'longest time for a new node to fetch the chain at the end of a turn, if the system has one',
+      'maximum time for a new node to sync the chain at the end of a turn, if the system supports it',
       count(1, 3_600),
     )
     .option('--one-core', 'give each system, and the load generator with it, one core')
-    .option('--output <dir>', 'write compare.json, table.md and latency.svg there')
-    .option('--json', 'print results as JSON, for machines')
+    .option('--output <dir>', 'directory for compare.json, table.md and latency.svg')
+    .option('--json', 'print results as JSON')
     .exitOverride()
     .configureOutput({ writeErr: () => undefined })
 }
@@ -179,7 +176,7 @@ async function takeTurn(
     }
     const { syncing } = running
     if (options.sync === undefined || syncing === undefined) return
-    console.error(`Round ${round + 1}, ${contender.name}: a new node fetches the chain …`)
+    console.error(`Round ${round + 1}, ${contender.name}: syncing a new node …`)
     const timeoutMs = options.sync * 1_000
     syncs.push(await measureSync(syncing, { target: contender.name, round, timeoutMs }))
   } finally {
@@ -192,7 +189,7 @@ async function fill(
   { target }: RunningContender,
   { contender, round, count }: { contender: Contender; round: number; count: number },
 ): Promise<void> {
-  console.error(`Round ${round + 1}, ${contender.name}: ${count} messages are put in before …`)
+  console.error(`Round ${round + 1}, ${contender.name}: prefilling ${count} messages …`)
   const startedMs = performance.now()
   const put = await fillChain(target, { count })
   const seconds = (performance.now() - startedMs) / 1_000
@@ -253,14 +250,15 @@ function report(
   const isWhole = stages.every(
     ({ target, missing, doubled }) => target !== 'diseq' || (missing === 0 && doubled === 0),
   )
-  if (!isWhole) throw new Failure('messages that DISEQ accepted are missing from the chain, or in it twice')
+  if (!isWhole)
+    throw new Failure('messages that DISEQ accepted are missing from the chain, or duplicated in it')
 }
 
 function peersOf(text: string): PeerName[] {
   return text.split(',').map((part) => {
     const name = peerNames.find((peer) => peer === part)
     if (name === undefined)
-      throw new InvalidArgumentError(`Some of ${peerNames.join(', ')} are needed, with commas between.`)
+      throw new InvalidArgumentError(`Expected a comma-separated subset of ${peerNames.join(', ')}.`)
     return name
   })
 }

@@ -1,20 +1,20 @@
-# An example of the config.yaml in the home of a node.
+# Example config.yaml for a node's home directory.
 #
-# Options of one node. A line that is commented out shows the default. Environment variables and flags of
-# `diseq start` win over this file; the variable's name is given with each option.
+# Node configuration. Commented-out lines show the defaults. Environment variables and `diseq start` flags
+# override this file; each option lists its variable.
 
-# --- Addresses to listen on ---
+# --- Listen addresses ---
 
-# Address of the HTTP API. The default is reachable from this machine only. To open it to others, put a
-# reverse proxy with TLS before it. (DISEQ_HTTP)
+# Listen address of the HTTP API. The default accepts local connections only. To expose the API, put it behind
+# a reverse proxy with TLS. (DISEQ_HTTP)
 #http: 127.0.0.1:8080
 
-# Separate address for the routes /commit and /propose. off: the address of all other routes serves them too.
+# Separate listen address for /commit and /propose. off: serve them with the other routes.
 # (DISEQ_INTERNAL_HTTP)
 #internalHttp: off
 
-# Separate address for rollups that expect a Celestia node (docs/rollups.md). It has no rate limit, so keep it
-# to the machines of the rollup. off: not served. (DISEQ_BLOB_API)
+# Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it
+# to the rollup's machines. off: disabled. (DISEQ_BLOB_API)
 #blobApi: off
 
 # Addresses to listen on for peers. A machine without IPv6 skips the IPv6 address. (DISEQ_P2P)
@@ -24,7 +24,7 @@
 
 # --- Peers ---
 
-# Addresses that peers are told instead of those listened on, such as the public address of a router.
+# Addresses to advertise to peers instead of the listen addresses, such as a NAT router's public address.
 # (DISEQ_ANNOUNCE)
 #announce: []
 
@@ -59,102 +59,101 @@
 # Time between two requests to a peer for its final height. (DISEQ_STATUS_INTERVAL_MS)
 #statusIntervalMs: 2000
 
-# --- Limits of this node (genesis has those that decide validity) ---
+# --- Local limits (consensus limits are in the genesis file) ---
 
-# Most bytes of batches that wait for a block. When the pool is full, new messages are answered 503.
-# Validators need 128 MiB, or the largest batches of others find no room. (DISEQ_POOL_MAX_BYTES)
+# Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators need at
+# least 128 MiB to hold the largest batches of other validators. (DISEQ_POOL_MAX_BYTES)
 #poolMaxBytes: 268435456
 
-# Most batches that wait for a block. When the pool is full, new messages are answered 503.
+# Maximum number of batches in the pool. When it is full, new messages are rejected with 503.
 # (DISEQ_POOL_MAX_BATCHES)
 #poolMaxBatches: 20000
 
-# Most bytes of one HTTP request. Larger ones are answered 413. (DISEQ_MAX_BODY_BYTES)
+# Maximum size of an HTTP request in bytes. Larger requests are rejected with 413. (DISEQ_MAX_BODY_BYTES)
 #maxBodyBytes: 10000000
 
-# Sustained HTTP requests a second of one address. Further ones are answered 429. 0: no limit. Addresses of
-# this machine are never limited. (DISEQ_RATE_LIMIT_PER_SECOND)
+# Sustained HTTP requests/s per client address. Excess requests are rejected with 429. 0: unlimited. Local
+# addresses are exempt. (DISEQ_RATE_LIMIT_PER_SECOND)
 #rateLimitPerSecond: 200
 
-# HTTP requests that one address may send at once after a pause. (DISEQ_RATE_LIMIT_BURST)
+# Burst size of the HTTP rate limit, per client address. (DISEQ_RATE_LIMIT_BURST)
 #rateLimitBurst: 1000
 
-# Messages/s that all peers without a vote may submit together, followers included, on top of as many as the
-# validators' own clients submit; ten times as many while those are idle. Further batches wait. Raise it on
-# all nodes if heavy load enters through followers. (DISEQ_UNTRUSTED_MESSAGES_PER_SECOND)
+# Combined messages/s that non-validator peers, including followers, may submit on top of a rate equal to that
+# of the validators' own clients; ten times as many while those clients are idle. Excess batches are delayed.
+# Raise it on all nodes if heavy load enters through followers. (DISEQ_UNTRUSTED_MESSAGES_PER_SECOND)
 #untrustedMessagesPerSecond: 400
 
-# Share of a validator's main thread that all peers without a vote may use together. Peers beyond their part
-# of it are read more slowly. (DISEQ_UNTRUSTED_CPU_PERCENT)
+# Share of a validator's main thread that all non-validator peers may use together. Peers that exceed their
+# part are throttled. (DISEQ_UNTRUSTED_CPU_PERCENT)
 #untrustedCpuPercent: 10
 
-# Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header names the client for the rate limit;
-# see docs/behind-a-proxy.md. (DISEQ_TRUSTED_PROXIES)
+# Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header identifies the client for rate
+# limiting; see docs/behind-a-proxy.md. (DISEQ_TRUSTED_PROXIES)
 #trustedProxies: []
 
-# Origins of web pages that may use the API from a browser; * for all. (DISEQ_CORS_ORIGINS)
+# Origins that may call the API from a browser (CORS); * for all. (DISEQ_CORS_ORIGINS)
 #corsOrigins: []
 
 # --- Pace ---
 
-# Time after a batch of this node in which further messages wait to share the next one. It grows with the time
-# of a block, up to 125 ms. (DISEQ_BATCH_MAX_DELAY_MS)
+# Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms.
+# (DISEQ_BATCH_MAX_DELAY_MS)
 #batchMaxDelayMs: 5
 
-# Size at which a batch is sent at once; at most the limit in genesis. (DISEQ_BATCH_MAX_BYTES)
+# Size at which a batch is sent immediately; capped by the limit in the genesis file. (DISEQ_BATCH_MAX_BYTES)
 #batchMaxBytes: 262144
 
-# Longest expected wait for a block, estimated from recent blocks. Above it new messages are answered 503. The
-# first mebibyte always fits. (DISEQ_BACKLOG_MAX_MS)
+# Maximum expected wait for a block, estimated from recent blocks. Above it, new messages are rejected with
+# 503. The first MiB is always accepted. (DISEQ_BACKLOG_MAX_MS)
 #backlogMaxMs: 4000
 
-# Longest time for the first view of a height, also used until views were measured. Each later view of the
-# height lasts twice as long as the one before. (DISEQ_VIEW_TIMEOUT_MS)
+# Maximum timeout of a height's first view, also used until view durations have been measured. The timeout
+# doubles with each further view. (DISEQ_VIEW_TIMEOUT_MS)
 #viewTimeoutMs: 1500
 
-# Shortest time for the first view of a height. Between this and viewTimeoutMs the time follows the measured
-# duration of views; with both equal it is fixed. Raise it if one validator is much farther away than the
-# others, or it loses its turns to lead. (DISEQ_VIEW_TIMEOUT_MIN_MS)
+# Minimum timeout of a height's first view. The timeout adapts to measured view durations between this and
+# viewTimeoutMs; set both equal to fix it. Raise it if a distant validator times out when it leads.
+# (DISEQ_VIEW_TIMEOUT_MIN_MS)
 #viewTimeoutMinMs: 400
 
-# Longest time for any view; at least viewTimeoutMs. (DISEQ_VIEW_TIMEOUT_CAP_MS)
+# Maximum timeout of any view; at least viewTimeoutMs. (DISEQ_VIEW_TIMEOUT_CAP_MS)
 #viewTimeoutCapMs: 30000
 
-# Time for a notarized block to become final before the next view begins. (DISEQ_FINALIZE_TIMEOUT_MS)
+# Time for a notarized block to become final before the next view starts. (DISEQ_FINALIZE_TIMEOUT_MS)
 #finalizeTimeoutMs: 1000
 
-# Time for which a leader waits for pool commitments beyond a quorum. (DISEQ_PROPOSAL_GRACE_MS)
+# How long a leader waits for more pool commitments after it has a quorum. (DISEQ_PROPOSAL_GRACE_MS)
 #proposalGraceMs: 20
 
-# Time without messages after which validators make an empty block. 0: an idle chain makes none.
-# (DISEQ_EMPTY_BLOCK_INTERVAL_MS)
+# Idle time after which validators produce an empty block. 0: no empty blocks. (DISEQ_EMPTY_BLOCK_INTERVAL_MS)
 #emptyBlockIntervalMs: 0
 
 # --- Signing ---
 
-# Signer that holds the keys of this validator in a process apart ("diseq signer", docs/run/signer.md): its
-# socket on this machine, or its address elsewhere. off: the keys of this home. (DISEQ_SIGNER)
+# Remote signer that holds this validator's keys ("diseq signer", docs/run/signer.md): a local socket path or
+# a TLS address. off: use the keys in this home. (DISEQ_SIGNER)
 #signer: off
 
-# Whether this validator signs for contracts on Ethereum: final blocks when somebody asks, and each change of
-# the validators (docs/ethereum.md). (DISEQ_ATTEST)
+# Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every
+# validator set change (docs/ethereum.md). (DISEQ_ATTEST)
 #attest: off
 
-# --- Use of the machine ---
+# --- Resource usage ---
 
-# Blocks that this node keeps, in a chain with eras. all: every one, and a new node fetches them all. eras:
-# those of the last two eras; a new node begins at the newest one. (DISEQ_HISTORY)
+# Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all
+# but the last two eras; a new node uses state sync. (DISEQ_HISTORY)
 #history: all
 
-# Whether the trie, which takes the most processor time of a message, has a thread of its own. auto: on
-# machines with four cores or more. (DISEQ_TRIE_THREAD)
+# Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at
+# least four cores. (DISEQ_TRIE_THREAD)
 #trieThread: auto
 
 # --- Logging ---
 
-# Least severe level to log. (DISEQ_LOG_LEVEL)
+# Minimum log level. (DISEQ_LOG_LEVEL)
 #logLevel: info
 
-# pretty for people, json for machines (one line for each entry). auto: pretty on a terminal.
+# Log format. pretty: human-readable. json: one object per line. auto: pretty on a terminal, otherwise json.
 # (DISEQ_LOG_FORMAT)
 #logFormat: auto

@@ -7,6 +7,6 @@ const needed = engines.node.replace('>=', '')
 const isOld = process.versions.node.localeCompare(needed, 'en', { numeric: true }) < 0
 
 if (isOld && process.env.npm_config_global === 'true') {
-  console.error(`diseq needs Node ${needed} or newer, and this is ${process.version}: install a current Node first.`)
+  console.error(`diseq requires Node ${needed} or newer, but this is ${process.version}; upgrade Node first.`)
   process.exitCode = 2
 }

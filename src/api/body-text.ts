@@ -19,7 +19,7 @@ export function asUtf8(bytes: Buffer, charset?: string): Buffer {
 export function firstLine(line: Buffer): Buffer {
   const { encoding, markBytes } = encodingOf(line)
   if (encoding === 'UTF-8') return line.subarray(markBytes)
-  throw new ApiError('invalid-json', `The lines are ${encoding.slice(0, 6)}; send UTF-8.`)
+  throw new ApiError('invalid-json', `The body is encoded as ${encoding.slice(0, 6)}; send UTF-8.`)
 }
 
 function decoded(bytes: Buffer, charset: string): Buffer {

@@ -40,8 +40,8 @@ export function charsetOf(contentType: string | undefined): string | undefined {
 
 export function unsupportedMediaType(types: readonly string[], sent?: string): ApiError {
   const wanted = types.map((type) => `"Content-Type: ${type}"`).join(' or ')
-  const instead = sent === undefined ? '' : `, not ${JSON.stringify(sent.slice(0, shownLength))}`
-  return new ApiError('unsupported-media-type', `The request needs the header ${wanted}${instead}.`)
+  const instead = sent === undefined ? '' : `, got ${JSON.stringify(sent.slice(0, shownLength))}`
+  return new ApiError('unsupported-media-type', `The request requires the header ${wanted}${instead}.`)
 }
 
 function noBody(): ApiError {

@@ -19,7 +19,7 @@ export class BodyBudget {
 
   take(sizeBytes: number): void {
     if (this.#usedBytes + sizeBytes > this.#maxBytes) {
-      throw new ApiError('busy', 'The node is taking in as much as it can; try again shortly.', {
+      throw new ApiError('busy', 'The node is overloaded; retry shortly.', {
         retryAfterSeconds: 1,
       })
     }
@@ -176,11 +176,11 @@ export async function* linesOf(chunks: AsyncIterable<Buffer>, maxLineBytes: numb
 /** Parses JSON. Refuses invalid UTF-8, because replacing it would change the client's meaning. */
 export function parseJson(bytes: Buffer, name: string): unknown {
   if (isBlank(bytes)) throw new ApiError('invalid-json', `${name} is empty.`)
-  if (!isUtf8(bytes)) throw new ApiError('invalid-json', `${name} is not JSON: it is not UTF-8.`)
+  if (!isUtf8(bytes)) throw new ApiError('invalid-json', `${name} is not valid JSON: invalid UTF-8.`)
   try {
     return JSON.parse(bytes.toString('utf8'))
   } catch {
-    throw new ApiError('invalid-json', `${name} is not JSON.`)
+    throw new ApiError('invalid-json', `${name} is not valid JSON.`)
   }
 }
 
@@ -198,16 +198,16 @@ function tooLarge(maxBytes: number): ApiError {
 }
 
 function cutOff(): ApiError {
-  return new ApiError('invalid-json', 'The body was cut off before its end.')
+  return new ApiError('invalid-json', 'The body was truncated.')
 }
 
 function tooSlow(): ApiError {
-  return new ApiError('request-timeout', 'The body stopped coming before its end.')
+  return new ApiError('request-timeout', 'Timed out waiting for the rest of the body.')
 }
 
 function lineTooLong(maxLineBytes: number): ApiError {
   return new ApiError(
     'message-too-large',
-    `A line is longer than ${maxLineBytes} bytes, more than a message can be.`,
+    `A line is longer than ${maxLineBytes} bytes, which exceeds the maximum message size.`,
   )
 }

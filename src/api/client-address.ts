@@ -66,11 +66,11 @@ export class ClientAddresses {
       proxyHeaders.some((name) => origin.headers[name] !== undefined) ||
       (origin.httpVersion === '1.0' && isLoopback(peer))
     if (!isProxied) return undefined
-    const effect = isLoopback(peer) ? 'does not limit its clients' : 'counts all of its clients as one'
+    const effect = isLoopback(peer) ? 'does not apply to its clients' : 'treats all of its clients as one'
     const remedy = isTrusted
-      ? 'let the proxy send X-Forwarded-For'
-      : `set trustedProxies to [${peer}] and let the proxy send X-Forwarded-For`
-    return `requests come through a reverse proxy at ${peer}, and the rate limit ${effect}: ${remedy} (docs/behind-a-proxy.md)`
+      ? 'configure the proxy to send X-Forwarded-For'
+      : `set trustedProxies to [${peer}] and configure the proxy to send X-Forwarded-For`
+    return `requests are arriving through a reverse proxy at ${peer}, and the rate limit ${effect}: ${remedy} (docs/behind-a-proxy.md)`
   }
 
   #isProxy(address: string): boolean {

@@ -85,7 +85,8 @@ export function readJsonBodies(scope: FastifyInstance, context: ApiContext): voi
     const { parts, excess } = weighJson(body, partsOfMessage * context.options.maxMessagesPerRequest)
     // Many small parts take as much time as the bytes of large ones, which have counted already.
     charge.add(Math.max(0, parts * bytesPerPart - body.length))
-    if (excess !== undefined) throw new ApiError('invalid-body', `The body is too much at once: ${excess}.`)
+    if (excess !== undefined)
+      throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)
     return parseJson(body, 'The body')
   })
 }

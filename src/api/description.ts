@@ -13,16 +13,16 @@ export function describeRoutes(app: FastifyInstance, version: string): void {
         title: 'DISEQ node',
         version,
         description:
-          'A node of a network that agrees on one order of messages. Routes below `/v1` are for new clients; those ' +
-          'tagged "original" answer as the original DISEQ did, in plain text.',
+          'The HTTP API of a DISEQ node, a distributed message sequencer. New clients should use the ' +
+          '`/v1` routes; routes tagged "original" respond in plain text, as the original DISEQ did.',
       },
       tags: [
-        { name: 'messages', description: 'Submitting messages and finding them again' },
-        { name: 'blocks', description: 'The agreed order' },
-        { name: 'proofs', description: 'What strangers can check with the genesis file alone' },
-        { name: 'node', description: "This node's own view" },
-        { name: 'service', description: 'Probes, metrics and this description' },
-        { name: 'original', description: 'The routes of the original DISEQ, for its clients' },
+        { name: 'messages', description: 'Submit and look up messages' },
+        { name: 'blocks', description: 'Final blocks and their order' },
+        { name: 'proofs', description: 'Proofs that anyone can verify with the genesis file' },
+        { name: 'node', description: "This node's local state" },
+        { name: 'service', description: 'Health checks, metrics and the OpenAPI document' },
+        { name: 'original', description: 'Compatibility with clients of the original DISEQ' },
       ],
     },
     transformObject: (document) => {

@@ -17,11 +17,11 @@ declare module 'fastify' {
 
 /** Descriptions of the parameters' patterns. */
 const formOfPattern = new Map<string, string>([
-  [patterns.hash, '64 digits of lower-case hex'],
-  [patterns.number, 'a whole number, at least 0'],
-  [patterns.positive, 'a whole number, at least 1'],
+  [patterns.hash, '64 lowercase hex digits'],
+  [patterns.number, 'a non-negative integer'],
+  [patterns.positive, 'a positive integer'],
   [patterns.position, 'a height, or a position such as 12/3'],
-  [patterns.heightOrId, 'a whole number, "latest" or an id of 64 digits of lower-case hex'],
+  [patterns.heightOrId, 'a height, "latest" or a block id of 64 lowercase hex digits'],
 ])
 
 const problemType = 'application/problem+json; charset=utf-8'
@@ -147,8 +147,8 @@ export function replyToBadConnection(error: { readonly code: string }, socket: S
   if (error.code === 'ECONNRESET' || !socket.writable) return undefined
   const problem =
     error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-      ? new ApiError('request-timeout', 'The request took too long to arrive.')
-      : new ApiError('bad-request', 'What was sent is not a request of HTTP/1.1.')
+      ? new ApiError('request-timeout', 'Timed out waiting for the request.')
+      : new ApiError('bad-request', 'The request is not valid HTTP/1.1.')
   const body = problemText(problem)
   const headers = [
     `HTTP/1.1 ${problem.status} ${STATUS_CODES[problem.status]}`,
@@ -179,14 +179,14 @@ function apiErrorOf(error: FastifyError, request: FastifyRequest): ApiError {
   if (error.validation !== undefined) return validationError(error, request)
   switch (error.code) {
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
-      return new ApiError('unsupported-media-type', 'The header "Content-Type" is not well-formed.')
+      return new ApiError('unsupported-media-type', 'The "Content-Type" header is malformed.')
     case 'FST_ERR_CTP_BODY_TOO_LARGE':
       return new ApiError('body-too-large', 'The body is too large.')
     case 'FST_ERR_BAD_URL':
     case 'FST_ERR_MAX_PARAM_LENGTH':
-      return new ApiError('bad-url', 'The path is not a well-formed URL, or is too long.')
+      return new ApiError('bad-url', 'The URL is malformed or too long.')
   }
-  return new ApiError('internal', 'The node failed to answer; its log says why.')
+  return new ApiError('internal', "Internal error; see the node's log.")
 }
 
 const partOfContext: Readonly<Record<string, string>> = {
@@ -200,16 +200,12 @@ function validationError(error: FastifyError, request: FastifyRequest): ApiError
   // Each value of a query is text. A value that is a list was given several times.
   const isTwice = error.validationContext === 'querystring' && first?.keyword === 'type'
   const sentence = isTwice
-    ? `${first.instancePath.slice(1)} must be given once`
+    ? `${first.instancePath.slice(1)} must be given only once`
     : sentenceOfValidation(found, request.body)
   if (error.validationContext === 'body')
-    return new ApiError(
-      'invalid-body',
-      `The body is refused: ${sentence}.`,
-      placeOfFault(found, request.body),
-    )
+    return new ApiError('invalid-body', `Invalid body: ${sentence}.`, placeOfFault(found, request.body))
   const part = partOfContext[error.validationContext ?? ''] ?? 'form'
-  return new ApiError('invalid-parameter', `The request's ${part} is refused: ${sentence}.`)
+  return new ApiError('invalid-parameter', `Invalid ${part}: ${sentence}.`)
 }
 
 /** Which message of a list is refused. */
@@ -230,7 +226,7 @@ function firstFault(errors: readonly ErrorObject[], value: unknown): ErrorObject
 /** Describes a value's first fault against its schema, as part of a sentence. */
 export function sentenceOfValidation(errors: readonly ErrorObject[], value: unknown): string {
   const first = firstFault(errors, value)
-  if (first === undefined) return 'it has another form than the API describes'
+  if (first === undefined) return 'it does not match the schema'
   const at = first.instancePath === '' ? 'it' : first.instancePath.slice(1).replaceAll('/', '.')
   if (first.keyword === 'additionalProperties') {
     return `${at} has the unknown field "${String(first.params.additionalProperty)}"`
@@ -242,5 +238,5 @@ export function sentenceOfValidation(errors: readonly ErrorObject[], value: unkn
     return `${at} ${first.message}: it is a 32-bit nonce, not a time in milliseconds`
   const form = first.keyword === 'pattern' ? formOfPattern.get(String(first.params.pattern)) : undefined
   if (form !== undefined) return `${at} must be ${form}`
-  return `${at} ${first.message ?? 'has another form than the API describes'}`
+  return `${at} ${first.message ?? 'does not match the schema'}`
 }

@@ -20,11 +20,7 @@ export function messageOfInput(input: MessageInput, index: number): Message {
   const data = Buffer.from(input.data, 'base64')
   // Node's decoder ignores invalid characters, so only text that encodes to itself again is accepted.
   if (data.toString('base64') !== input.data) {
-    throw new ApiError(
-      'invalid-body',
-      'The data of a message must be base64 with padding and nothing else.',
-      { index },
-    )
+    throw new ApiError('invalid-body', 'Message data must be standard base64 with padding.', { index })
   }
   const message = { data, timestamp: input.timestamp ?? 0 }
   if (namespace === undefined) return expiresAt === undefined ? message : { ...message, expiresAt }

@@ -50,6 +50,7 @@ export function replyNotFound(paths: KnownPaths, request: FastifyRequest, reply:
   const known = paths.find(path)
   if (known === undefined || known.methods.has(request.method)) {
     if (!isOurs(path)) return reply.code(404).send()
+    // Clients, including released ones, match the start of this text (`isNotThere`).
     return sendError(
       new ApiError('not-found', 'There is no such route; /openapi.json lists them.'),
       request,
@@ -62,7 +63,7 @@ export function replyNotFound(paths: KnownPaths, request: FastifyRequest, reply:
   // Leaves out the request that a browser sends before a call from another origin. Only cors.ts allows such calls.
   const isPreflight = request.headers['access-control-request-method'] !== undefined
   if (request.method === 'OPTIONS' && !isPreflight) return reply.code(204).send()
-  return sendError(new ApiError('method-not-allowed', `This route takes ${allowed} only.`), request, reply)
+  return sendError(new ApiError('method-not-allowed', `This route allows only ${allowed}.`), request, reply)
 }
 
 function isOurs(path: string): boolean {

@@ -253,7 +253,7 @@ function nameClients(app: FastifyInstance, { trustProxy, onAdvice }: ApiOptions)
       onAdvice(advice)
     }
     const isNamed = headers.host !== undefined || httpVersion !== '1.1'
-    done(isNamed ? undefined : new ApiError('bad-request', 'The request has no header "Host".'))
+    done(isNamed ? undefined : new ApiError('bad-request', 'The "Host" header is missing.'))
   })
 }
 

@@ -46,7 +46,7 @@ export async function submitLines(
     const place = error.code === 'message-too-large' ? { index: stream.lineCount } : {}
     throw new ApiError(error.code, error.message, { ...place, ...error.details, ids: stream.ids })
   }
-  if (stream.ids.length === 0) throw new ApiError('invalid-body', 'The body holds no message.')
+  if (stream.ids.length === 0) throw new ApiError('invalid-body', 'The body contains no messages.')
   const { ids, duplicates } = stream
   return { kind: 'accepted', ids, duplicates }
 }
@@ -95,7 +95,7 @@ class MessageStream {
       reader.lineCame()
       const index = this.lineCount
       if (index === options.maxStreamedMessages) {
-        throw new ApiError('too-many-messages', `A request takes at most ${index} lines.`, { index })
+        throw new ApiError('too-many-messages', `A request may have at most ${index} lines.`, { index })
       }
       if (this.#group.length === 0) this.#groupSinceMs = options.now()
       this.#charge.add(line.length)
@@ -159,13 +159,13 @@ function messageOfLine(line: Buffer, index: number): Message {
   const value = parseLine(line, index)
   if (isMessageInput(value)) return messageOfInput(value, index)
   const sentence = sentenceOfValidation(isMessageInput.errors ?? [], value)
-  throw new ApiError('invalid-body', `Line ${index + 1} is refused: ${sentence}.`, { index })
+  throw new ApiError('invalid-body', `Line ${index + 1} is invalid: ${sentence}.`, { index })
 }
 
 function parseLine(line: Buffer, index: number): unknown {
   const { excess } = weighJson(line, maxLineParts)
   if (excess !== undefined)
-    throw new ApiError('invalid-body', `Line ${index + 1} is refused: ${excess}.`, { index })
+    throw new ApiError('invalid-body', `Line ${index + 1} is invalid: ${excess}.`, { index })
   try {
     return parseJson(index === 0 ? firstLine(line) : line, `Line ${index + 1}`)
   } catch (error) {

@@ -128,18 +128,18 @@ class StrictReader {
       const name = this.#fieldName()
       const kind = Object.hasOwn(shape, name) ? shape[name] : undefined
       if (kind === undefined) this.#skipValue()
-      else if (fields.has(name)) throw this.#shape(`the field "${name}" is given twice`)
+      else if (fields.has(name)) throw this.#shape(`duplicate field "${name}"`)
       else fields.set(name, this.#field(kind, name))
     }
     for (const name of Object.keys(shape)) {
-      if (!fields.has(name)) throw this.#shape(`the field "${name}" is missing`)
+      if (!fields.has(name)) throw this.#shape(`missing field "${name}"`)
     }
   }
 
   #fieldsInOrder(shape: BodyShape, fields: Map<string, Uint8Array | number>): void {
     this.#at += 1
     for (const [name, kind] of Object.entries(shape)) {
-      if (!this.#hasItem(closeList, fields.size === 0)) throw this.#shape(`the field "${name}" is missing`)
+      if (!this.#hasItem(closeList, fields.size === 0)) throw this.#shape(`missing field "${name}"`)
       fields.set(name, this.#field(kind, name))
     }
     if (this.#hasItem(closeList, false))
@@ -174,16 +174,16 @@ class StrictReader {
       return false
     }
     if (isFirst) return true
-    if (next !== comma) throw this.#syntax('a comma or the end of the list is needed')
+    if (next !== comma) throw this.#syntax('expected a comma or the end of the list')
     this.#at += 1
-    if (this.#peek() === close) throw this.#syntax('a comma stands before the end')
+    if (this.#peek() === close) throw this.#syntax('trailing comma')
     return true
   }
 
   #fieldName(): string {
-    if (this.#peek() !== quote) throw this.#syntax('the name of a field is needed')
+    if (this.#peek() !== quote) throw this.#syntax('expected a field name')
     const name = this.#string()
-    if (this.#peek() !== colon) throw this.#syntax('a colon is needed')
+    if (this.#peek() !== colon) throw this.#syntax('expected a colon')
     this.#at += 1
     return name
   }
@@ -199,7 +199,7 @@ class StrictReader {
     } catch {
       // A bad escape or invalid UTF-8 means that the text is not JSON.
       this.#at = start
-      throw this.#syntax('a text is not well-formed')
+      throw this.#syntax('malformed string')
     }
   }
 
@@ -212,12 +212,12 @@ class StrictReader {
         this.#at += 1
         return hasEscapes
       }
-      if (byte < 0x20) throw this.#syntax('a text holds a control character')
+      if (byte < 0x20) throw this.#syntax('control character in a string')
       if (byte !== backslash) continue
       hasEscapes = true
       this.#at += 1
     }
-    throw this.#syntax('the body ends within a text')
+    throw this.#syntax('unterminated string')
   }
 
   /** Skips the value of an unknown field without recursion. */
@@ -253,7 +253,7 @@ class StrictReader {
     }
     const word = this.#word()
     if (word !== 'null' && word !== 'true' && word !== 'false' && !numberForm.test(word)) {
-      throw this.#syntax('no value of JSON')
+      throw this.#syntax('expected a JSON value')
     }
     this.#at += word.length
   }
@@ -295,17 +295,17 @@ class StrictReader {
       const byte = this.#bytes[this.#at] ?? 0
       if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return byte
     }
-    throw this.#syntax('the body ends too early')
+    throw this.#syntax('unexpected end of input')
   }
 
   #syntax(what: string): JsonFault {
-    return new JsonFault('syntax', `The body is not JSON: ${what}, at byte ${this.#at}.`)
+    return new JsonFault('syntax', `The body is not valid JSON: ${what}, at byte ${this.#at}.`)
   }
 
   #shape(what: string): JsonFault {
     return new JsonFault(
       'shape',
-      `The body has another form than this route needs: ${what}, at byte ${this.#at}.`,
+      `The body does not match this route's schema: ${what}, at byte ${this.#at}.`,
     )
   }
 }

@@ -88,7 +88,7 @@ export function advance(state: ChainState, step: ChainStep): ChainState {
     throw new RangeError(`block ${height} does not follow block ${state.height}`)
   }
   const stateRoot = stateRootOf(trie)
-  if (stateRoot !== block.header.stateRoot) throw new RangeError(`block ${height} has another trie`)
+  if (stateRoot !== block.header.stateRoot) throw new RangeError(`block ${height} has a different trie root`)
 
   const recentAttached = [...state.recentAttached, attachedTo(block)].slice(-absenceWindowBlocks)
   const convicted =
@@ -153,12 +153,13 @@ export function restoreState({
   if (newest === undefined) return genesisState(genesis, sha256)
   const last = newest.block
   if (recent.length < Math.min(last.header.height, restoreWindowBlocks)) {
-    throw new RangeError(`${recent.length} blocks are too few to go on after block ${last.header.height}`)
+    throw new RangeError(`${recent.length} blocks are too few to resume after block ${last.header.height}`)
   }
   const { height, time, stateRoot } = last.header
   // Before the first block of an era the trie of its last one may be gone.
   const isBetween = trie.hash === null && beginsEra(sets.set, height + 1)
-  if (stateRootOf(trie) !== stateRoot && !isBetween) throw new RangeError(`block ${height} has another trie`)
+  if (stateRootOf(trie) !== stateRoot && !isBetween)
+    throw new RangeError(`block ${height} has a different trie root`)
 
   const lastBlock = { commitments: last.commitments, batchIds: newest.batchIds }
   const recentAttached = recent.slice(-absenceWindowBlocks).map(({ block }) => attachedTo(block))

@@ -14,7 +14,7 @@ export function refusalOfArguments(
   const place = words.slice(-args.length).findIndex((word) => !isUtf8(word))
   return place < 0
     ? undefined
-    : `${args[place]}: this argument is not UTF-8; use a terminal or script in UTF-8, or "send --file" for bytes as they are`
+    : `${args[place]}: the argument is not valid UTF-8; use a UTF-8 locale, or "send --file" for raw bytes`
 }
 
 function ownCommandLine(): Uint8Array | undefined {

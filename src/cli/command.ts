@@ -31,11 +31,9 @@ export function newCommand(
   options: { readonly hidden?: boolean } = {},
 ): Command {
   const command = program.command(name, options).description(description)
-  command.option('--json', 'print results as JSON, for machines')
+  command.option('--json', 'print results as JSON')
   if (!nodeCommands.includes(name)) {
-    const level = new Option('--log-level <level>', 'debug: print the stack of an error as well').choices(
-      logLevels,
-    )
+    const level = new Option('--log-level <level>', 'debug: also print stack traces').choices(logLevels)
     command.addOption(level.default('info'))
   }
   return command
@@ -54,7 +52,7 @@ export function noteIdleOptions(
     const isGiven = (name: string) => called.getOptionValueSource(name) === 'cli'
     for (const [name, needed] of Object.entries(owners)) {
       if (isGiven(name) && !needed.some(isGiven))
-        terminal.note(`${flagOf(name)} does nothing without ${needed.map(flagOf).join(' or ')}.`)
+        terminal.note(`${flagOf(name)} has no effect without ${needed.map(flagOf).join(' or ')}.`)
     }
   })
 }
@@ -66,13 +64,13 @@ export function shownCommands(command: Command): readonly Command[] {
 }
 
 export function homeOption(): Option {
-  const option = new Option('--home <dir>', 'folder of the node').argParser(folder)
+  const option = new Option('--home <dir>', "the node's home directory").argParser(folder)
   return option.env('DISEQ_HOME').makeOptionMandatory()
 }
 
 /** Option for the node to which a client command talks. */
 export function nodeOption(): Option {
-  return new Option('--node <url>', 'address of a node')
+  return new Option('--node <url>', "URL of a node's HTTP API")
     .env('DISEQ_NODE')
     .default('http://127.0.0.1:8080')
     .argParser(nodeAddress)
@@ -86,21 +84,21 @@ export function defaultNode(env: Terminal['env']): string {
 /** A folder's path, without the quotes that an env file left around it. */
 export function folder(text: string): string {
   const path = existsSync(text) ? text : withHomeFolder(plainValue(text))
-  if (path === '') throw new InvalidArgumentError('A folder is needed.')
+  if (path === '') throw new InvalidArgumentError('Expected a directory.')
   return path
 }
 
 export function nodeAddress(given: string): string {
   const text = plainValue(given)
   const isAddress = /^https?:\/\//i.test(text) && URL.canParse(text)
-  if (!isAddress) throw new InvalidArgumentError('An address such as http://127.0.0.1:8080 is needed.')
+  if (!isAddress) throw new InvalidArgumentError('Expected a URL such as http://127.0.0.1:8080.')
   return text
 }
 
 /** Reads 64 hex digits, with or without 0x. @throws UsageError */
 export function hashOf(text: string, name: string): string {
   const hash = plainHex(text)
-  if (!/^[0-9a-f]{64}$/.test(hash)) throw new UsageError(`${name}: 64 hex digits are needed`)
+  if (!/^[0-9a-f]{64}$/.test(hash)) throw new UsageError(`${name}: expected 64 hex digits`)
   return hash
 }
 
@@ -118,14 +116,14 @@ export function integerOption({ min, max }: { min: number; max: number }): (text
     const text = given.trim()
     const value = Number(text)
     if (!/^\d{1,16}$/.test(text) || value < min || value > max) {
-      throw new InvalidArgumentError(`An integer from ${min} to ${max} is needed.`)
+      throw new InvalidArgumentError(`Expected an integer from ${min} to ${max}.`)
     }
     return value
   }
 }
 
 export function faultModelOption(): Option {
-  return new Option('--fault-model <model>', 'faults that the network withstands').choices([
+  return new Option('--fault-model <model>', 'the kind of faults that the network tolerates').choices([
     'byzantine',
     'crash',
     'synchronous',
@@ -135,7 +133,7 @@ export function faultModelOption(): Option {
 /** The delay that the synchronous model needs. */
 export function deltaOption(): Option {
   const [min, max] = deltaMsBounds
-  const description = `synchronous: longest delay of messages between honest validators (default: ${defaultDeltaMs})`
+  const description = `for the synchronous model: maximum network delay between honest validators (default: ${defaultDeltaMs})`
   return new Option('--delta-ms <ms>', description).argParser(integerOption({ min, max }))
 }
 

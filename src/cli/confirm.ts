@@ -9,7 +9,7 @@ export async function confirm(terminal: Terminal, questions: readonly string[]):
   for (const question of questions) {
     terminal.note(`${question} (yes or no)`)
     const { value, done } = await answers.next()
-    if (done === true) throw new UsageError('nobody answered the question; --yes answers it')
+    if (done === true) throw new UsageError('confirmation required; pass --yes to skip the prompt')
     if (!/^\s*(y|yes)\s*$/i.test(value)) return false
   }
   await answers.return(undefined)

@@ -20,7 +20,7 @@ interface Explanation {
 /** Damage of the database or of the trie in it: missing data, or data that was never written. */
 const damageCodes = ['corrupted', 'missing-page', 'bad-page', 'bad-checkpoint', 'missing-data']
 const damageHint =
-  '; move the folder "database" away, and nothing else of the home, and start again: the node fetches the chain anew'
+  '; move the "database" directory (and nothing else) out of the home, then restart: the node will resync the chain'
 
 /** Errors of the home that need another command, command line or config; another start would fail in the same way. */
 const usageCodes = [
@@ -62,26 +62,26 @@ export function lineOf(error: unknown): string {
   // Recognised by the text, because libraries that listen on several addresses wrap the system's errors.
   const taken = /EADDRINUSE[^\n]*?(\S+:\d+)$/m.exec(message ?? '')
   if (taken !== null)
-    return `${taken[1]}: another program has this port; choose another, or stop that program`
+    return `${taken[1]}: address already in use; choose another port, or stop the program that is using it`
   if (code !== undefined && syscall !== undefined) return systemLine({ code, syscall, path, message })
   // A typed error of another room, whose message already is a sentence.
   if (code !== undefined && message !== undefined)
     return `${oneLine(message)}${damageCodes.includes(code) ? damageHint : ''}`
-  return `unexpected error: ${oneLine(message ?? String(error))} (--log-level debug shows where; please report it)`
+  return `unexpected error: ${oneLine(message ?? String(error))} (use --log-level debug for a stack trace, and please report it)`
 }
 
 function hintFor(error: ClientError): string {
   switch (error.code) {
     case 'unreachable':
-      return '; start a node ("npm start" in a checkout), or name another with --node'
+      return '; start a node ("npm start" in a checkout), or choose another with --node'
     case 'busy':
-      return '; try again later, or name another node with --node'
+      return '; retry later, or choose another node with --node'
     case 'bad-reply':
       return '; check --node'
     case 'bad-proof':
-      return '; name another node with --node, and check that --genesis is that of its network'
+      return '; choose another node with --node, and check that --genesis matches its network'
     case 'other-chain':
-      return '; leave out the position to follow that one, or name a node of the other network with --node'
+      return '; omit the position to follow that chain, or choose a node of the other network with --node'
     case 'timeout':
     case 'refused':
     case 'failed':
@@ -103,23 +103,23 @@ function systemLine({
   const place = path ?? oneLine(message ?? syscall)
   switch (code) {
     case 'ENOENT':
-      return `${place}: there is no such file or folder`
+      return `${place}: no such file or directory`
     case 'EACCES':
     case 'EPERM':
-      return `${place}: permission denied; use another folder, or run as its owner`
+      return `${place}: permission denied; use another directory, or run as its owner`
     case 'EISDIR':
-      return `${place}: this is a folder, and a file is needed`
+      return `${place}: expected a file, but found a directory`
     case 'ENOTDIR':
-      return `${place}: a folder is needed, and a file is in its place`
+      return `${place}: expected a directory, but found a file`
     case 'EEXIST':
-      return `${place}: something else is there already; use another place`
+      return `${place}: already exists; use another path`
     case 'EROFS':
-      return `${place}: nothing can be written to this disk; use another folder`
+      return `${place}: read-only file system; use another directory`
     case 'ENOSPC':
     case 'EDQUOT':
       return `${place}: the disk is full`
     case 'EFBIG':
-      return `${place}: the system lets no file grow so large; is the disk full, or a limit set (ulimit -f)?`
+      return `${place}: file too large; check for a full disk or a file size limit (ulimit -f)`
     default:
       return `${place}: ${code} (${syscall})`
   }
@@ -127,7 +127,7 @@ function systemLine({
 
 function commanderLine(message: string): string {
   // commander puts its suggestion on a line of its own.
-  return `${oneLine(message.replace(/^error: /, '')).replace(/\.$/, '')}; --help shows what there is`
+  return `${oneLine(message.replace(/^error: /, '')).replace(/\.$/, '')}; see --help`
 }
 
 /** Removes the stack that some libraries put into a message. */

@@ -29,4 +29,4 @@ export function addSets(trust: Trust, paths: readonly string[]): Trust {
 
 /** Warning for clients that begin at genesis, or were away, although former validators could forge the blocks since. */
 export const outgrownWarning =
-  'The validators have changed so much that former ones could sign a second history. Compare a recent block with somebody you know, or begin at their "diseq checkpoint".'
+  'The validator set has changed so much that former validators could sign an alternative history (a long-range attack). Compare a recent block with a trusted operator, or start from their "diseq checkpoint".'

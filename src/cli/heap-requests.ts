@@ -39,14 +39,14 @@ export function answerHeapRequests(home: string, log: Log): () => void {
 function writeHeap(home: string, log: Log): void {
   const { heap } = homePaths(home)
   const draft = `${heap}.part`
-  log.warn({ path: heap }, 'writing the heap, as asked; the node does nothing else meanwhile')
+  log.warn({ path: heap }, 'writing the requested heap snapshot; the node is paused until it finishes')
   try {
     writeHeapSnapshot(draft)
     chmodSync(draft, 0o600)
     renameSync(draft, heap)
   } catch (error) {
     rmSync(draft, { force: true })
-    log.warn({ error }, 'the heap could not be written')
+    log.warn({ error }, 'could not write the heap snapshot')
   }
 }
 
@@ -59,18 +59,20 @@ export async function requestHeap(
   const { heapRequest, heap } = homePaths(home)
   const writtenAt = () => statSync(heap, { throwIfNoEntry: false })?.mtimeMs ?? 0
   const before = writtenAt()
-  onProgress('asking the node for its heap …')
+  onProgress('requesting a heap snapshot …')
   replaceFileSync(heapRequest, '')
   try {
     if (!(await holdsWithin(takenWithinMs, () => !existsSync(heapRequest)))) {
-      throw new Failure(`${home}: no node runs here, so there is no heap to write; leave out --heap`)
+      throw new Failure(`${home}: the node is not running, so there is no heap to snapshot; omit --heap`)
     }
   } finally {
     rmSync(heapRequest, { force: true })
   }
-  onProgress('the node writes its heap …')
+  onProgress('the node is writing a heap snapshot …')
   if (await holdsWithin(writtenWithinMs, () => writtenAt() > before)) return heap
-  throw new Failure(`${home}: the node wrote no heap within ${writtenWithinMs / 1000} s; its log says why`)
+  throw new Failure(
+    `${home}: no heap snapshot was written within ${writtenWithinMs / 1000} s; see the node's log`,
+  )
 }
 
 async function holdsWithin(timeoutMs: number, holds: () => boolean): Promise<boolean> {

@@ -11,10 +11,9 @@ export function demandHome(home: string, remedy = ''): void {
   if (isHome(home, isThere)) return
   const meant = homeMeantBy(home)
   const { movedTo } = homePaths(home)
-  if (isThere(movedTo))
-    throw new UsageError(`${home}: not the home of a node; ${readTextFile(movedTo).trim()}`)
-  const hint = meant === undefined ? remedy : `; do you mean --home ${shellWord(meant)}?`
-  throw new UsageError(`${home}: not the home of a node${hint}`)
+  if (isThere(movedTo)) throw new UsageError(`${home}: not a node's home; ${readTextFile(movedTo).trim()}`)
+  const hint = meant === undefined ? remedy : `; did you mean --home ${shellWord(meant)}?`
+  throw new UsageError(`${home}: not a node's home${hint}`)
 }
 
 /** The home whose file this is, or the first one in this folder. */

@@ -24,7 +24,7 @@ export function askNodeOfHome(command: Command): Command {
 /** Adds `--home` to a command that needs a home only to find its node. DISEQ_HOME does not count, because scripts that set
  *  it expect the default address. The flag overrides DISEQ_NODE, unless that is another address of the same node. */
 export function addHomeOfNode(command: Command): Command {
-  const option = new Option('--home <dir>', 'ask the node of this home').argParser(folder)
+  const option = new Option('--home <dir>', 'query the node that runs in this home').argParser(folder)
   return command.addOption(option).hook('preAction', async (called) => {
     const { home, node } = called.opts<{ readonly home?: string; readonly node: string }>()
     if (home === undefined) return
@@ -50,7 +50,7 @@ async function useNodeOfHome(command: Command, home: string): Promise<void> {
   command.setOptionValue('node', address)
   if ((await isNodeOf(home, address)) === false)
     throw new Failure(
-      `${address}: another node than that of ${home} answers there; start that one, or name a node with --node`,
+      `${address}: the node at this address does not belong to ${home}; start that node, or choose one with --node`,
     )
 }
 

@@ -8,7 +8,7 @@ const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 
 if (major < needed[0] || (major === needed[0] && minor < needed[1])) {
   process.stderr.write(
-    `diseq needs Node ${needed.join('.')} or newer, and this is ${process.version}: install a current Node (in a checkout "npm start" brings its own).\n`,
+    `diseq requires Node ${needed.join('.')} or newer, but this is ${process.version}; upgrade Node (in a checkout, "npm start" installs its own).\n`,
   )
   process.exitCode = 2
 } else {

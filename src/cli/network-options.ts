@@ -12,14 +12,14 @@ const port = integerOption({ min: 1, max: 65_535 })
 /** Without defaults, because `devnet` has to distinguish given options from absent ones. */
 export function addNetworkFlags(command: Command): void {
   command
-    .option('--chain <name>', 'name of the chain (default: local)')
+    .option('--chain <name>', 'chain id (default: local)')
     .option(
       '--validators <n>',
       'number of nodes, all of them validators (default: 4)',
       integerOption({ min: 1, max: 256 }),
     )
-    .option('--base-http-port <port>', 'HTTP port of the first node (default: 8080)', port)
-    .option('--base-p2p-port <port>', 'port for peers of the first node (default: 9080)', port)
+    .option('--base-http-port <port>', "the first node's HTTP port (default: 8080)", port)
+    .option('--base-p2p-port <port>', "the first node's peer-to-peer port (default: 9080)", port)
     .addOption(faultModelOption())
     .addOption(deltaOption())
 }

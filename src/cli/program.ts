@@ -74,11 +74,11 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   const { terminal } = context
   const program = new TerminalCommand('diseq', terminal.env)
   program.description(
-    'A peer-to-peer message sequencer: validators agree on one order of messages that anyone can check.',
+    'A distributed message sequencer: one verifiable order of messages for parties that do not trust each other.',
   )
   program.version(softwareVersion(), '-v, --version', 'print the version')
-  program.helpCommand('help [command]', 'print this, or the options of a command')
-  program.helpOption('-h, --help', 'print this')
+  program.helpCommand('help [command]', 'show help for a command')
+  program.helpOption('-h, --help', 'show this help')
   program.exitOverride()
   program.configureOutput({
     writeOut: (text) => terminal.print(text.trimEnd()),

@@ -57,13 +57,13 @@ export class Silence {
   }
 
   async #reasonOf(command: Command): Promise<string | undefined> {
-    if (this.#isReading) return 'Waits for standard input, which Ctrl-D ends.'
-    if (this.#progress !== undefined) return `Still at work: ${this.#progress}`
+    if (this.#isReading) return 'Waiting for standard input; press Ctrl-D to end it.'
+    if (this.#progress !== undefined) return `Still working: ${this.#progress}`
     const node = this.#nodeOf(command)
     if (node === undefined) return undefined
     const { stateInWords } = await import('./unready-notes.ts')
     const what = command.name() === 'follow' ? `messages from ${node}` : node
-    return `Waits for ${what}: ${await stateInWords(node)}`
+    return `Waiting for ${what}: ${await stateInWords(node)}`
   }
 
   /** The first node that the command asks. */

@@ -22,7 +22,7 @@ interface ProcessView {
  *  process between them. Never resolves if there is none: a
  *  shell may end and leave its programs in the background. */
 export function untilAbandoned(env: Environment): Promise<string> {
-  const gone = 'the starter is gone'
+  const gone = 'the parent process exited'
   return new Promise((resolve) => {
     if (process.send !== undefined) {
       if (!process.connected) return resolve(gone)

@@ -49,7 +49,7 @@ export function processTerminal(): Terminal {
     // The terminal hung up. Running work still ends in order.
     if (code === 'EIO') return
     process.stderr.write(
-      `diseq: standard output: ${code === 'ENOSPC' ? 'the disk is full' : message}; the result is not complete\n`,
+      `diseq: standard output: ${code === 'ENOSPC' ? 'the disk is full' : message}; the output is incomplete\n`,
     )
     process.exit(1)
   })

@@ -73,7 +73,7 @@ class LineSplitter {
   /** @param bytes whole lines, or the last one. */
   split(bytes: Uint8Array, encoding: TextEncoding): Line[] {
     const decoded = decodeAs(bytes, encoding, this.#line + 1)
-    if (!decoded.ok) throw new UsageError(`standard input: ${decoded.reason}; --file sends bytes as they are`)
+    if (!decoded.ok) throw new UsageError(`standard input: ${decoded.reason}; use --file to send raw bytes`)
     const { value } = decoded
     const text = this.#endedWithCr && value.startsWith('\n') ? value.slice(1) : value
     this.#endedWithCr = value.endsWith('\r')

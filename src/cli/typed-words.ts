@@ -31,7 +31,7 @@ export function mistakeIn(
   const takesMore = places.some(({ variadic }) => variadic)
   if (error.code === 'commander.unknownOption')
     return takesMore && unknown !== undefined && !unknown.startsWith('--')
-      ? `unknown option '${unknown}': after "--" a word may begin with "-"`
+      ? `unknown option '${unknown}': put "--" before arguments that start with "-"`
       : undefined
   const isLacking = error.code === 'commander.missingMandatoryOptionValue'
   const flags = optionsOf(command).map(({ long }) => long ?? '')
@@ -42,7 +42,7 @@ export function mistakeIn(
   const wanted = isLacking ? /--[\w-]+/.exec(error.message)?.[0] : isOfNode ? '--node' : undefined
   return wanted === undefined
     ? undefined
-    : `'${spare}' stands without its option: write ${wanted} ${shellWord(spare)}`
+    : `unexpected argument '${spare}': did you mean ${wanted} ${shellWord(spare)}?`
 }
 
 function wordsOf(args: readonly string[], command: Command): Word[] {

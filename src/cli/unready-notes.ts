@@ -45,7 +45,7 @@ export async function unreadyHint(node: string, statusOf = askStatus): Promise<s
 /** How a node is, within a second. Never throws. */
 export async function stateInWords(node: string): Promise<string> {
   const status = await askStatus(node, 1_000).catch(() => undefined)
-  if (status === undefined) return 'it has not answered yet.'
+  if (status === undefined) return 'it has not responded yet.'
   if (!status.isReady) return `it is not ready: ${status.reason ?? 'starting'}.`
   return status.health?.sentence ?? 'it is ready.'
 }
@@ -69,7 +69,7 @@ async function stateOf(
     const { reason = 'starting', reasonCode = reason } = status
     return { code: reasonCode, text: `not ready: ${reason}` }
   } catch (error) {
-    if (error instanceof ClientError) return { code: error.code, text: 'does not answer' }
+    if (error instanceof ClientError) return { code: error.code, text: 'not responding' }
     throw error
   }
 }

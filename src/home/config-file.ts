@@ -2,9 +2,8 @@
 import { stringify } from 'yaml'
 import { environmentNameOf, type NodeConfig, optionKeys, optionOf } from './options.ts'
 
-const introduction = `# Options of one node. A line that is commented out shows the default. Environment variables and flags of
-# \`diseq start\` win over this file; the variable's name is given with each option.
-`
+const introduction =
+  '# Node configuration. Commented-out lines show the defaults. Environment variables and `diseq start` flags\n# override this file; each option lists its variable.\n'
 
 /** Text of a config file that sets `values` and explains all other options. `notes` stand at the top. */
 export function configFileText(values: Partial<NodeConfig>, notes: readonly string[] = []): string {

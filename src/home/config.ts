@@ -30,8 +30,8 @@ export {
 
 /** Sentences for faults that the library describes to programmers. */
 const yamlFaults: Partial<Record<ErrorCode, string>> = {
-  DUPLICATE_KEY: 'this option is set twice',
-  MULTIPLE_DOCS: 'a second document begins here',
+  DUPLICATE_KEY: 'duplicate option',
+  MULTIPLE_DOCS: 'unexpected second YAML document',
 }
 
 /** Variables with the prefix that are not node options: `--home` and `--node` of the command line. */
@@ -39,7 +39,7 @@ const otherEnvironmentNames: readonly string[] = ['DISEQ_HOME', 'DISEQ_NODE', ..
 
 /** Options as text, as flags have them. */
 export type Flags = Partial<Record<OptionKey, string>>
-const yamlForm = 'lines of "option: value" are needed, and "- value" for each value of a list'
+const yamlForm = 'expected "option: value" lines, and "- value" for each list item'
 
 type Environment = Readonly<Record<string, string | undefined>>
 type Values = Partial<Record<OptionKey, unknown>>
@@ -151,7 +151,7 @@ function fromText(key: OptionKey, text: string, place: string): unknown {
 function valueFrom(read: Read<unknown>, given: unknown, place: string): unknown {
   if ('value' in read) return read.value
   const wrong = JSON.stringify('wrong' in read ? read.wrong : given)
-  throw new HomeError('wrong-config', `${place}: ${read.needed}, not ${wrong}`)
+  throw new HomeError('wrong-config', `${place}: ${read.needed}, got ${wrong}`)
 }
 
 function keyNamed(name: string): OptionKey | undefined {
@@ -159,7 +159,7 @@ function keyNamed(name: string): OptionKey | undefined {
 }
 
 function unknownOption(place: string, name: string, known: readonly string[]): HomeError {
-  return new HomeError('wrong-config', `${place}: there is no such option${suggestion(name, known)}`)
+  return new HomeError('wrong-config', `${place}: unknown option${suggestion(name, known)}`)
 }
 
 /** Checks rules between options. */

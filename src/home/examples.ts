@@ -9,7 +9,7 @@ import { validatorRecordOf } from './validator-record.ts'
 const exampleTime = Date.UTC(2026, 0, 1)
 
 export function exampleConfigText(): string {
-  return configFileText({}, ['An example of the config.yaml in the home of a node.', ''])
+  return configFileText({}, ["Example config.yaml for a node's home directory.", ''])
 }
 
 export function exampleGenesisText(): string {

@@ -59,7 +59,7 @@ function finalizedBy(home: string): Height {
 export async function followBlock(home: string, name: string): Promise<string | undefined> {
   const known = await readFork(home)
   if (known === undefined)
-    throw new HomeError('missing', `${home}: this node met no fork, so nothing was changed`)
+    throw new HomeError('missing', `${home}: this node has not seen a fork; nothing was changed`)
   const { fork, own } = known
   const digits = name.trim().toLowerCase().replace(/^0x/, '')
   const ids = fork.finalizations.map(({ blockId }) => blockId)
@@ -68,7 +68,7 @@ export async function followBlock(home: string, name: string): Promise<string | 
   if (followed === undefined || named.length > 1) {
     throw new HomeError(
       'contradiction',
-      `${name}: not one of the two final blocks of height ${fork.height}: ${ids.join(' and ')}`,
+      `${name}: not one of the two final blocks at height ${fork.height}: ${ids.join(' and ')}`,
     )
   }
   const paths = homePaths(home)

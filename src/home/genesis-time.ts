@@ -19,23 +19,23 @@ export function genesisTimeProblem(
   { time }: Pick<Genesis, 'time'>,
   { nowMs, isUnused }: { readonly nowMs: number; readonly isUnused: boolean },
 ): GenesisTimeProblem | undefined {
-  const told = `the time in genesis.json is ${dateText(time)}`
+  const told = `the genesis time is ${dateText(time)}`
   if (time > nowMs + futureMaxMs) {
-    const wrong = `${told}, and this machine's clock says ${dateText(nowMs)}: blocks get times of the future`
+    const wrong = `${told}, but the local clock says ${dateText(nowMs)}, so blocks will have future timestamps`
     return {
       code: 'genesis-in-future',
-      reason: `${wrong}; set the clock, or make the genesis anew if the clock is right`,
+      reason: `${wrong}; fix the clock, or regenerate the genesis file if the clock is correct`,
     }
   }
   if (time < earliestMs) {
-    const reason = `${told}: it has to be in milliseconds since 1970; make the genesis anew`
+    const reason = `${told}, but it must be in milliseconds since the Unix epoch; regenerate the genesis file`
     return { code: 'genesis-in-past', reason }
   }
   if (!isUnused || nowMs - time <= unusedMaxMs) return undefined
-  const wrong = `${told}, this machine's clock says ${dateText(nowMs)}, and there is no block yet`
+  const wrong = `${told} and the local clock says ${dateText(nowMs)}, but there are no blocks yet`
   return {
     code: 'genesis-in-past',
-    reason: `${wrong}; check the clock, and that this is your network's genesis`,
+    reason: `${wrong}; check the clock, and that this is your network's genesis file`,
   }
 }
 

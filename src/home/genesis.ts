@@ -62,7 +62,7 @@ export function makeGenesis({
       if (other !== undefined) {
         throw new HomeError(
           'wrong-record',
-          `${source}: has the same ${key} as ${other}; each validator needs its own`,
+          `${source}: has the same ${key} as ${other}; each validator must have its own`,
         )
       }
       sources.set(validator[key], source)
@@ -72,7 +72,7 @@ export function makeGenesis({
   if (deltaMs !== undefined && !isSynchronous)
     throw new HomeError(
       'wrong-genesis',
-      `--delta-ms: only the synchronous fault model has a delay, not ${faultModel}`,
+      `--delta-ms: applies only to the synchronous fault model, not ${faultModel}`,
     )
   if (eraBlocks > 0 && isSynchronous)
     throw new HomeError('wrong-genesis', 'eraBlocks: the synchronous fault model has no eras')
@@ -105,13 +105,13 @@ export function readGenesisText(text: string, source: string): Genesis {
 export function readGenesisFile(path: string): Genesis {
   if (!isThere(path)) {
     const { movedTo } = homePaths(dirname(path))
-    const remedy = isThere(movedTo) ? readTextFile(movedTo).trim() : 'make the home with "diseq init"'
-    throw new HomeError('missing', `${path}: there is no genesis; ${remedy}`)
+    const remedy = isThere(movedTo) ? readTextFile(movedTo).trim() : 'create the home with "diseq init"'
+    throw new HomeError('missing', `${path}: genesis file not found; ${remedy}`)
   }
   if (statSync(path).size > 0) return readGenesisText(readSentFile(path, 'genesis'), path)
   throw new HomeError(
     'wrong-genesis',
-    `${path}: this file is empty, as a full disk leaves it; make it again, for a home with "diseq init"`,
+    `${path}: the file is empty, possibly because the disk was full; recreate it (for a home, with "diseq init")`,
   )
 }
 
@@ -130,6 +130,6 @@ export function validatorIndexOf(genesis: Genesis, keys: NodeKeys): ValidatorInd
   if (other === undefined) return index
   throw new HomeError(
     'wrong-keys',
-    `keys: genesis has another ${other} for validator ${index} than this home; restore the key files that its record was made from`,
+    `keys: the ${other} of validator ${index} in the genesis file does not match this home; restore the key files that its validator record was created from`,
   )
 }

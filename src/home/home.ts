@@ -52,7 +52,10 @@ export function makeHome({
   const genesisText = genesisToJson(genesis)
   const isGenesisDue = isCutOff(paths.genesis, genesisText)
   if (!isGenesisDue && (hasMoreThanGenesis(home) || readGenesisFile(paths.genesis).hash !== genesis.hash)) {
-    throw new HomeError('exists', `${paths.genesis}: this is the home of a node already; use another folder`)
+    throw new HomeError(
+      'exists',
+      `${paths.genesis}: this directory is already a node's home; use another one`,
+    )
   }
   const configText = configFileText(config, notes)
   const isConfigDue = isCutOff(paths.config, configText)
@@ -89,7 +92,7 @@ function checkConfig(path: string, config: Partial<NodeConfig>): void {
     if (JSON.stringify(there[key]) === JSON.stringify(config[key])) continue
     throw new HomeError(
       'exists',
-      `${path}: this file is there already, and has another ${key} than asked for; change it there, or leave the option out`,
+      `${path}: the file already exists with a different ${key}; edit it there, or omit the option`,
     )
   }
 }

@@ -64,7 +64,7 @@ export function writeKeys(home: string, keys: NodeKeys): void {
   if (hasKeys(home)) {
     throw new HomeError(
       'exists',
-      `${paths.keys}: there are keys already, which are never overwritten; use another home`,
+      `${paths.keys}: keys already exist and are never overwritten; use another home`,
     )
   }
   makeFolderSync(paths.keys, 0o700)
@@ -131,7 +131,7 @@ export function exposedKeyFiles(home: string): string[] {
 
 /** The second half is for files that a full disk cut off when they were made. */
 const restore =
-  'restore it from your copy, or, if these keys were never used, delete the folder "keys" and make new ones'
+  'restore it from your backup, or, if these keys were never used, delete the "keys" directory and generate new ones'
 
 /** @throws HomeError 'not-mounted' for a home that worked before and has no keys at all. */
 function remedyFor(home: string): string {
@@ -139,10 +139,10 @@ function remedyFor(home: string): string {
   demandDisk(paths.votingSeed)
   if (hasKeys(home)) return restore
   if (!existsSync(paths.signingRecord) && !existsSync(paths.database))
-    return 'make keys with "diseq keys --home DIR"'
+    return 'generate keys with "diseq keys --home DIR"'
   throw new HomeError(
     'not-mounted',
-    `${paths.keys}: the keys of this home are gone; if they are on a disk of their own, mount it, else restore them from your copy`,
+    `${paths.keys}: this home's keys are missing; mount their disk if they are on a separate one, or restore them from your backup`,
   )
 }
 
@@ -179,19 +179,19 @@ function demandDisk(path: string): void {
   for (const link of [path, dirname(path)]) {
     const target = behindLinks(link)
     if (target === resolve(link) || target === link || existsSync(target)) continue
-    const message = `${link}: this link leads to ${target}, and nothing is there; mount its disk`
+    const message = `${link}: the symlink target ${target} does not exist; mount its disk`
     throw new HomeError('not-mounted', message)
   }
 }
 
 function readSeed(path: string, remedy = restore): Uint8Array {
   demandDisk(path)
-  if (!hasContent(path)) throw new HomeError('missing', `${path}: there is no such key; ${remedy}`)
+  if (!hasContent(path)) throw new HomeError('missing', `${path}: key file not found; ${remedy}`)
   const content = readTextFile(path)
   if (isSealed(content)) return openSeed(path, content)
   const text = plainHex(content)
   if (!/^[0-9a-f]{64}$/.test(text)) {
-    throw new HomeError('wrong-keys', `${path}: 64 hex digits are needed; ${restore}`)
+    throw new HomeError('wrong-keys', `${path}: expected 64 hex digits; ${restore}`)
   }
   return fromHex(text)
 }
@@ -201,8 +201,7 @@ function openSeed(path: string, text: string): Uint8Array {
   for (const passphrase of readPassphrases(path))
     if (opened === 'refused') opened = openKey(text, { name: basename(path), passphrase })
   if (opened === 'damaged')
-    throw new HomeError('wrong-keys', `${path}: this encrypted key is damaged; ${restore}`)
-  if (opened === 'refused')
-    throw new HomeError('wrong-keys', `${path}: the passphrase does not open this key`)
+    throw new HomeError('wrong-keys', `${path}: the encrypted key is corrupted; ${restore}`)
+  if (opened === 'refused') throw new HomeError('wrong-keys', `${path}: incorrect passphrase`)
   return opened
 }

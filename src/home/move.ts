@@ -25,12 +25,15 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
   // Behind a link: moving that alone would leave the home where it is, or lose it.
   const [source, target] = [realpathSync(from), resolve(to)]
   if (target === source || target.startsWith(source + sep))
-    throw new HomeError('contradiction', `${to}: this is in ${from}; choose a folder beside it`)
+    throw new HomeError(
+      'contradiction',
+      `${to}: the destination is inside ${from}; choose a directory outside it`,
+    )
   if (
     existsSync(target) &&
     readdirSync(target).some((name) => join(target, name) !== homePaths(target).movedTo)
   )
-    throw new HomeError('exists', `${to}: this folder is not empty; choose another one`)
+    throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
   await demandUnused(from)
   makeFolderSync(dirname(target))
   rmSync(target, { recursive: true, force: true })
@@ -41,7 +44,7 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
     const { code, message } = error as NodeJS.ErrnoException
     const reason =
       code === 'EXDEV'
-        ? 'this is on another disk; choose a folder beside the home, and copy that one'
+        ? 'the destination is on another file system; move the home to a sibling directory, then copy that'
         : message
     throw new HomeError('wrong-config', `${to}: ${reason}`, { cause: error })
   }
@@ -67,7 +70,7 @@ function anchorLinks(home: string): void {
 function demandHome(home: string): void {
   const { genesis, keys, movedTo } = homePaths(home)
   if (existsSync(genesis) || existsSync(keys)) return
-  const reason = existsSync(movedTo) ? readTextFile(movedTo).trim() : "there is no node's home"
+  const reason = existsSync(movedTo) ? readTextFile(movedTo).trim() : "not a node's home"
   throw new HomeError('missing', `${home}: ${reason}`)
 }
 

@@ -29,7 +29,7 @@ export interface OptionType<T> {
 
 /** An integer from `min` to `max`, inclusive. */
 export function integer({ min, max }: { min: number; max: number }): OptionType<number> {
-  const needed = `an integer from ${min} to ${max} is needed, in digits only`
+  const needed = `expected an integer from ${min} to ${max} (digits only)`
   const check = (value: unknown): Read<number> =>
     typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
       ? { value }
@@ -53,7 +53,7 @@ export function keywordOf(value: unknown): string | undefined {
 export function oneOf<const T extends string>(choices: readonly T[]): OptionType<T> {
   const check = (value: unknown): Read<T> => {
     const choice = choices.find((known) => known === keywordOf(value))
-    return choice === undefined ? { needed: `one of ${choices.join(', ')} is needed` } : { value: choice }
+    return choice === undefined ? { needed: `expected one of ${choices.join(', ')}` } : { value: choice }
   }
   return { form: choices.join('|'), fromYaml: check, fromText: check, toYaml: (value) => value }
 }
@@ -78,7 +78,7 @@ export const hostPortOrOff: OptionType<HostPort | undefined> = {
 export const listenAddresses = textList({
   form: 'MULTIADDR',
   split: addressesIn,
-  needed: 'a host and a TCP port such as /ip4/0.0.0.0/tcp/9080 are needed',
+  needed: 'expected a host and TCP port, such as /ip4/0.0.0.0/tcp/9080',
   read: where(isListenable),
 })
 
@@ -86,14 +86,14 @@ export const listenAddresses = textList({
 export const ownAddresses = textList({
   form: 'MULTIADDR',
   split: addressesIn,
-  needed: 'a host and a TCP port that others can reach, such as /ip4/192.0.2.1/tcp/9080, are needed',
+  needed: 'expected a host and TCP port that peers can reach, such as /ip4/192.0.2.1/tcp/9080',
   read: where((text) => parseAddress(text) !== undefined),
 })
 
 const peerAddressRule = {
   form: 'MULTIADDR',
   split: addressesIn,
-  needed: 'a host, a TCP port and the peer id are needed, such as /ip4/192.0.2.1/tcp/9080/p2p/12D3KooW…',
+  needed: 'expected a host, TCP port and peer id, such as /ip4/192.0.2.1/tcp/9080/p2p/12D3KooW…',
 }
 const hasPeerId = (text: string) => parseAddress(text)?.peer !== undefined
 /** Most entries of a list of peers, each of which always gets a connection. */
@@ -119,14 +119,14 @@ export const peerIds = textList({
 /** Origins of web pages that may use the API; `*` for all. */
 export const origins = textList({
   form: 'ORIGIN',
-  needed: 'an origin such as https://example.org, or * for all, is needed',
+  needed: 'expected an origin such as https://example.org, or * for all',
   read: readOrigin,
 })
 
 /** IP addresses, or ranges of them. */
 export const proxies = textList({
   form: 'IP|CIDR',
-  needed: 'an IP address or a range such as 10.0.0.0/8 is needed',
+  needed: 'expected an IP address or a CIDR range such as 10.0.0.0/8',
   read: where(isAddressOrRange),
 })
 
@@ -142,7 +142,7 @@ function readHostPort(text: string): Read<HostPort> {
   const port = Number(digits)
   const isHost = address === undefined ? isHostName(name ?? '') : isIP(address) !== 0
   if (host === undefined || !isHost || port > 65_535)
-    return { needed: 'HOST:PORT, such as 127.0.0.1:8080, is needed' }
+    return { needed: 'expected HOST:PORT, such as 127.0.0.1:8080' }
   return { value: { host, port } }
 }
 
@@ -158,7 +158,7 @@ function isHostName(text: string): boolean {
 function readHostPortOrOff(value: unknown): Read<HostPort | undefined> {
   if (keywordOf(value) === 'off') return { value: undefined }
   const read = readHostPort(typeof value === 'string' ? value : '')
-  return 'needed' in read ? { needed: 'HOST:PORT, such as 127.0.0.1:8090, or off is needed' } : read
+  return 'needed' in read ? { needed: 'expected HOST:PORT, such as 127.0.0.1:8090, or off' } : read
 }
 
 /** The text itself, if it is valid. */

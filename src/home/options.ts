@@ -31,28 +31,27 @@ const MiB = 1024 * 1024
 const dayMs = 86_400_000
 const ms = (min: number) => integer({ min, max: dayMs })
 
-const listening = 'Addresses to listen on'
+const listening = 'Listen addresses'
 const peers = 'Peers'
-const limits = 'Limits of this node (genesis has those that decide validity)'
+const limits = 'Local limits (consensus limits are in the genesis file)'
 const pace = 'Pace'
 const signing = 'Signing'
-const machine = 'Use of the machine'
+const machine = 'Resource usage'
 const logging = 'Logging'
 
 const options = {
   http: option(hostPort, { host: '127.0.0.1', port: 8080 }, listening, {
     description:
-      'Address of the HTTP API. The default is reachable from this machine only. To open it to others, put a reverse proxy with TLS before it.',
+      'Listen address of the HTTP API. The default accepts local connections only. To expose the API, put it behind a reverse proxy with TLS.',
     isPerNode: true,
   }),
   internalHttp: option(hostPortOrOff, undefined, listening, {
-    description:
-      'Separate address for the routes /commit and /propose. off: the address of all other routes serves them too.',
+    description: 'Separate listen address for /commit and /propose. off: serve them with the other routes.',
     isPerNode: true,
   }),
   blobApi: option(hostPortOrOff, undefined, listening, {
     description:
-      'Separate address for rollups that expect a Celestia node (docs/rollups.md). It has no rate limit, so keep it to the machines of the rollup. off: not served.',
+      "Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it to the rollup's machines. off: disabled.",
     isPerNode: true,
   }),
   p2p: option(listenAddresses, ['/ip4/0.0.0.0/tcp/9080', '/ip6/::/tcp/9080'], listening, {
@@ -61,7 +60,7 @@ const options = {
   }),
   announce: option(ownAddresses, [], peers, {
     description:
-      'Addresses that peers are told instead of those listened on, such as the public address of a router.',
+      "Addresses to advertise to peers instead of the listen addresses, such as a NAT router's public address.",
     isPerNode: true,
   }),
   bootstrap: option(bootstrapAddresses, [], peers, {
@@ -96,95 +95,95 @@ const options = {
       'Maximum number of connections with peers that are neither validators nor on the allowlist. Further peers get the addresses of other nodes and are then disconnected.',
   }),
   statusIntervalMs: option(ms(100), 2_000, peers, {
-    description: 'Time between two requests to a peer for its final height.',
+    description: 'Interval at which each peer is polled for its final height.',
   }),
   poolMaxBytes: option(integer({ min: MiB, max: 2 ** 40 }), 256 * MiB, limits, {
     description:
-      'Most bytes of batches that wait for a block. When the pool is full, new messages are answered 503. Validators need 128 MiB, or the largest batches of others find no room.',
+      'Maximum size of the pool in bytes. When it is full, new messages are rejected with 503. Validators need at least 128 MiB to hold the largest batches of other validators.',
   }),
   poolMaxBatches: option(integer({ min: 16, max: 10_000_000 }), 20_000, limits, {
-    description: 'Most batches that wait for a block. When the pool is full, new messages are answered 503.',
+    description:
+      'Maximum number of batches in the pool. When it is full, new messages are rejected with 503.',
   }),
   maxBodyBytes: option(integer({ min: 1_024, max: 256 * MiB }), 10_000_000, limits, {
-    description: 'Most bytes of one HTTP request. Larger ones are answered 413.',
+    description: 'Maximum size of an HTTP request in bytes. Larger requests are rejected with 413.',
   }),
   rateLimitPerSecond: option(integer({ min: 0, max: 1_000_000 }), 200, limits, {
     description:
-      'Sustained HTTP requests a second of one address. Further ones are answered 429. 0: no limit. Addresses of this machine are never limited.',
+      'Sustained HTTP requests/s per client address. Excess requests are rejected with 429. 0: unlimited. Local addresses are exempt.',
   }),
   rateLimitBurst: option(integer({ min: 1, max: 1_000_000 }), 1_000, limits, {
-    description: 'HTTP requests that one address may send at once after a pause.',
+    description: 'Burst size of the HTTP rate limit, per client address.',
   }),
   untrustedMessagesPerSecond: option(integer({ min: 100, max: 10_000_000 }), 400, limits, {
     description:
-      "Messages/s that all peers without a vote may submit together, followers included, on top of as many as the validators' own clients submit; ten times as many while those are idle. Further batches wait. Raise it on all nodes if heavy load enters through followers.",
+      "Combined messages/s that non-validator peers, including followers, may submit on top of a rate equal to that of the validators' own clients; ten times as many while those clients are idle. Excess batches are delayed. Raise it on all nodes if heavy load enters through followers.",
   }),
   untrustedCpuPercent: option(integer({ min: 1, max: 100 }), 10, limits, {
     description:
-      "Share of a validator's main thread that all peers without a vote may use together. Peers beyond their part of it are read more slowly.",
+      "Share of a validator's main thread that all non-validator peers may use together. Peers that exceed their part are throttled.",
   }),
   trustedProxies: option(proxies, [], limits, {
     description:
-      'Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header names the client for the rate limit; see docs/behind-a-proxy.md.',
+      'Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header identifies the client for rate limiting; see docs/behind-a-proxy.md.',
   }),
   corsOrigins: option(origins, [], limits, {
-    description: 'Origins of web pages that may use the API from a browser; * for all.',
+    description: 'Origins that may call the API from a browser (CORS); * for all.',
   }),
   batchMaxDelayMs: option(integer({ min: 0, max: 10_000 }), 5, pace, {
     description:
-      'Time after a batch of this node in which further messages wait to share the next one. It grows with the time of a block, up to 125 ms.',
+      'Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms.',
   }),
   batchMaxBytes: option(integer({ min: 256, max: 3 * MiB }), 256 * 1024, pace, {
-    description: 'Size at which a batch is sent at once; at most the limit in genesis.',
+    description: 'Size at which a batch is sent immediately; capped by the limit in the genesis file.',
   }),
   backlogMaxMs: option(ms(100), 4_000, pace, {
     description:
-      'Longest expected wait for a block, estimated from recent blocks. Above it new messages are answered 503. The first mebibyte always fits.',
+      'Maximum expected wait for a block, estimated from recent blocks. Above it, new messages are rejected with 503. The first MiB is always accepted.',
   }),
   viewTimeoutMs: option(ms(10), 1_500, pace, {
     description:
-      'Longest time for the first view of a height, also used until views were measured. Each later view of the height lasts twice as long as the one before.',
+      "Maximum timeout of a height's first view, also used until view durations have been measured. The timeout doubles with each further view.",
   }),
   viewTimeoutMinMs: option(ms(10), 400, pace, {
     description:
-      'Shortest time for the first view of a height. Between this and viewTimeoutMs the time follows the measured duration of views; with both equal it is fixed. Raise it if one validator is much farther away than the others, or it loses its turns to lead.',
+      "Minimum timeout of a height's first view. The timeout adapts to measured view durations between this and viewTimeoutMs; set both equal to fix it. Raise it if a distant validator times out when it leads.",
   }),
   viewTimeoutCapMs: option(ms(10), 30_000, pace, {
-    description: 'Longest time for any view; at least viewTimeoutMs.',
+    description: 'Maximum timeout of any view; at least viewTimeoutMs.',
   }),
   finalizeTimeoutMs: option(ms(10), 1_000, pace, {
-    description: 'Time for a notarized block to become final before the next view begins.',
+    description: 'Time for a notarized block to become final before the next view starts.',
   }),
   proposalGraceMs: option(integer({ min: 0, max: 10_000 }), 20, pace, {
-    description: 'Time for which a leader waits for pool commitments beyond a quorum.',
+    description: 'How long a leader waits for more pool commitments after it has a quorum.',
   }),
   emptyBlockIntervalMs: option(ms(0), 0, pace, {
-    description:
-      'Time without messages after which validators make an empty block. 0: an idle chain makes none.',
+    description: 'Idle time after which validators produce an empty block. 0: no empty blocks.',
   }),
   signer: option(signerAddressOrOff, undefined, signing, {
     description:
-      'Signer that holds the keys of this validator in a process apart ("diseq signer", docs/run/signer.md): its socket on this machine, or its address elsewhere. off: the keys of this home.',
+      'Remote signer that holds this validator\'s keys ("diseq signer", docs/run/signer.md): a local socket path or a TLS address. off: use the keys in this home.',
     isPerNode: true,
   }),
   attest: option(oneOf(['off', 'on']), 'off', signing, {
     description:
-      'Whether this validator signs for contracts on Ethereum: final blocks when somebody asks, and each change of the validators (docs/ethereum.md).',
+      'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change (docs/ethereum.md).',
   }),
   history: option(oneOf(['all', 'eras']), 'all', machine, {
     description:
-      'Blocks that this node keeps, in a chain with eras. all: every one, and a new node fetches them all. eras: those of the last two eras; a new node begins at the newest one.',
+      'Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all but the last two eras; a new node uses state sync.',
   }),
   trieThread: option(oneOf(['auto', 'always', 'never']), 'auto', machine, {
     description:
-      'Whether the trie, which takes the most processor time of a message, has a thread of its own. auto: on machines with four cores or more.',
+      'Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at least four cores.',
   }),
   logLevel: option(oneOf(['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']), 'info', logging, {
-    description: 'Least severe level to log.',
+    description: 'Minimum log level.',
   }),
   logFormat: option(oneOf(['auto', 'pretty', 'json']), 'auto', logging, {
     description:
-      'pretty for people, json for machines (one line for each entry). auto: pretty on a terminal.',
+      'Log format. pretty: human-readable. json: one object per line. auto: pretty on a terminal, otherwise json.',
   }),
 } as const
 

@@ -27,8 +27,8 @@ export function readPassphrases(
   const passphrase = given === '' && path === '' ? askAtTerminal(purpose) : given
   if (passphrase !== undefined && passphrase !== '')
     return given === earlier ? [passphrase] : [passphrase, earlier]
-  const remedy = 'put the passphrase into a file and its path into DISEQ_PASSPHRASE_FILE, or use a terminal'
-  throw new HomeError('missing', `${path === '' ? purpose : path}: there is no passphrase; ${remedy}`)
+  const remedy = 'set DISEQ_PASSPHRASE_FILE to a file that contains it, or run in a terminal'
+  throw new HomeError('missing', `${path === '' ? purpose : path}: a passphrase is required; ${remedy}`)
 }
 
 /** As `readPassphrase`, for keys to encrypt. Asked for twice, because a slip would lose the keys.
@@ -36,7 +36,7 @@ export function readPassphrases(
 export function readNewPassphrase(keys: string): string {
   const [first, second] = [readPassphrase(keys), readPassphrase(`${keys}, again`)]
   if (first !== second)
-    throw new HomeError('wrong-config', 'the two passphrases differ, so nothing was changed')
+    throw new HomeError('wrong-config', 'the passphrases do not match; nothing was changed')
   return first
 }
 

@@ -40,13 +40,13 @@ export function readSenderKey(path: string): Signer {
   if (seed !== undefined && second === undefined) return createSigner(Buffer.from(seed, 'hex'))
   const causes: readonly (readonly [boolean, string])[] = [
     [text === '', 'is empty'],
-    [second !== undefined, 'holds several keys'],
+    [second !== undefined, 'contains several keys'],
     [text.includes('ENCRYPTED'), 'is encrypted'],
     [/PUBLICKEY|^(0x)?[0-9a-f]{64}$/i.test(text), "looks like a public key or a node's key"],
-    [text.includes('PRIVATEKEY'), 'holds a damaged key, or one of another type'],
+    [text.includes('PRIVATEKEY'), 'contains a corrupted key, or one of another type'],
   ]
-  const cause = causes.find(([applies]) => applies)?.[1] ?? 'holds no key'
-  const needed = 'a sender key is an Ed25519 private key in PKCS #8 PEM, as "diseq sender-key" writes it'
+  const cause = causes.find(([applies]) => applies)?.[1] ?? 'contains no key'
+  const needed = 'expected an Ed25519 private key in PKCS #8 PEM format, as written by "diseq sender-key"'
   throw new HomeError('wrong-file', `${path} ${cause}: ${needed}`)
 }
 
@@ -57,7 +57,7 @@ export function readSenders(path: string): ReadonlyMap<string, string> {
   if (text.includes('PRIVATE KEY'))
     throw new HomeError(
       'wrong-file',
-      `${path} holds a secret key: list the public key that "diseq sender-key" prints`,
+      `${path} contains a secret key: list the public key that "diseq sender-key" prints`,
     )
   const names = new Map<string, string>()
   for (const [at, whole] of text.split('\n').entries()) {
@@ -66,7 +66,7 @@ export function readSenders(path: string): ReadonlyMap<string, string> {
     const [key, second] = [...line.matchAll(hexKey)].map(([, digits = '']) => digits.toLowerCase())
     const name = line.replace(hexKey, '').replace(/\s+/g, ' ').replace(decoration, '')
     if (key === undefined && name === '') continue
-    if (key === undefined) throw refused('no public key of 64 hex digits; start a comment with #')
+    if (key === undefined) throw refused('expected a public key of 64 hex digits; comments start with #')
     if (second !== undefined) throw refused('several keys; put each on its own line')
     if (!isValidPublicKey(key)) throw refused('not an Ed25519 public key; check it for typos')
     if (names.has(key)) throw refused(`this key is already listed, as ${names.get(key)}`)

@@ -15,12 +15,12 @@ interface Description {
 
 const descriptions: Readonly<Record<SentKind, Description>> = {
   genesis: {
-    name: 'a genesis',
+    name: 'a genesis file',
     command: 'diseq genesis',
     isLike: (start) => hasField(start, 'chainId') && hasField(start, 'faultModel'),
   },
   'validator-record': {
-    name: "a validator's record",
+    name: 'a validator record',
     command: 'diseq keys',
     isLike: (start) => hasField(start, 'votingKey') && hasField(start, 'proofs'),
   },
@@ -30,7 +30,7 @@ const descriptions: Readonly<Record<SentKind, Description>> = {
     isLike: (start) => /"record"\s*:\s*"diseq-signing-record"/.test(start),
   },
   'set-request': {
-    name: 'a request for other validators',
+    name: 'a change request',
     command: 'diseq validators propose',
     isLike: (start) => /["“”„]diseq\/\d+\/set-(request|approval|ready)["“”„]/.test(start),
   },
@@ -63,13 +63,13 @@ export function readSentFile(path: string, wanted: SentKind): string {
 /** Sentence for a text that is evidently something else than the wanted kind; undefined for any other text. */
 export function wrongKindOf(text: string, wanted: SentKind): string | undefined {
   const start = text.slice(0, startLength)
-  const needed = `${descriptions[wanted].name} is needed, which "${descriptions[wanted].command}" prints`
-  if (start.trim() === '') return `this file is empty, and ${needed}`
+  const needed = `expected ${descriptions[wanted].name} from "${descriptions[wanted].command}"`
+  if (start.trim() === '') return `the file is empty; ${needed}`
   if (/^\s*[0-9a-f]{64}\s*$/i.test(text))
-    return `this is a secret key, and ${needed}; if anybody else has seen this file, make new keys`
+    return `this is a secret key; ${needed}. If anyone else has seen this file, generate new keys`
   if (descriptions[wanted].isLike(start)) return undefined
   const actual = Object.values(descriptions).find(({ isLike }) => isLike(start))
-  return actual === undefined ? undefined : `this is ${actual.name}, and ${needed}`
+  return actual === undefined ? undefined : `this is ${actual.name}; ${needed}`
 }
 
 /** The JSON text within a message as mail and chat programs deliver it. Returns the text itself if it is JSON, or if no

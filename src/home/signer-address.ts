@@ -20,7 +20,7 @@ export const socketPathBytesMax = process.platform === 'linux' ? 107 : 103
 
 const scheme = 'tls://'
 const needed =
-  'a path such as /run/diseq/signer.sock, or tls://HOST:PORT/KEY as "diseq signer" prints it, or off is needed'
+  'expected a path such as /run/diseq/signer.sock, the tls://HOST:PORT/KEY address that "diseq signer" prints, or off'
 
 /** A signer apart, or `off` for the home's own keys. */
 export const signerAddressOrOff: OptionType<SignerAddress | undefined> = {
@@ -50,6 +50,6 @@ function readAddress(given: string): Read<SignerAddress | undefined> {
   if (text === '' || /^[a-z0-9+.-]+:\/\//i.test(text)) return { needed }
   const path = withHomeFolder(text)
   return Buffer.byteLength(path) > socketPathBytesMax
-    ? { needed: `a socket's path of at most ${socketPathBytesMax} bytes is needed` }
+    ? { needed: `expected a socket path of at most ${socketPathBytesMax} bytes` }
     : { value: { path } }
 }

@@ -51,7 +51,10 @@ export async function withSigningRecord<T>(
     const isKnown =
       roll.some((validator) => validator.votingKey === votingKey) || existsSync(paths.signingRecord)
     if (!isKnown && !replacesDamaged)
-      throw new HomeError('wrong-keys', `${home}: no validator of "${genesis.chainId}", so it signs nothing`)
+      throw new HomeError(
+        'wrong-keys',
+        `${home}: not a validator of "${genesis.chainId}", so it has no signing record`,
+      )
     unlock = await lockRecord(paths.signingRecord)
     const file: RecordFile = new NodeRecordFile(paths.signingRecord)
     const { hash: genesisHash, faultModel } = genesis

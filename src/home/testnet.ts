@@ -65,7 +65,7 @@ export function makeTestnet(output: string, wanted: TestnetOptions, time: TimeMs
   const options =
     wanted.faultModel === 'synchronous' ? { ...wanted, deltaMs: wanted.deltaMs ?? defaultDeltaMs } : wanted
   if (existsSync(output) && readdirSync(output).length > 0) {
-    throw new HomeError('exists', `${output}: the folder is not empty; use another --output or delete it`)
+    throw new HomeError('exists', `${output}: the directory is not empty; use another --output or delete it`)
   }
   const parent = dirname(resolve(output))
   makeFolderSync(parent)
@@ -89,7 +89,7 @@ export function readTestnet(output: string): Testnet | undefined {
   if (!existsSync(path)) {
     throw new HomeError(
       'exists',
-      `${output}: no network that "diseq testnet" made (${descriptionFile} is missing); use another --output`,
+      `${output}: not a network created by "diseq testnet" (${descriptionFile} is missing); use another --output`,
     )
   }
   return describe(output, parseOptions(readTextFile(path), path))
@@ -99,7 +99,7 @@ function parseOptions(text: string, path: string): TestnetOptions {
   try {
     return JSON.parse(text) as TestnetOptions
   } catch (error) {
-    const message = `${path}: this file is damaged; delete the folder and make the network again, or start its nodes one by one`
+    const message = `${path}: the file is corrupted; delete the directory and recreate the network, or start its nodes individually`
     throw new HomeError('exists', message, { cause: error })
   }
 }
@@ -112,7 +112,7 @@ export function checkAgreement(output: string, made: TestnetOptions, wanted: Par
     const flag = `--${key.replace(/([A-Z])/g, '-$1').toLowerCase()}`
     throw new HomeError(
       'contradiction',
-      `${output}: made with ${flag} ${had}, and ${flag} ${want} was asked for; leave the option out, use another --output or delete the folder`,
+      `${output}: created with ${flag} ${had}, but ${flag} ${want} was given; omit the option, use another --output or delete the directory`,
     )
   }
 }
@@ -161,7 +161,7 @@ function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void
         ...placeOf(index, options, peerIds),
         ...(permissioned === undefined ? {} : { permissioned }),
       },
-      notes: [`node${index} of a network of ${validators} made by "diseq testnet".`],
+      notes: [`node${index} of a ${validators}-validator network created by "diseq testnet".`],
     })
   }
 }
@@ -211,18 +211,18 @@ function checkOptions({ validators, baseHttpPort, baseP2pPort, hosts }: TestnetO
   if (hosts !== undefined && hosts.length !== validators) {
     throw new HomeError(
       'wrong-config',
-      `--hosts: ${validators} validators need as many hosts, not ${hosts.length}`,
+      `--hosts: expected ${validators} hosts, one per validator, got ${hosts.length}`,
     )
   }
   const count = hosts === undefined ? validators : 1
   const highest = Math.max(baseHttpPort, baseP2pPort) + count - 1
   if (highest > 65_535) {
-    throw new HomeError('wrong-config', `ports up to ${highest} would be needed; choose lower base ports`)
+    throw new HomeError('wrong-config', `this would require ports up to ${highest}; choose lower base ports`)
   }
   if (Math.abs(baseHttpPort - baseP2pPort) < count) {
     throw new HomeError(
       'wrong-config',
-      `--base-http-port ${baseHttpPort} and --base-p2p-port ${baseP2pPort} overlap: they must be ${count} apart`,
+      `--base-http-port ${baseHttpPort} and --base-p2p-port ${baseP2pPort} overlap: they must be at least ${count} apart`,
     )
   }
 }

@@ -56,7 +56,7 @@ export function checkValidatorRecord(text: string, source: string): Validator {
   const hex = (values: Record<string, unknown>, name: string, sizeBytes: number, at = name): string => {
     const given = values[name]
     const value = typeof given === 'string' ? plainHex(given) : given
-    if (!isHexOf(value, sizeBytes)) throw refuse(`${at}: ${2 * sizeBytes} hex digits are needed`)
+    if (!isHexOf(value, sizeBytes)) throw refuse(`${at}: expected ${2 * sizeBytes} hex digits`)
     return value
   }
   const validator = {
@@ -67,7 +67,7 @@ export function checkValidatorRecord(text: string, source: string): Validator {
     nodeKey: hex(fields, 'nodeKey', 32) as PublicKey,
     power: fields.power as number,
   }
-  if (fields.peerId !== validator.peerId) throw refuse('peerId: not the peer id of its nodeKey')
+  if (fields.peerId !== validator.peerId) throw refuse('peerId: does not match nodeKey')
   if (!isValidPublicKey(validator.votingKey)) throw refuse('votingKey: not a valid key')
   if (!isValidPublicKey(validator.nodeKey)) throw refuse('nodeKey: not a valid key')
   if (!isValidVrfKey(validator.vrfKey)) throw refuse('vrfKey: not a valid key')
@@ -85,7 +85,7 @@ export function checkValidatorRecord(text: string, source: string): Validator {
   const composed = { ...validator, name: validator.name.normalize('NFC') }
   if (unprovenKeyOf(composed, given) === undefined) return composed
   throw refuse(
-    `proofs.${wrongKey} does not fit the record: it was changed or is not by the key's owner; ask for the output of "diseq keys"`,
+    `proofs.${wrongKey} is invalid: the record was modified or not created by the key's owner; ask for the output of "diseq keys"`,
   )
 }
 
@@ -116,19 +116,19 @@ function provenBytes(validator: Validator): Uint8Array {
 function wrongName(name: unknown): string | undefined {
   const isRight =
     typeof name === 'string' && name.isWellFormed() && new TextEncoder().encode(name).length <= 64
-  return isRight ? undefined : 'name: a text of at most 64 bytes is needed'
+  return isRight ? undefined : 'name: expected a string of at most 64 bytes'
 }
 
 function wrongPower(power: unknown): string | undefined {
   const isRight = typeof power === 'number' && Number.isInteger(power) && power >= 1 && power <= 0xffff_ffff
-  return isRight ? undefined : `power: an integer from 1 to ${0xffff_ffff} is needed`
+  return isRight ? undefined : `power: expected an integer from 1 to ${0xffff_ffff}`
 }
 
 function parseJson(text: string, refuse: (why: string) => HomeError): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw refuse(`not JSON (${error instanceof Error ? error.message : 'unreadable'})`)
+    throw refuse(`invalid JSON (${error instanceof Error ? error.message : 'unreadable'})`)
   }
 }
 
@@ -139,7 +139,7 @@ function objectOf(
   refuse: (why: string) => HomeError,
 ): Record<string, unknown> {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw refuse(`${at}: an object is needed`)
+    throw refuse(`${at}: expected an object`)
   const unknown = Object.keys(value).find((name) => !names.includes(name))
   if (unknown !== undefined) throw refuse(`${at}: unknown field ${unknown}`)
   const missing = names.find((name) => !Object.hasOwn(value, name))

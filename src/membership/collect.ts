@@ -100,7 +100,7 @@ function sign(
 
 function demandSigned(file: RequestFile, signature: SignatureFile, source: string): void {
   if (signature.requestHash !== file.hash)
-    throw new HomeError('wrong-file', `${source}: it signs another request; ask for a signature of this one`)
+    throw new HomeError('wrong-file', `${source}: signs a different request; ask for a signature of this one`)
   const isApproval = signature.kind === 'approval'
   const { validator, signature: bytes } = isApproval ? signature.approval : signature.ready
   const key = file.request.validators[validator]?.votingKey
@@ -113,7 +113,7 @@ function demandSigned(file: RequestFile, signature: SignatureFile, source: strin
     return
   throw new HomeError(
     'wrong-file',
-    `${source}: its signature is not that of validator ${validator}; ask for it again`,
+    `${source}: not a valid signature of validator ${validator}; ask for it again`,
   )
 }
 

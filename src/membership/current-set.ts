@@ -14,7 +14,7 @@ export function readCurrentSet(encoded: string, genesis: Genesis, node: string):
   if (Buffer.from(sha256(bytes)).toString('hex') === genesis.validatorsHash) return setOfGenesis(genesis)
   const decoded = decodeSet(bytes, sha256)
   if (decoded.ok) return decoded.value
-  throw new HomeError('wrong-file', `${node}: its validator set cannot be read: ${decoded.reason}`)
+  throw new HomeError('wrong-file', `${node}: cannot decode its validator set: ${decoded.reason}`)
 }
 
 /** Reason why a request cannot follow this set, no matter who signs it; undefined if it can. */
@@ -23,15 +23,14 @@ export function refusalOf(
   { set, genesis, time }: { readonly set: ValidatorSet; readonly genesis: Genesis; readonly time: TimeMs },
 ): string | undefined {
   if (genesisHash !== genesis.hash)
-    return `it is for the chain with genesis ${genesisHash}, and this node has the one with ${genesis.hash}`
+    return `it is for the chain with genesis ${genesisHash}, but this node has genesis ${genesis.hash}`
   // An operator may have lost sight of the first call, which submitted it.
   const isTaken =
     request.number === set.number &&
     isDeepStrictEqual(request.validators, set.validators) &&
     changedParameters(set, request).length === 0
-  if (isTaken)
-    return `the chain has taken this request already, as number ${set.number}: nothing is left to do`
+  if (isTaken) return `this request has already been applied, as change ${set.number}; nothing to do`
   if (request.number <= set.number)
-    return `another change came first, number ${set.number}: make a new request, which everybody signs again`
+    return `superseded by change ${set.number}; propose a new request and collect signatures again`
   return checkRequest(request, { set, time })
 }

@@ -59,10 +59,10 @@ function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultModel: Fau
 /** Changes that nobody can take back. */
 function doubtOfParameter({ name, after }: ChangedParameter): string[] {
   if (name === 'protocol')
-    return [`nodes whose release does not know protocol ${after} stop there, until it is installed`]
+    return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]
   if (name === 'eraBlocks')
     return [
-      `eras stay for good: messages last for less than ${after} blocks, and the trie has the data of one era only`,
+      `eras cannot be disabled: messages will expire in less than ${after} blocks, and the trie will hold only one era's data`,
     ]
   return []
 }
@@ -77,10 +77,10 @@ function doubtsOf(
   )
   const doubts: string[] = []
   if (after.faultyMax < before.faultyMax)
-    doubts.push(`less power may fail afterwards: ${after.faultyMax} instead of ${before.faultyMax}`)
+    doubts.push(`the tolerated faulty voting power drops from ${before.faultyMax} to ${after.faultyMax}`)
   if (newPower > after.faultyMax)
     doubts.push(
-      `newcomers have power ${newPower}, more than the ${after.faultyMax} that may fail: if they all stop, so does the chain`,
+      `incoming validators have voting power ${newPower}, more than the tolerated ${after.faultyMax}: if they all fail, the chain halts`,
     )
   return doubts
 }

@@ -50,10 +50,11 @@ export function readRequestFile(text: string, source: string): RequestFile {
   const fields = value as { genesis?: unknown; request?: unknown }
   const isRequest = typeOf(value) === requestType && typeof fields.request === 'string'
   if (!isRequest || !isHexOf(plain(fields.genesis), 32))
-    throw wrongFile(source, 'a request is needed, which "diseq validators propose" prints')
+    throw wrongFile(source, 'expected a change request from "diseq validators propose"')
   const bytes = new Uint8Array(Buffer.from(String(fields.request), 'base64'))
   const request = decodeSetRequest(bytes)
-  if (!request.ok) throw wrongFile(source, `the request is damaged or of a newer release: ${request.reason}`)
+  if (!request.ok)
+    throw wrongFile(source, `the request is corrupted or from a newer release: ${request.reason}`)
   const hash = bytesToHex(sha256(bytes)) as Hash
   return { genesisHash: plain(fields.genesis) as Hash, request: request.value, bytes, hash }
 }
@@ -68,12 +69,12 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
   const numberOf = (name: string) => {
     const number = fields[name]
     if (typeof number === 'number' && Number.isSafeInteger(number) && number >= 0) return number
-    throw wrongFile(source, `${name}: a number is needed; ask for the file again`)
+    throw wrongFile(source, `${name}: expected a number; ask for the file again`)
   }
   const hexOf = (name: string, sizeBytes: number) => {
     const hex = plain(fields[name])
     if (isHexOf(hex, sizeBytes)) return hex
-    throw wrongFile(source, `${name}: ${2 * sizeBytes} hex digits are needed; ask for the file again`)
+    throw wrongFile(source, `${name}: expected ${2 * sizeBytes} hex digits; ask for the file again`)
   }
   const requestHash = hexOf('request', 32) as Hash
   const signed = { validator: numberOf('validator'), signature: hexToBytes(hexOf('signature', 64)) }

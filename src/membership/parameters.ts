@@ -39,7 +39,7 @@ export function parametersFrom(set: ValidatorSet, wanted: readonly WantedParamet
   const refusal = checkParameters(changed, set)
   if (refusal !== undefined) throw contradiction(refusal)
   if (protocol > protocolNumber)
-    throw contradiction(`protocol: this release knows none after ${protocolNumber}`)
+    throw contradiction(`protocol: this release supports only up to protocol ${protocolNumber}`)
   return changed
 }
 
@@ -62,9 +62,9 @@ function resolveNames(wanted: readonly WantedParameter[]): Partial<Record<Parame
     const name = parameterNames.find((known) => known.toLowerCase() === given.trim().toLowerCase())
     if (name === undefined)
       throw contradiction(
-        `${given}: no such limit${suggestion(given, parameterNames)}; there are ${parameterNames.join(', ')}`,
+        `${given}: unknown parameter${suggestion(given, parameterNames)}; expected one of ${parameterNames.join(', ')}`,
       )
-    if (name in values) throw contradiction(`${name}: it is set twice`)
+    if (name in values) throw contradiction(`${name}: set more than once`)
     values[name] = value
   }
   return values

@@ -30,7 +30,7 @@ export function proposeChange({
   const validators = [...set.validators]
   const changed = new Set<ValidatorIndex>()
   const change = (index: ValidatorIndex, validator: Validator) => {
-    if (changed.has(index)) throw contradiction(`${nameOf(validator, index)}: it is named twice`)
+    if (changed.has(index)) throw contradiction(`${nameOf(validator, index)}: listed more than once`)
     changed.add(index)
     validators[index] = validator
   }
@@ -43,21 +43,23 @@ export function proposeChange({
     const index = placeOf(newcomer, validators)
     const known = validators[index]
     if ((known?.power ?? 0) > 0 && !changed.has(index))
-      throw contradiction(`${nameOf(newcomer, index)}: it is a validator already; --power changes its power`)
+      throw contradiction(
+        `${nameOf(newcomer, index)}: already a validator; use --power to change its voting power`,
+      )
     // Name and keys at a place stay for ever.
     change(index, known === undefined ? newcomer : { ...known, power: newcomer.power })
   }
   const plan = parametersFrom(set, parameters)
   const isSame = validators.every(({ power }, index) => power === (set.validators[index]?.power ?? 0))
   if (isSame && changedParameters(set, plan).length === 0)
-    throw contradiction('everything would stay as it is')
+    throw contradiction('the request would change nothing')
   const memberCount = validators.filter(({ power }) => power > 0).length
-  if (memberCount === 0) throw contradiction('nobody would be left')
+  if (memberCount === 0) throw contradiction('no validators would remain')
   if (memberCount > maxValidators)
-    throw contradiction(`there would be ${memberCount} validators, and at most ${maxValidators} are possible`)
+    throw contradiction(`there would be ${memberCount} validators, but the maximum is ${maxValidators}`)
   if (validators.length > maxRoll)
     throw contradiction(
-      `the chain has had ${set.validators.length} validators, and there is room for ${maxRoll} in all`,
+      `the chain has had ${set.validators.length} validators, and its lifetime maximum is ${maxRoll}`,
     )
   const request = { number: set.number + 1, until, ...plan, validators }
   // The bounds of limits are those of genesis, and the decoder knows them.
@@ -71,14 +73,14 @@ export function findValidator(validators: readonly Validator[], who: string): Va
   const wanted = who.trim().normalize('NFC')
   if (/^\d{1,4}$/.test(wanted)) {
     if (Number(wanted) < validators.length) return Number(wanted)
-    throw contradiction(`validator ${wanted}: the last one is ${validators.length - 1}`)
+    throw contradiction(`validator ${wanted}: the highest index is ${validators.length - 1}`)
   }
   const found = validators.flatMap(({ name, power }, index) => (name === wanted && power > 0 ? [index] : []))
   const [first] = found
   if (first !== undefined && found.length === 1) return first
   if (first !== undefined)
-    throw contradiction(`${wanted}: validators ${found.join(' and ')} have this name; use the index`)
-  throw contradiction(`${wanted}: no validator has this name; "diseq validators list" shows them`)
+    throw contradiction(`${wanted}: validators ${found.join(' and ')} share this name; use the index`)
+  throw contradiction(`${wanted}: no validator has this name; see "diseq validators list"`)
 }
 
 /** Its former place, or the next free one. @throws HomeError if only some of the keys are known. */
@@ -90,7 +92,7 @@ function placeOf(newcomer: Validator, validators: readonly Validator[]): Validat
   const other = keys.find((key) => known[key] !== newcomer[key])
   if (other === undefined) return index
   throw contradiction(
-    `${nameOf(newcomer, validators.length)}: ${nameOf(known, index)} has one of its keys; new keys are a new home`,
+    `${nameOf(newcomer, validators.length)}: shares a key with ${nameOf(known, index)}; generate new keys in a new home`,
   )
 }
 

@@ -21,7 +21,7 @@ export function thresholdsOf(powers: readonly number[], faultModel: FaultModel):
   const powerTotal = powers.reduce((sum, power) => sum + power, 0)
   const sound = powerTotal > 0 && powers.every((power) => Number.isInteger(power) && power >= 0)
   if (!sound || !Number.isSafeInteger(2 * powerTotal))
-    throw new RangeError('powers must be integers from 0 on')
+    throw new RangeError('powers must be non-negative integers')
   const faultyMax = Math.floor((powerTotal - 1) / (faultModel === 'byzantine' ? 3 : 2))
   const quorum = powerTotal - faultyMax
   if (faultModel === 'synchronous') {

@@ -74,7 +74,7 @@ test('Node 20 is told in one sentence that it is too old for the command', { ski
   const env = { ...process.env, PATH: pathWith('node@20.20.2', 'npm@10.8.2') }
   const args = ['install', '--global', '--loglevel=error', '--prefix', prefix, `./${packed}`]
   const { status, stderr } = spawnSync('npm', args, { cwd: scratch, encoding: 'utf8', env })
-  assert.match(stderr, /diseq needs Node 22\.18 or newer, and this is v20\./)
+  assert.match(stderr, /diseq requires Node 22\.18 or newer, but this is v20\./)
   assert.notEqual(status, 0)
   assert(!existsSync(join(prefix, 'bin', 'diseq')))
 })

@@ -115,7 +115,7 @@ test('a validator that moves takes its record along and signs again once the oth
   assert.equal(view.record.awaitsFloor, false)
 
   const again = await run('signing', 'start-over', '--home', home, '--from', '20')
-  assert.match(again.out.join('\n'), /signs again once others/)
+  assert.match(again.out.join('\n'), /signing will resume once peers/)
   assert.equal((await run('signing', 'import', join(folder, 'none'), '--home', home)).code, 2)
   assert.ok(existsSync(record))
 })

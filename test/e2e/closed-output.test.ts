@@ -28,5 +28,5 @@ test('every command ends quietly when its reader is gone', async (context) => {
 
 test('a result that cannot be written is a failure', { skip: noFullDisk }, async (context) => {
   const { code, err } = await runProgram(context, 'sh', ['-c', `${command} --version > /dev/full`])
-  assert.deepEqual([code, err], [1, 'diseq: standard output: the disk is full; the result is not complete\n'])
+  assert.deepEqual([code, err], [1, 'diseq: standard output: the disk is full; the output is incomplete\n'])
 })

@@ -40,7 +40,7 @@ test('devnet takes messages, outlives a node, stops at Ctrl-C and goes on later'
 
   const refused = diseq(['devnet', '--output', output])
   assert.equal(refused.status, 1)
-  assert.match(refused.stderr, /is taken, perhaps by a network that still runs/)
+  assert.match(refused.stderr, /is in use, possibly by a network that is still running/)
 
   assert.equal(await first.stop(), 0)
   for (const { pid } of peers) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
@@ -79,7 +79,7 @@ test('a port that is taken at the first start leaves no network behind that is t
   const ports = ['--base-http-port', `${port}`, '--base-p2p-port', `${base}`]
   const refused = diseq(['devnet', '--output', folder, ...ports])
   assert.equal(refused.status, 1)
-  assert.match(refused.stderr, /is taken, .* choose others for this run with --base-http-port/)
+  assert.match(refused.stderr, /is in use, .* choose other ports for this run with --base-http-port/)
   assert.equal(existsSync(folder), false)
 })
 

@@ -217,7 +217,7 @@ test('a taken IPv6 port is an error too where IPv4 works', async (t) => {
   const listen = ['/ip4/127.0.0.1/tcp/0', `/ip6/::1/tcp/${port}`]
   const late = aNode(aChain({ count: 5 }), 4, { listen })
   try {
-    await assert.rejects(late.network.start(), new RegExp(`on /ip6/::1/tcp/${port}: another program`))
+    await assert.rejects(late.network.start(), new RegExp(`on /ip6/::1/tcp/${port}: address already in use`))
   } finally {
     other.close()
   }

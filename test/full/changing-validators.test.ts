@@ -27,7 +27,10 @@ test('a dead newcomer is refused, and so is the removal of a live validator whil
   const approvals = await operators.sign(joining, validators)
   const refused = await operators.submit(joining, approvals, first)
   assert.equal(refused.code, 1)
-  assert.match(refused.err, /newcomers have to send what "diseq validators ready" prints: node4/)
+  assert.match(
+    refused.err,
+    /missing the output of "diseq validators ready" from these incoming validators: node4/,
+  )
 
   // Each of the three that would be left is needed, and one of them is down.
   await network.node(3).kill()
@@ -40,7 +43,10 @@ test('a dead newcomer is refused, and so is the removal of a live validator whil
   await network.start([3])
   const { code, err } = await unsafe
   assert.equal(code, 0, err)
-  assert.match(err, /could not take the request yet: the new validators are too few without node3\./)
+  assert.match(
+    err,
+    /could not be included in the latest block: the new validators lack a quorum without node3\./,
+  )
   await network.finalize('two', network.node(1))
 })
 
@@ -58,7 +64,7 @@ test('limits rise at one height, on nodes that were there and on those that come
     first,
   )
   assert.equal(code, 0, err)
-  assert.match(out, /in force from height \d+ on/)
+  assert.match(out, /in effect from height \d+/)
   const config = await first.json<{ protocol: { maxMessageBytes: number } }>('/v1/config')
   assert.equal(config.protocol.maxMessageBytes, 310_000)
   const sent = await first.post('/v1/messages?wait=final', large)

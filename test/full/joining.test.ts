@@ -62,7 +62,7 @@ test('a node joins by the checkpoint of another operator, and stops at a block t
     const places = ['--http', `127.0.0.1:${httpPort}`, '--p2p', p2pAddress, '--bootstrap', first.p2pAddress]
     const init = await diseq(['init', '--home', home, '--genesis', genesis, '--checkpoint', file, ...places])
     assert.equal(init.code, 0, init.err)
-    assert.match(init.out, new RegExp(`no other block at height ${height}`))
+    assert.match(init.out, new RegExp(`only block \\w+ at height ${height}`))
     return new NodeProcess({ name, home, httpPort, p2pAddress }).ownedBy(t)
   }
   const joining = await nodeWith('joining', out)

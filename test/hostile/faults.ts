@@ -183,7 +183,7 @@ export class Faults {
     const { database } = homePaths(node.home)
     const flipped = flipBytes(database, fault)
     const problem = await this.#problemOf(node, fault.forMs)
-    note(`${node.name}, ${flipped}: ${problem ?? 'all is right'}`)
+    note(`${node.name}, ${flipped}: ${problem ?? 'OK: verified'}`)
     if (problem !== undefined) {
       // Messages that the node accepted meanwhile are lost too.
       await this.#forgetPromisesOf(node)

@@ -56,7 +56,7 @@ test('one of three validators moves while clients send, and signs at the next he
   await network.finalize('after', moved)
   assert.equal((await statusOf(moved)).signing.code, 'signing')
   const refused = await diseq(['start', '--home', first.home])
-  assert.match(refused.err, /not the home of a node; this home was moved to .*-moved/)
+  assert.match(refused.err, /not a node's home; this home was moved to .*-moved/)
 })
 
 test('the only validator moves, and back', async (t) => {
@@ -78,7 +78,10 @@ test('a validator of four that lost its home is back on an idle chain without an
   await lost.stop()
   const { database, signingRecord } = homePaths(lost.home)
   for (const path of [database, signingRecord]) rmSync(path, { recursive: true })
-  assert.match(await run('signing', 'resume', '--home', lost.home), /signs again once others have told/)
+  assert.match(
+    await run('signing', 'resume', '--home', lost.home),
+    /signing will resume once peers have reported its previous signatures/,
+  )
   assert.ok(existsSync(signingRecord))
   await lost.start()
   await waitFor('it signs', async () => (await statusOf(lost)).signing.code === 'signing')

@@ -50,7 +50,7 @@ test('all four validators are replaced one by one under load, and proofs from ge
     leaving = leaver
     const { code, out, err } = await operators.submit(request, [record, request, ...approvals], newcomer)
     assert.equal(code, 0, err)
-    assert.match(out, /in force from height \d+ on/)
+    assert.match(out, /in effect from height \d+/)
     await waitFor(`${leaver.name} may be switched off`, async () => {
       const { membership } = await leaver.json<LeavingStatus>('/v1/status')
       return membership?.mayStop === true
@@ -84,8 +84,8 @@ test('all four validators are replaced one by one under load, and proofs from ge
   )
   const alone = await diseq(['verify', proof, '--genesis', genesis])
   assert.equal(alone.code, 0, alone.err)
-  assert.match(alone.err, /second history/)
+  assert.match(alone.err, /an alternative history/)
   const whole = await diseq(['verify', proof, '--genesis', genesis, '--sets', sets])
   assert.equal(whole.code, 0, whole.err)
-  assert.match(whole.err, /second history/)
+  assert.match(whole.err, /an alternative history/)
 })

@@ -34,27 +34,37 @@ const changesMax = 32
 
 const card = {
   validator: validatorIndex,
-  address: { type: 'string', pattern: '^[0-9a-f]{40}$', description: "The validator's address on Ethereum." },
-  card: { ...hexSignature, description: "The voting key's signature of the address." },
+  address: { type: 'string', pattern: '^[0-9a-f]{40}$', description: "The validator's Ethereum address." },
+  card: { ...hexSignature, description: "The voting key's signature over the address." },
 } as const
-const signature = { ...hexSignature, description: "The address's signature, as contracts take it." }
+const signature = {
+  ...hexSignature,
+  description: "The address's signature, in the format that contracts expect.",
+}
 const attested = {
-  threshold: { ...integer, description: 'The power that a contract demands, by the newest set.' },
+  threshold: {
+    ...integer,
+    description: 'The voting power that a contract requires, according to the latest validator set.',
+  },
   attestations: listOf(
-    objectOf({ ...card, power: { ...integer, description: 'Its power in the newest set.' }, signature }),
+    objectOf({
+      ...card,
+      power: { ...integer, description: 'Its voting power in the latest validator set.' },
+      signature,
+    }),
   ),
-  declined: { ...listOf(validatorIndex), description: 'Validators that answered without a signature.' },
-  silent: { ...listOf(validatorIndex), description: 'Validators that did not answer.' },
+  declined: { ...listOf(validatorIndex), description: 'Validators that responded without a signature.' },
+  silent: { ...listOf(validatorIndex), description: 'Validators that did not respond.' },
 }
 const signedList = objectOf({
   height: integer,
-  list: { ...base64, description: 'The list, as contracts take it.' },
-  cards: { ...listOf(objectOf(card)), description: 'The cards of which it is made.' },
+  list: { ...base64, description: 'The list, in the format that contracts expect.' },
+  cards: { ...listOf(objectOf(card)), description: 'The cards that make up the list.' },
   attestations: listOf(objectOf({ ...card, signature })),
 })
 const refusals = problems(['invalid-parameter', 'not-found', 'pruned', 'busy', 'no-validator'])
 const asking =
-  'The node asks the validators. Too few signatures are no error, and they are as they came: check and count them, as a contract does.'
+  'The node requests signatures from the validators and returns them unverified, even if there are too few. Verify and count them as a contract would.'
 
 function heightText(description: string) {
   return { type: 'string', pattern: patterns.positive, description } as const
@@ -67,16 +77,19 @@ export function registerAttestationRoutes(scope: FastifyInstance, context: ApiCo
 }
 
 function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
-  const header = { ...base64, description: 'The encoding of the header.' }
+  const header = { ...base64, description: 'The encoded header.' }
   const schema = {
     operationId: 'getAttestations',
-    summary: 'Signatures of validators that a block is final, for contracts on Ethereum',
+    summary: 'Get attestations that a block is final, for Ethereum contracts',
     description: asking,
     tags,
     params: objectOf({ height: heightText('The height of a final block.') }),
     response: {
       ...refusals,
-      200: json('Ascending by validator.', objectOf({ height: integer, id: hexHash, header, ...attested })),
+      200: json(
+        'Sorted by validator index.',
+        objectOf({ height: integer, id: hexHash, header, ...attested }),
+      ),
     },
   }
   scope.get<{ Params: { height: string } }>(
@@ -98,24 +111,24 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
     from: integer,
     to: integer,
     count: { ...integer, description: "The number of the namespace's messages in these blocks." },
-    root: { ...hexHash, description: 'The root over their ids, in order.' },
-    range: { ...base64, description: 'The encoding of these five fields, as contracts take it.' },
+    root: { ...hexHash, description: 'The Merkle root of their ids, in order.' },
+    range: { ...base64, description: 'These five fields, encoded as contracts expect.' },
   } as const
   const schema = {
     operationId: 'getRangeAttestations',
     summary:
-      "Signatures of validators over all of a namespace's messages in some blocks, for contracts on Ethereum",
-    description: `${asking} The range ends early at the latest block, after ${maxRangeBlocks} blocks, or where much was read.`,
+      "Get attestations of a namespace's complete contents in a range of blocks, for Ethereum contracts",
+    description: `${asking} The range ends early at the latest block, after ${maxRangeBlocks} blocks, or when a read limit is reached.`,
     tags,
     querystring: objectOf(
       {
         namespace: namespaceParam,
         from: heightText('The first height.'),
-        to: heightText('The last height wanted; absent: as far as possible.'),
+        to: heightText('The last height. Default: as far as possible.'),
       },
       { optional: ['to'] },
     ),
-    response: { ...refusals, 200: json('Ascending by validator.', objectOf({ ...facts, ...attested })) },
+    response: { ...refusals, 200: json('Sorted by validator index.', objectOf({ ...facts, ...attested })) },
   }
   type Query = { namespace: string; from: string; to?: string }
   scope.get<{ Querystring: Query }>('/v1/attestations', { schema }, async ({ query }, reply) => {
@@ -123,7 +136,7 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
     const from = heightOf(query.from)
     const to = query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(query.to)
     demandNamespace(namespace)
-    if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it begins.')
+    if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it starts.')
     demandKept(ports, from)
     const found = demandAnswer(await ports.rangeAttestations({ namespace, from, to }), from)
     const range = base64Of(encodeRange(found.range))
@@ -133,25 +146,28 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
 
 function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
   const fields = {
-    newest: { ...signedList, description: 'The list of the newest validators; absent until it is signed.' },
+    newest: {
+      ...signedList,
+      description: "The latest validator set's attester list; absent until it is signed.",
+    },
     cards: {
       ...listOf(objectOf(card)),
-      description: 'All known cards. Two of one validator cancel each other.',
+      description: 'All known cards. Two cards from one validator cancel each other.',
     },
-    changes: { ...listOf(signedList), description: 'Kept lists, oldest first.' },
-    hasMore: { type: 'boolean', description: 'Whether more lists follow the height of the last one.' },
+    changes: { ...listOf(signedList), description: 'Stored lists, oldest first.' },
+    hasMore: { type: 'boolean', description: 'Whether there are more lists after the last one.' },
   } as const
   const schema = {
     operationId: 'getAttesters',
-    summary: 'Signed lists of attesters, by which contracts on Ethereum follow the validators',
+    summary: 'Get the signed attester lists with which Ethereum contracts track the validator set',
     tags,
     querystring: objectOf(
-      { after: numberText('Only changes above this height; 0 where absent.') },
+      { after: numberText('Only changes above this height. Default: 0.') },
       { optional: ['after'] },
     ),
     response: {
       ...problems(['invalid-parameter', 'no-validator']),
-      200: json('The node has checked cards and signatures.', objectOf(fields, { optional: ['newest'] })),
+      200: json('Cards and signatures, verified by the node.', objectOf(fields, { optional: ['newest'] })),
     },
   }
   scope.get<{ Querystring: { after?: string } }>('/v1/attesters', { schema }, async ({ query }, reply) => {
@@ -167,11 +183,11 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 function demandAnswer<T extends object>(found: T | NotAttested, height: number): T {
-  if (found === undefined) throw new ApiError('not-found', `There is no final block ${height} yet.`)
+  if (found === undefined) throw new ApiError('not-found', `Block ${height} is not final yet.`)
   if (typeof found === 'object') return found
   const sentences = {
-    busy: 'This node asks the validators about many blocks already.',
-    'no-validator': 'This node is connected to no validator; ask another one.',
+    busy: 'Too many attestation requests are in progress.',
+    'no-validator': 'This node is not connected to any validator; try another node.',
   }
   throw new ApiError(found, sentences[found], { retryAfterSeconds: 1 })
 }

@@ -25,13 +25,13 @@ export function registerBlockRoutes(scope: FastifyInstance, context: ApiContext)
 function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getBlock',
-    summary: 'A final block',
+    summary: 'Get a final block',
     tags: ['blocks'],
     params: objectOf({
       height: {
         type: 'string',
         pattern: patterns.heightOrId,
-        description: 'A height, "latest", or the id of a block. Block 0 is genesis.',
+        description: 'A height, "latest", or a block id. Block 0 is the genesis block.',
       },
     }),
     response: {
@@ -55,8 +55,8 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
       throw new ApiError(
         'not-found',
         isId
-          ? `This node knows no block ${wanted}${sinceKept(ports)}.`
-          : `There is no final block ${wanted} yet.`,
+          ? `Block ${wanted} was not found on this node${sinceKept(ports)}.`
+          : `Block ${wanted} is not final yet.`,
       )
     const cacheControl = isLatest ? revalidate : immutable
     return sendTagged(request, reply, { tag: idOfBlock(block), cacheControl, text: () => blockText(block) })
@@ -66,13 +66,13 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
 function addPage(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'listBlocks',
-    summary: 'Final blocks in order of height',
+    summary: 'List final blocks by height',
     tags: ['blocks'],
     querystring: objectOf(
       {
-        from: numberText('The first height; absent: such that the page ends with the latest block.'),
+        from: numberText('The first height. By default the page ends with the latest block.'),
         limit: numberText(
-          `The most blocks wanted, at most ${maxLimit}; ${defaultLimit} where absent. May be fewer.`,
+          `Maximum number of blocks, capped at ${maxLimit}; fewer may be returned. Default: ${defaultLimit}.`,
         ),
       },
       { optional: ['from', 'limit'] },
@@ -80,7 +80,7 @@ function addPage(scope: FastifyInstance, { ports }: ApiContext): void {
     response: {
       ...problems(['invalid-parameter', 'pruned']),
       200: json(
-        'A page. `next`: where the next one begins; null at the latest block.',
+        'A page of blocks. `next` is the first height of the next page, or null at the latest block.',
         objectOf({ blocks: listOf(ref('Block')), next: nullable(integer) }),
       ),
     },
@@ -113,10 +113,10 @@ function addPage(scope: FastifyInstance, { ports }: ApiContext): void {
 function addOrder(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getBlockOrder',
-    summary: 'Why a block has this content in this order',
+    summary: "Explain a block's content and order",
     description:
-      'The pool commitments that the leader attached, as their validators signed them, and the batches that follow from ' +
-      "them (docs/protocol.md, section 3.3). The header's commitmentsHash and batchesHash vouch for both.",
+      'The signed pool commitments that the leader attached, and the batches derived from them ' +
+      "(docs/protocol.md, section 3.3). The header's commitmentsHash and batchesHash commit to both.",
     tags: ['blocks'],
     params: objectOf({
       height: { type: 'string', pattern: patterns.positive, description: 'The height of a final block.' },
@@ -134,7 +134,7 @@ function addOrder(scope: FastifyInstance, { ports }: ApiContext): void {
       const height = heightOf(request.params.height)
       demandKept(ports, height)
       const order = await ports.blockOrder(height)
-      if (order === undefined) throw new ApiError('not-found', `There is no final block ${height} yet.`)
+      if (order === undefined) throw new ApiError('not-found', `Block ${height} is not final yet.`)
       const { id } = order.block
       return sendTagged(request, reply, { tag: id, cacheControl: immutable, text: () => orderText(order) })
     },

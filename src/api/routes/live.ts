@@ -11,10 +11,8 @@ import { openStream, sinkOf } from './stream.ts'
 const tags = ['node']
 const maxHeights = 500
 
-const description = `Server-Sent Events. Each \`live\` is one line of JSON, sent when it changes, at most five times a second:
-\`{"finalHeight","height","view","leader","phase","committed","notarized","finalized","connected","pool":{"messageCount","sizeBytes"}}\`.
-\`phase\` is the part of the height that runs (null while nothing waits for a block); the lists hold indexes of validators: whose
-pool commitment and votes of this view the node has, and to whom it is connected. A client that is slow misses views in between.`
+const description =
+  'Server-Sent Events. Each `live` event is one line of JSON, sent on change and at most five times per second:\n`{"finalHeight","height","view","leader","phase","committed","notarized","finalized","connected","pool":{"messageCount","sizeBytes"}}`.\n`phase` is the current consensus phase (null while idle). The lists hold validator indexes: those whose pool commitments and\nvotes this node has for the current view, and those it is connected to. A slow client skips intermediate states.'
 
 export function registerLiveRoutes(scope: FastifyInstance, context: ApiContext): void {
   addLive(scope, context)
@@ -31,20 +29,20 @@ export function liveText(ports: ApiPorts): string {
 function addLive(scope: FastifyInstance, { live }: ApiContext): void {
   const schema = {
     operationId: 'streamLive',
-    summary: 'The height that validators work on, as it changes',
+    summary: 'Stream the consensus state of the current height',
     description,
     tags,
     response: {
       ...problems([]),
       200: {
-        description: 'The events, without an end.',
+        description: 'An endless event stream.',
         content: { 'text/event-stream': { schema: { type: 'string' } } },
       },
     },
   }
   scope.get('/v1/live', { schema }, (_request, reply) => {
     if (!live.hasRoom()) {
-      const sentence = 'Too many clients watch this node already; try another, or again later.'
+      const sentence = 'This node has too many live clients; try another node, or retry later.'
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
     }
     const raw = openStream(reply)
@@ -55,18 +53,18 @@ function addLive(scope: FastifyInstance, { live }: ApiContext): void {
 function addHeights(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'listHeights',
-    summary: 'Final blocks at a glance: who took part, and how long each phase took on this node',
+    summary: 'List block summaries: who participated, and how long each phase took on this node',
     tags,
     querystring: objectOf(
       {
-        from: numberText('The first height; absent: such that the list ends with the latest block.'),
-        limit: numberText(`The most heights wanted, at most ${maxHeights}; 100 where absent.`),
+        from: numberText('The first height. By default the list ends with the latest block.'),
+        limit: numberText(`Maximum number of heights, capped at ${maxHeights}. Default: 100.`),
       },
       { optional: ['from', 'limit'] },
     ),
     response: {
       ...problems(['invalid-parameter']),
-      200: json('In order of height.', objectOf({ heights: listOf(ref('HeightSummary')) })),
+      200: json('Summaries, sorted by height.', objectOf({ heights: listOf(ref('HeightSummary')) })),
     },
   }
   scope.get<{ Querystring: { from?: string; limit?: string } }>(

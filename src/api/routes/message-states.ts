@@ -12,13 +12,13 @@ export function registerMessageStates(scope: FastifyInstance, context: ApiContex
   const { maxMessagesPerRequest, waitFinalTimeoutMs } = options
   const schema = {
     operationId: 'getMessageStates',
-    summary: 'Where many messages are',
-    description: 'Their states, in the order asked.',
+    summary: 'Get the status of several messages',
+    description: 'Returns their states in the order requested.',
     tags: ['messages'],
     querystring: objectOf(
       {
         waitMs: numberText(
-          `Answer once none is pending or unknown any more, at the latest after so many milliseconds (at most ${waitFinalTimeoutMs}); absent: at once.`,
+          `Wait up to this many milliseconds (capped at ${waitFinalTimeoutMs}) until no message is pending or unknown. Default: respond immediately.`,
         ),
       },
       { optional: ['waitMs'] },
@@ -32,7 +32,7 @@ export function registerMessageStates(scope: FastifyInstance, context: ApiContex
     },
     response: {
       ...problems([...bodyProblems, 'invalid-parameter']),
-      200: json('One state for each id.', objectOf({ messages: listOf(ref('KnownState')) })),
+      200: json('One state per id.', objectOf({ messages: listOf(ref('KnownState')) })),
     },
   }
   scope.post<{ Body: { ids: readonly MessageId[] }; Querystring: { waitMs?: string } }>(

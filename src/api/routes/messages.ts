@@ -27,7 +27,7 @@ export function registerMessageRoutes(scope: FastifyInstance, context: ApiContex
 
 /** Sent to a client that waited in vain. */
 const notYetFinal =
-  'The messages are accepted and not yet final. Send the same request again to wait on, or ask /v1/messages/{id}.'
+  'The messages are accepted but not yet final. Repeat the request to keep waiting, or poll /v1/messages/{id}.'
 
 interface SubmitRoute {
   Body: MessageInput | readonly MessageInput[] | Readable
@@ -41,28 +41,31 @@ function addSubmit(scope: FastifyInstance, context: ApiContext): void {
     operationId: 'submitMessages',
     summary: 'Submit messages',
     description:
-      "One message, a list (all are taken or none), or lines of JSON. Answered 202 once they are on this node's disk; " +
-      'sending the same message again gives the same id. Messages of equal namespace, data, timestamp and expiresAt are one ' +
-      'message, which counts once: give each a timestamp of its own to send equal data on purpose. Lines are taken in groups, and read as fast as there is room: where one is refused, the reply ' +
-      `names it and the ids of those before it that were accepted. At most ${maxStreamedMessages} lines.`,
+      'Accepts one message, a list (accepted or rejected as a whole), or newline-delimited JSON. ' +
+      "Responds with 202 once the messages are on this node's disk. Submission is idempotent: messages " +
+      'with the same namespace, data, timestamp and expiresAt have the same id and are sequenced once. ' +
+      'To send identical data more than once, give each message its own timestamp. Lines are accepted ' +
+      'in groups, with backpressure; if one is rejected, the response identifies it and lists the ids ' +
+      `accepted before it. At most ${maxStreamedMessages} lines per request.`,
     tags: ['messages'],
     querystring: objectOf(
       {
         wait: {
           type: 'string',
           enum: ['final'],
-          description: `Answer once all are final, or no longer can be; after ${waitFinalTimeoutMs} ms 202 all the same, with the ids.`,
+          description: `Wait until every message is final or can no longer become final. After ${waitFinalTimeoutMs} ms, respond with 202 and the ids.`,
         },
         receipt: {
           type: 'string',
           enum: ['true', 'false'],
-          description: "true: with the node's signed word that it has them, one signature for the request.",
+          description:
+            "If true, include a receipt: the node's signed acknowledgement of the messages, one signature per request.",
         },
         group: {
           type: 'string',
           enum: ['true', 'false'],
           description:
-            'true: one block takes all of them next to each other, in this order, or no block takes any. For a list of at most one batch, whose messages were not sent before.',
+            'If true, the messages are sequenced atomically: adjacent and in this order in one block, or not at all. Requires a list that fits in one batch and has no previously sent message.',
         },
       },
       { optional: ['wait', 'receipt', 'group'] },
@@ -86,8 +89,8 @@ function addSubmit(scope: FastifyInstance, context: ApiContext): void {
         'pool-full',
         'not-ready',
       ]),
-      200: json('With wait=final: none is pending any more.', ref('Submitted')),
-      202: json("Accepted: on this node's disk, and on its way.", ref('Submitted')),
+      200: json('With wait=final: no message is still pending.', ref('Submitted')),
+      202: json("Accepted: stored on this node's disk and being gossiped.", ref('Submitted')),
     },
   }
   scope.post<SubmitRoute>('/v1/messages', { schema }, async (request, reply) => {
@@ -111,7 +114,7 @@ async function submit(
   const { body } = request
   const isGroup = request.query.group === 'true'
   if (request.headers['content-type']?.startsWith(linesType) === true) {
-    if (isGroup) throw new ApiError('invalid-parameter', 'A group is sent as a list, not as lines.')
+    if (isGroup) throw new ApiError('invalid-parameter', 'A group must be sent as a list, not as lines.')
     return submitLines(context, request, { payload: body as Readable, response: reply.raw })
   }
   const inputs = Array.isArray(body) ? (body as readonly MessageInput[]) : [body as MessageInput]
@@ -143,7 +146,7 @@ function stateListText(ids: readonly MessageId[], states: readonly MessageState[
 function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getMessage',
-    summary: 'Where a message is',
+    summary: "Get a message's status",
     tags: ['messages'],
     params: objectOf({ id: hexHash }),
     querystring: {
@@ -158,13 +161,13 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
           type: 'string',
           pattern: patterns.positive,
           description:
-            'Its place in this block. By default the newest: in a chain with eras a message may come again after an era.',
+            'Look up its position in this block. Default: the latest block that contains it (on a chain with eras, a message can recur in a later era).',
         },
       },
     },
     response: {
       ...problems(['invalid-parameter', 'not-found', 'pruned']),
-      200: json('Its state; with its place once it is final.', ref('MessageState')),
+      200: json('Its state, and its position once it is final.', ref('MessageState')),
     },
   }
   type Route = { Params: { id: string }; Querystring: { height?: string; data?: string } }
@@ -176,12 +179,12 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
       demandKept(ports, height)
       const [place] = height > ports.tipHeight() ? [] : await ports.messagePlaces([id], height)
       if (place?.height !== height)
-        throw new ApiError('not-found', `This node knows no final message with this id in block ${height}.`)
+        throw new ApiError('not-found', `No final message with this id was found in block ${height}.`)
       return sendJson(reply, JSON.stringify({ id, state: 'final', ...place, ...(await contentAt(place)) }))
     }
     const [state] = await ports.messageStates([id])
     if (state === undefined || state.state === 'unknown') {
-      throw new ApiError('not-found', `This node knows no message with this id${sinceKept(ports)}.`)
+      throw new ApiError('not-found', `No message with this id was found on this node${sinceKept(ports)}.`)
     }
     const content = state.state === 'final' ? await contentAt(state) : {}
     return sendJson(reply, JSON.stringify({ id, ...state, ...content }))

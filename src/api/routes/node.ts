@@ -26,7 +26,7 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
   addView(scope, {
     path: '/v1/status',
     operationId: 'getStatus',
-    summary: 'This node: who it is and how far it is',
+    summary: "Get the node's identity and status",
     schema: ref('Status'),
     read: () => {
       const { messageCount, sizeBytes, maxBytes } = ports.pool({ limit: 0 })
@@ -39,14 +39,14 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
   addView(scope, {
     path: '/v1/peers',
     operationId: 'getPeers',
-    summary: 'The peers it is connected to',
+    summary: 'List connected peers',
     schema: objectOf({ peers: listOf(ref('Peer')) }),
     read: () => ({ peers: ports.peers() }),
   })
   addView(scope, {
     path: '/v1/evidence',
     operationId: 'getEvidence',
-    summary: 'Contradicting signatures it holds: proof that a validator lied',
+    summary: 'List evidence of double-signing',
     schema: objectOf({ evidence: listOf(ref('Evidence')) }),
     read: () => ({
       evidence: ports.evidence().map((evidence) => ({
@@ -66,12 +66,12 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
 function addPool(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getPool',
-    summary: 'Messages that are not final yet, oldest first',
+    summary: 'List pending messages, oldest first',
     tags,
     querystring: objectOf(
       {
         limit: numberText(
-          `The most messages wanted, at most ${maxPoolLimit}; ${defaultPoolLimit} where absent. Fewer come if they are large.`,
+          `Maximum number of messages, capped at ${maxPoolLimit}; fewer are returned if they are large. Default: ${defaultPoolLimit}.`,
         ),
       },
       { optional: ['limit'] },
@@ -79,14 +79,14 @@ function addPool(scope: FastifyInstance, { ports }: ApiContext): void {
     response: {
       ...problems(['invalid-parameter']),
       200: json(
-        'The counts are of the whole pool.',
+        'The counts cover the whole pool.',
         objectOf({
           messageCount: u32,
           sizeBytes: integer,
-          maxBytes: { ...integer, description: 'The bound of `sizeBytes`.' },
+          maxBytes: { ...integer, description: 'The limit on `sizeBytes`.' },
           expectedWaitMs: {
             ...nullable(integer),
-            description: 'Of a message that comes now. Null: the next block or two take everything.',
+            description: 'For a message submitted now. Null if the pool fits in the next block or two.',
           },
           messages: listOf(ref('PoolMessage')),
         }),
@@ -117,7 +117,7 @@ function addCommitments(scope: FastifyInstance, { ports }: ApiContext): void {
   addView(scope, {
     path: '/v1/commitments',
     operationId: 'getCommitments',
-    summary: 'Pool commitments and votes of the height under way',
+    summary: 'List the pool commitments and votes of the current height',
     schema: objectOf({
       height: integer,
       view: u32,
@@ -144,9 +144,9 @@ function addCommitments(scope: FastifyInstance, { ports }: ApiContext): void {
 function addGenesis(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getGenesis',
-    summary: 'The genesis file: with it alone, proofs can be checked',
+    summary: 'Get the genesis file, which is all that a verifier needs',
     tags,
-    response: { ...plainProblems, 200: json('The file as it is.', { type: 'object' }), 304: noContent },
+    response: { ...plainProblems, 200: json('The file, verbatim.', { type: 'object' }), 304: noContent },
   }
   scope.get('/v1/genesis', { schema }, (request, reply) => {
     const tag = ports.status().genesisHash
@@ -173,7 +173,7 @@ function addConfig(scope: FastifyInstance, { ports, options }: ApiContext): void
   addView(scope, {
     path: '/v1/config',
     operationId: 'getConfig',
-    summary: 'Limits: those of the chain, the same on all nodes, and those of this server',
+    summary: "Get the chain-wide limits and this server's limits",
     schema: objectOf({
       protocol: objectOf(number(ports.limits())),
       http: objectOf({ ...number(numbers), rateLimit: { anyOf: [rate, { type: 'null' }] } }),

@@ -19,12 +19,12 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   scope.addHook('onRequest', async (request) => demandOperator(request))
   const view = {
     operationId: 'getOperatorView',
-    summary: 'Alarms with their remedies, unreachable peers and the disk; for this machine only',
+    summary: 'Get alarms with their remedies, unreachable peers and disk usage (local clients only)',
     tags,
     response: {
       ...problems(['forbidden']),
       200: json(
-        'The view.',
+        'The operator view.',
         objectOf({
           alarms: listOf(objectOf({ name: text, problem: text, remedy: text })),
           unreachable: listOf(
@@ -39,7 +39,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
             daysLeft: {
               type: ['number', 'null'],
               format: 'double',
-              description: 'Null while free space does not fall.',
+              description: 'Null while free space is not shrinking.',
             },
           }),
           logLevel,
@@ -53,7 +53,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
 
   const level = {
     operationId: 'setLogLevel',
-    summary: 'Changes how much the node logs, until it stops; for this machine only',
+    summary: 'Set the log level until the node stops (local clients only)',
     tags,
     body: { content: { 'application/json': { schema: objectOf({ logLevel }) } } },
     response: { ...problems([...bodyProblems, 'forbidden']), 200: json('Done.', objectOf({ logLevel })) },
@@ -80,7 +80,7 @@ function demandOperator({ raw, headers }: FastifyRequest): void {
   if (isLocal && !isForwarded && isOwnPage) return
   throw new ApiError(
     'forbidden',
-    'Only the operator may see this: ask from the machine of the node, at its loopback address.',
+    "This route is restricted to the operator; call it from the node's machine, on the loopback address.",
   )
 }
 

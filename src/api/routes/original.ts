@@ -30,8 +30,7 @@ export function registerOriginalRoutes(scope: FastifyInstance, context: ApiConte
 function addSchedule(scope: FastifyInstance, { ports }: ApiContext): void {
   const route = originalRoute({
     summary: 'Submit a message',
-    description:
-      'Answered once the message is on this node\'s disk. A message that is known already is "Ok" again.',
+    description: 'Responds once the message is on this node\'s disk. A duplicate also gets "Ok".',
     body: schemaOfShape(messageShape),
     response: { 200: plain('Accepted.', { pattern: '^\\[Ok\\] Message is being sequenced: Message \\{' }) },
     refusals: [...bodyProblems, 'message-too-large', 'pool-full', 'not-ready'],
@@ -49,8 +48,8 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
   const { ports, waits, options } = context
   const timeoutMs = options.merkleProofTimeoutMs
   const route = originalRoute({
-    summary: 'Proof of a message against the latest state root',
-    description: `The body is the message's key, as 256 numbers. A message that is pending is waited for up to ${timeoutMs} ms.`,
+    summary: "Get a message's proof against the latest state root",
+    description: `The body is the message's key, as 256 numbers. Waits up to ${timeoutMs} ms for a pending message.`,
     body: listOf({ type: 'integer', minimum: 0, maximum: 1 }, { minItems: keyBits, maxItems: keyBits }),
     response: { 200: plain('The proof, as JSON.', { pattern: '^\\{"nodes":\\[' }) },
     refusals: [...bodyProblems, 'not-found'],
@@ -63,7 +62,7 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
     const wait = { response: reply.raw, timeoutMs }
     const isThere = await waits.run(wait, (signal) => ports.waitForKey(key, signal))
     if (isThere === undefined) {
-      throw new ApiError('busy', 'Too many requests wait already; try again shortly.', {
+      throw new ApiError('busy', 'Too many requests are waiting; retry shortly.', {
         retryAfterSeconds: 1,
       })
     }
@@ -75,13 +74,13 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
 
 function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
   const route = originalRoute({
-    summary: 'A block',
+    summary: 'Get a block',
     params: {
       type: 'object',
       properties: { height: { type: 'integer', format: 'int64', minimum: 0, maximum: maxU32 } },
     },
     response: {
-      200: plain('The block as JSON, or a warning where there is none.', {
+      200: plain('The block as JSON, or a warning if it does not exist.', {
         pattern: '^(\\{"height":|\\[Warning\\] Requested Block that does not exist$)',
       }),
     },
@@ -108,17 +107,17 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
 
 function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
   const pool = originalRoute({
-    summary: "The pool's messages",
-    response: { 200: plain('As Rust prints them, or as JSON.', { pattern: '^\\[', also: jsonMessages }) },
+    summary: 'List pending messages',
+    response: { 200: plain("In Rust's debug format, or as JSON.", { pattern: '^\\[', also: jsonMessages }) },
   })
   scope.get('/get/pool', pool, (request, reply) => {
     const messages = ports.pool({}).messages.map(({ message }) => message)
     return listReply(request, reply, { items: messages, asText: debugMessage, asJson: jsonMessage })
   })
   const commitments = originalRoute({
-    summary: 'The pool commitments and votes of the height under way',
+    summary: 'List the pool commitments and votes of the current height',
     response: {
-      200: plain('As Rust would print them, or as the JSON that /commit takes.', {
+      200: plain("In Rust's debug format, or as the JSON that /commit accepts.", {
         pattern: '^\\[',
         also: commitmentsOfHeight.schema,
       }),
@@ -133,13 +132,13 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
 
 function addTip(scope: FastifyInstance, { ports }: ApiContext): void {
   const height = originalRoute({
-    summary: 'The number of blocks, genesis included',
+    summary: 'Get the number of blocks, including genesis',
     response: { 200: plain('A number.', { pattern: '^[1-9][0-9]*$' }) },
   })
   scope.get('/get/height', height, (_request, reply) => sendText(reply, String(ports.tipHeight() + 1)))
   const stateRoot = originalRoute({
-    summary: "The root of the trie of all final messages' data",
-    response: { 200: plain('JSON; with the hash null while there is none.', { pattern: '^\\{"hash":' }) },
+    summary: 'Get the root of the trie of all final message data',
+    response: { 200: plain('JSON; the hash is null while the trie is empty.', { pattern: '^\\{"hash":' }) },
   })
   scope.get('/get/state_root_hash', stateRoot, async (_request, reply) =>
     sendText(reply, jsonStateRoot(await ports.stateRoot())),
@@ -147,7 +146,7 @@ function addTip(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 function notAKey(): ApiError {
-  return new ApiError('invalid-body', `A key is an array of ${keyBits} numbers, each 0 or 1.`)
+  return new ApiError('invalid-body', `A key must be an array of ${keyBits} numbers, each 0 or 1.`)
 }
 
 /** 32 bytes from 256 bits, the most significant first. */

@@ -33,7 +33,7 @@ const sets = {
   type: 'string',
   enum: ['true', 'false'],
   description:
-    'true: with the changes of the validators, so that the proof verifies with the genesis file alone.',
+    'If true, include the validator set changes, so that the proof verifies with only the genesis file.',
 } as const
 
 export function registerProofRoutes(scope: FastifyInstance, context: ApiContext): void {
@@ -48,7 +48,7 @@ export function registerProofRoutes(scope: FastifyInstance, context: ApiContext)
 function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getMessageProof',
-    summary: 'Proof of the place of a final message',
+    summary: "Get a proof of a final message's position",
     tags,
     params: objectOf({ id: hexHash }),
     querystring: objectOf(
@@ -56,12 +56,13 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
         trie: {
           type: 'string',
           enum: ['true', 'false'],
-          description: 'true: also that its data is in the trie of the latest header, once it is.',
+          description:
+            "If true, also prove that its data is in the latest header's trie, once it has been added.",
         },
         height: {
           ...heightParam,
           description:
-            'By default the newest block that has it: in a chain with eras a message may come again after an era.',
+            'Default: the latest block that contains it (on a chain with eras, a message can recur in a later era).',
         },
         sets,
       },
@@ -82,7 +83,7 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       const [place] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
       if (place?.state === 'final') demandKept(ports, place.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`
-      const absent = `This node knows no final message with this id${where}.`
+      const absent = `No final message with this id was found on this node${where}.`
       return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(request, reply, text, absent)
     },
   )
@@ -111,7 +112,7 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
     const isInQuery = place === 'querystring'
     const schema = {
       operationId: `getNamespaceBlock${suffix}`,
-      summary: "A namespace's messages in one block, with proof that none is missing, or that there are none",
+      summary: "Get a namespace's messages in one block, with a completeness or absence proof",
       tags,
       params: objectOf({ ...(isInQuery ? {} : { namespace: namespaceParam }), height: heightParam }),
       // Without a namespace in the query, this route has always ignored unknown parameters.
@@ -128,7 +129,7 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
         request,
         reply,
         await withSets(ports, request, text),
-        `There is no final block ${height} yet.`,
+        `Block ${height} is not final yet.`,
       )
     })
   }
@@ -137,17 +138,18 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
 function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void {
   const range = {
     from: { ...heightParam, description: 'The first height.' },
-    limit: numberText(`The most blocks wanted, at most ${maxNamespaceBlocks}; 100 where absent.`),
+    limit: numberText(`Maximum number of blocks, capped at ${maxNamespaceBlocks}. Default: 100.`),
     sets,
   }
   for (const { path, place, suffix } of namespaceWays) {
     const isInQuery = place === 'querystring'
     const schema = {
       operationId: `listNamespaceBlocks${suffix}`,
-      summary: "A namespace's messages in consecutive blocks, with proof that none is missing",
+      summary: "Get a namespace's messages in consecutive blocks, with a completeness proof",
       description:
-        'One finalization for all of the blocks; each that lacks the namespace is proven to. Ends early at the latest ' +
-        'block, or where much was read: go on after the last height proven.',
+        'One finalization covers all the blocks, and each block without the namespace has an absence ' +
+        'proof. The range ends early at the latest block or when a read limit is reached; continue ' +
+        'after the last proven height.',
       tags,
       ...(isInQuery ? {} : { params: objectOf({ namespace: namespaceParam }) }),
       querystring: objectOf(isInQuery ? { namespace: namespaceParam, ...range } : range, {
@@ -160,7 +162,7 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
       const from = heightOf(request.query.from)
       demandKept(ports, from)
       const text = await ports.namespaceProof(namespaceOf(request), { from, count: Math.max(1, count) })
-      return sendProof(reply, await withSets(ports, request, text), `There is no final block ${from} yet.`)
+      return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     })
   }
 }
@@ -196,8 +198,8 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
           'The key is absent, but the chain is too long for one proof of that; request a range of heights with /v1/trie/{key}/range-proof?from=HEIGHT, or "diseq proof --key KEY --from HEIGHT".',
         )
       const text = await withSets(ports, request, proof)
-      if (height === undefined) return sendProof(reply, text, 'There is no final block yet.')
-      return sendFixedProof(request, reply, text, `There is no final block ${height} yet.`)
+      if (height === undefined) return sendProof(reply, text, 'There are no final blocks yet.')
+      return sendFixedProof(request, reply, text, `Block ${height} is not final yet.`)
     },
   )
 }
@@ -245,18 +247,18 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 function stateNotKept(height: string | undefined): ApiError {
-  return new ApiError('not-found', `The trie of block ${height} is no longer kept; those of the last 65 are.`)
+  return new ApiError('not-found', `The trie of block ${height} has been pruned; only the latest 65 are kept.`)
 }
 
 function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'listHeaders',
-    summary: 'Consecutive headers, with what made the last of them final: all that a light client needs',
+    summary: "Get consecutive headers and the last one's finalization, for light clients",
     tags,
     querystring: objectOf(
       {
         from: { ...heightParam, description: 'The first height.' },
-        limit: numberText(`The most headers wanted, at most ${maxHeaders}; 100 where absent.`),
+        limit: numberText(`Maximum number of headers, capped at ${maxHeaders}. Default: 100.`),
         sets,
       },
       { optional: ['limit', 'sets'] },
@@ -271,7 +273,7 @@ function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
       const from = heightOf(request.query.from)
       demandKept(ports, from)
       const text = await ports.headers({ from, count: Math.max(1, count) })
-      return sendProof(reply, await withSets(ports, request, text), `There is no final block ${from} yet.`)
+      return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     },
   )
 }
@@ -316,5 +318,5 @@ function sendProof(reply: FastifyReply, text: string | undefined, absent: string
 
 export function demandNamespace(namespace: string): void {
   if (namespace.isWellFormed() && Buffer.byteLength(namespace) <= maxNamespaceBytes) return
-  throw new ApiError('invalid-parameter', `A namespace has 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
+  throw new ApiError('invalid-parameter', `A namespace must be 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
 }

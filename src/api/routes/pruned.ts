@@ -6,12 +6,12 @@ import type { ChainPort } from '../ports.ts'
 export function demandKept(ports: Pick<ChainPort, 'firstHeight'>, height: number): void {
   const firstHeight = ports.firstHeight()
   if (height === 0 || height >= firstHeight) return
-  const sentence = `This node has blocks from height ${firstHeight} on; ask one that keeps all for block ${height}.`
+  const sentence = `This node only has blocks from height ${firstHeight}; request block ${height} from a node that keeps all blocks.`
   throw new ApiError('pruned', sentence, { firstHeight })
 }
 
 /** End of a sentence about something that the chain does not have, as far as this node knows. */
 export function sinceKept(ports: Pick<ChainPort, 'firstHeight'>): string {
   const firstHeight = ports.firstHeight()
-  return firstHeight === 1 ? '' : ` since block ${firstHeight}, its first`
+  return firstHeight === 1 ? '' : `, whose first block is ${firstHeight}`
 }

@@ -13,17 +13,17 @@ const tags = ['service']
 export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): void {
   const probe = (status: string): object => objectOf({ status: { type: 'string', enum: [status] } }) as object
   const live = {
-    summary: 'Whether the process runs',
+    summary: 'Liveness check',
     tags,
-    response: { ...plainProblems, 200: json('It does.', { ...probe('live') }) },
+    response: { ...plainProblems, 200: json('The process is running.', { ...probe('live') }) },
   }
   scope.get('/health/live', { schema: live }, (_request, reply) => sendJson(reply, '{"status":"live"}'))
 
   const ready = {
-    summary: 'Whether the node keeps up with the chain',
-    description: 'One that does not takes messages all the same.',
+    summary: 'Readiness check: whether the node is in sync with the chain',
+    description: 'A node that is not ready still accepts messages.',
     tags,
-    response: { ...problems(['not-ready']), 200: json('It does.', { ...probe('ready') }) },
+    response: { ...problems(['not-ready']), 200: json('The process is running.', { ...probe('ready') }) },
   }
   scope.get('/health/ready', { schema: ready }, (_request, reply) => {
     const readiness = ports.readiness()
@@ -36,7 +36,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
 export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): void {
   if (ports.metricsText === undefined) return
   const schema = {
-    summary: 'Metrics in the text format of Prometheus',
+    summary: 'Get metrics in the Prometheus text format',
     tags,
     response: {
       ...plainProblems,
@@ -53,7 +53,7 @@ export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): 
 export function registerDescription(scope: FastifyInstance): void {
   let text: string | undefined
   const schema = {
-    summary: 'This description',
+    summary: 'Get this OpenAPI document',
     tags,
     response: { ...plainProblems, 200: json('OpenAPI 3.1.', { type: 'object' }) },
   }
@@ -66,11 +66,11 @@ export function registerDescription(scope: FastifyInstance): void {
 /** The page for people, and its files. Where it was not built, a line that says so and links that need no script. */
 export function registerPage(scope: FastifyInstance, { options }: ApiContext): void {
   const schema = {
-    summary: 'The page for people: the network live, with every claim checked in the browser',
+    summary: 'Open the explorer, which verifies what it shows in the browser',
     tags,
     response: {
       ...plainProblems,
-      200: { description: 'The page.', content: { 'text/html': { schema: { type: 'string' } } } },
+      200: { description: "The explorer's HTML.", content: { 'text/html': { schema: { type: 'string' } } } },
       304: noContent,
     },
   }
@@ -105,11 +105,5 @@ function sendFile(request: FastifyRequest, reply: FastifyReply, file: PageFile):
   return takesGzip ? reply.header('content-encoding', 'gzip').send(file.gzipped) : reply.send(file.bytes)
 }
 
-const plainPage = `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<title>DISEQ node</title>
-<p>This is a node of a DISEQ network. Its page was not built (npm run build); the API is there:
-<a href="v1/status">status</a>, <a href="v1/blocks">blocks</a>, <a href="openapi.json">description</a>.</p>
-</html>
-`
+const plainPage =
+  '<!doctype html>\n<html lang="en">\n<meta charset="utf-8">\n<title>DISEQ node</title>\n<p>This is a DISEQ node. The explorer has not been built (npm run build), but the API is available:\n<a href="v1/status">status</a>, <a href="v1/blocks">blocks</a>, <a href="openapi.json">OpenAPI document</a>.</p>\n</html>\n'

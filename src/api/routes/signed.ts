@@ -30,13 +30,13 @@ export function registerSignedRoutes(scope: FastifyInstance, context: ApiContext
   takeJsonBodies(scope, context)
   addSignedRoute(scope, context, {
     kind: 'commit',
-    summary: 'Hand in a signed pool commitment or vote',
+    summary: 'Submit a signed pool commitment or vote',
     pattern: '^\\[Ok\\] Commitment was accepted: ConsensusCommitment \\{',
     textOf: (signed) => `[Ok] Commitment was accepted: ${debugSigned(signed)}`,
   })
   addSignedRoute(scope, context, {
     kind: 'propose',
-    summary: 'Hand in a signed proposal',
+    summary: 'Submit a signed proposal',
     pattern: '^\\[Ok\\] Block was processed$',
     textOf: () => '[Ok] Block was processed',
   })
@@ -54,17 +54,16 @@ function addSignedRoute(
 ): void {
   const route = originalRoute({
     summary: about.summary,
-    description:
-      'The exact bytes that were signed, the signature (64 bytes) and the voting key of its maker (32 bytes).',
+    description: "The exact signed bytes, the signature (64 bytes) and the signer's voting key (32 bytes).",
     body: signedSchema,
-    response: { 200: plain('Verified, and handed to consensus.', { pattern: about.pattern }) },
+    response: { 200: plain('Verified and passed to consensus.', { pattern: about.pattern }) },
     refusals: [...bodyProblems, 'rejected'],
   })
   scope.post(`/${about.kind}`, route, async (request, reply) => {
     const read = readJsonBody(request.body as Uint8Array, signedShape, signedMaxBytes)
     const signed = signedOf(readOrRefuse(read, (reason) => new ApiError('rejected', reason)))
     const outcome = await ports.submitSigned(about.kind, signed)
-    if (outcome.kind === 'rejected') throw new ApiError('rejected', `It was rejected: ${outcome.reason}.`)
+    if (outcome.kind === 'rejected') throw new ApiError('rejected', `Rejected: ${outcome.reason}.`)
     return sendText(reply, about.textOf(signed))
   })
 }
@@ -72,9 +71,9 @@ function addSignedRoute(
 /** The original crashed on keys and signatures of another length. */
 function signedOf({ bytes, signature, validator }: BodyOf<typeof signedShape>): SignedSubmission {
   if (validator.length !== hashBytes)
-    throw new ApiError('rejected', `The validator's key must have ${hashBytes} bytes.`)
+    throw new ApiError('rejected', `The validator's key must be ${hashBytes} bytes.`)
   if (signature.length !== signatureBytes) {
-    throw new ApiError('rejected', `The signature must have ${signatureBytes} bytes.`)
+    throw new ApiError('rejected', `The signature must be ${signatureBytes} bytes.`)
   }
   return { bytes, signature, validator: bytesToHex(validator) as PublicKey }
 }

@@ -27,52 +27,36 @@ const maxNamespaces = 100
 const isHeight = new RegExp(patterns.number)
 const namespaceText = { type: 'string', minLength: 1, maxLength: maxNamespaceBytes } as const
 
-const description = `Server-Sent Events, one \`block\` for each final block, in order of height. The event's \`id\` is the height and its
-\`data\` one line of JSON: the block as \`/v1/blocks/{height}\` shows it or, with \`namespace\`,
-\`{"height","id","time","namespace","messages"}\` with that namespace's messages and their indexes in the block, and no event where
-there are none. \`namespace\` may be given up to 100 times; with several, \`namespaces\` stands in place of \`namespace\`.
-
-With \`pending=true\` messages are told of too as they enter this node's pool, by events \`pending\` without an id:
-\`{"messages","missedCount"}\`. They are news and no record: a slow reader misses some, and \`missedCount\` says how many.
-
-Nothing is missed or doubled, across restarts and between nodes: a client that comes back, to this node or another, with the
-header \`Last-Event-ID\` (as browsers do by themselves) or with \`lastEventId\` (as polyfills of \`EventSource\` do) goes on after that
-height; the header counts where both are given, and \`from\` where neither is. A height that is not final yet is waited for. A comment
-is sent when there is nothing to say for 15 seconds.
-
-A height is a position in one chain. With \`genesisHash\` in the URL a client that comes back to an address where another
-network runs by now is refused (409) instead of being given that network's blocks. The header \`diseq-genesis-hash\` of every
-reply below \`/v1\` names the chain.
-
-A reader that does not keep up is given later what it is behind; one that takes nothing for a while gets the event
-\`lagging\`, \`{"height","finalHeight"}\`, and is disconnected: it may come back and go on.`
+const description =
+  'Server-Sent Events: one `block` event per final block, in height order. The event\'s `id` is the height, and its `data` is one\nline of JSON: the block as returned by `/v1/blocks/{height}`. With `namespace`, it is\n`{"height","id","time","namespace","messages"}` with that namespace\'s messages and their indexes in the block, and blocks without\nany are skipped. `namespace` may be repeated up to 100 times; with several, the field is `namespaces` instead of `namespace`.\n\nWith `pending=true`, messages are also reported as they enter this node\'s pool, in `pending` events without an id:\n`{"messages","missedCount"}`. These are best effort: a slow reader misses some, and `missedCount` says how many.\n\nNo block is skipped or duplicated, even across restarts and nodes. A client that reconnects to any node with the\n`Last-Event-ID` header (as browsers do) or `lastEventId` (as `EventSource` polyfills do) resumes after that height. The header\ntakes precedence, and `from` applies if neither is given. The stream waits for heights that are not final yet, and sends a\nkeep-alive comment after 15 seconds of silence.\n\nA height is meaningful only within one chain. With `genesisHash` in the URL, a client that reconnects to an address that now\nserves another network gets 409 instead of that network\'s blocks. Every `/v1` response identifies the chain in its\n`diseq-genesis-hash` header.\n\nA slow reader catches up at its own pace. One that stops reading receives a `lagging` event, `{"height","finalHeight"}`, and is\ndisconnected; it can reconnect and resume.'
 
 export function registerStream(scope: FastifyInstance, context: ApiContext): void {
   const schema = {
     operationId: 'streamBlocks',
-    summary: 'Final blocks as they come, from any height on',
+    summary: 'Stream final blocks, starting at any height',
     description,
     tags: ['blocks'],
     querystring: objectOf(
       {
-        from: numberText('The first height; absent: the first block that becomes final from now on.'),
+        from: numberText('The first height. Default: the next block to become final.'),
         since: sinceParam,
         to: numberText('The last height. The stream ends after it, and a client that reconnects gets 204.'),
-        lastEventId: numberText('The last height that the client has; the stream begins with the next one.'),
+        lastEventId: numberText('The last height that the client has; the stream resumes after it.'),
         namespace: {
           type: 'array',
           items: namespaceText,
           maxItems: maxNamespaces,
-          description: 'Only the messages of this namespace, or of each that is named.',
+          description: 'Only messages in this namespace (repeatable).',
         },
         pending: {
           type: 'string',
           enum: ['true', 'false'],
-          description: "true: also messages as they enter this node's pool.",
+          description: "If true, also report messages as they enter this node's pool.",
         },
         genesisHash: {
           ...hexHash,
-          description: 'The chain that the position is of, as `/v1/status` names it. Of another chain: 409.',
+          description:
+            'The chain that the position refers to, as reported by `/v1/status`. A mismatch returns 409.',
         },
       },
       { optional: ['from', 'since', 'to', 'lastEventId', 'namespace', 'pending', 'genesisHash'] },
@@ -81,7 +65,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
       ...problems(['invalid-parameter', 'other-chain', 'pruned']),
       204: noContent,
       200: {
-        description: 'The events, without an end.',
+        description: 'An endless event stream.',
         content: { 'text/event-stream': { schema: { type: 'string' } } },
       },
     },
@@ -100,7 +84,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     // Every node has genesis, but a stream from there needs block 1 too.
     demandKept(ports, Math.max(1, start))
     if (!readers.hasRoom()) {
-      const sentence = 'Too many clients follow this node already; try another, or again later.'
+      const sentence = 'This node has too many stream clients; try another node, or retry later.'
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
     }
     const raw = openStream(reply)
@@ -128,7 +112,7 @@ function namespacesOf({ namespace }: Query): readonly string[] | undefined {
   if (namespace === undefined) return undefined
   const namespaces = [...new Set(namespace)].sort()
   if (namespaces.some((name) => Buffer.byteLength(name) > maxNamespaceBytes))
-    throw new ApiError('invalid-parameter', `A namespace has 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
+    throw new ApiError('invalid-parameter', `A namespace must be 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
   return namespaces
 }
 
@@ -137,7 +121,7 @@ function demandChain(wanted: string | undefined, own: string): void {
   if (wanted === undefined || wanted === own) return
   throw new ApiError(
     'other-chain',
-    `This node has the chain with genesis ${own}, and the position is of the one with genesis ${wanted}.`,
+    `This node is on the chain with genesis ${own}, but the position refers to genesis ${wanted}.`,
   )
 }
 
@@ -145,7 +129,7 @@ function demandChain(wanted: string | undefined, own: string): void {
 function startOf(lastEventId: string | string[] | undefined, from: string | undefined): number | undefined {
   if (lastEventId === undefined) return from === undefined ? undefined : heightOf(from)
   if (typeof lastEventId !== 'string' || !isHeight.test(lastEventId)) {
-    throw new ApiError('invalid-parameter', 'The header Last-Event-ID must be the height of a block.')
+    throw new ApiError('invalid-parameter', 'The Last-Event-ID header must be a block height.')
   }
   return heightOf(lastEventId) + 1
 }

@@ -16,7 +16,7 @@ export function registerValidatorRoutes(scope: FastifyInstance, context: ApiCont
 
 /** Activity of a validator that is none at the next height. */
 const noActivity: ValidatorActivity = {
-  signing: { isSigning: false, code: 'follows', reason: 'has no power yet' },
+  signing: { isSigning: false, code: 'follows', reason: 'has no voting power yet' },
   missedVotes: 0,
   lastSignedHeight: null,
 }
@@ -24,14 +24,14 @@ const noActivity: ValidatorActivity = {
 function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getValidators',
-    summary: 'The validators and what of their power decides',
+    summary: 'Get the validator set and its quorum',
     tags: ['node'],
     querystring: objectOf(
       {
         height: {
           type: 'string',
           pattern: patterns.positive,
-          description: 'Of which height, at most two above the last final block; absent: the next one.',
+          description: 'The height, at most two above the latest final block. Default: the next height.',
         },
       },
       { optional: ['height'] },
@@ -39,24 +39,24 @@ function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
     response: {
       ...problems(['invalid-parameter', 'not-found']),
       200: json(
-        'Who has left keeps the place, with power 0.',
+        'Former validators keep their index, with voting power 0.',
         objectOf({
           faultModel: { type: 'string', enum: ['byzantine', 'crash', 'synchronous'] },
           powerTotal: integer,
-          faultyMax: { ...integer, description: 'The power that may be faulty.' },
-          quorum: { ...integer, description: 'The power that decides.' },
+          faultyMax: { ...integer, description: 'The tolerated faulty voting power.' },
+          quorum: { ...integer, description: 'The voting power required for a quorum.' },
           recentBlocks: {
             ...integer,
-            description: 'The last final blocks that `missedVotes` is counted over.',
+            description: 'The number of recent final blocks that `missedVotes` covers.',
           },
           validators: listOf(ref('Validator')),
-          height: { ...integer, description: 'The height at which they decide.' },
+          height: { ...integer, description: 'The height at which this set applies.' },
           from: { ...integer, description: 'The first height of this set.' },
-          number: { ...integer, description: 'Changes of the validators until then.' },
+          number: { ...integer, description: 'The number of validator set changes up to that height.' },
           set: {
             type: 'string',
             contentEncoding: 'base64',
-            description: "The set's encoding; its SHA-256 is `validatorsHash` of the headers.",
+            description: 'The encoded set; its SHA-256 is the `validatorsHash` in headers.',
           },
           validatorsHash: hexHash,
         }),
@@ -73,7 +73,7 @@ function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
 async function validatorsAt(ports: ApiPorts, height: number): Promise<object> {
   const known = await ports.validatorSet(height)
   if (known === undefined)
-    throw new ApiError('not-found', `The validators are known up to height ${ports.tipHeight() + 2}.`)
+    throw new ApiError('not-found', `The validator set is known only up to height ${ports.tipHeight() + 2}.`)
   const { faultModel, recentBlocks, validators } = ports.validators()
   const { from, set } = known
   const { powerTotal, faultyMax, quorum } = rulesOf({ ...set, faultModel }).thresholds
@@ -98,25 +98,25 @@ async function validatorsAt(ports: ApiPorts, height: number): Promise<object> {
 function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'listValidatorSets',
-    summary: 'Proof of every change of the validators: with it, proofs of any height can be checked',
+    summary: 'Get proofs of the validator set changes, which are needed to verify proofs at later heights',
     tags: ['proofs'],
     querystring: objectOf({
       after: {
         type: 'string',
         pattern: patterns.number,
-        description: 'Changes in blocks above this height; 0 for all.',
+        description: 'Only changes in blocks above this height; 0 for all.',
       },
     }),
     response: {
       ...problems(['invalid-parameter', 'not-found']),
-      200: json('At least one change, oldest first. There may be more after the last.', ref('SetChain')),
+      200: json('At least one change, oldest first. More may follow the last.', ref('SetChain')),
     },
   }
   scope.get<{ Querystring: { after: string } }>('/v1/validators/sets', { schema }, async (request, reply) => {
     const after = heightOf(request.query.after)
     const text = await ports.setChain(after)
     if (text === undefined)
-      throw new ApiError('not-found', `The validators have not changed since block ${after}.`)
+      throw new ApiError('not-found', `The validator set has not changed since block ${after}.`)
     return sendJson(reply, text)
   })
 }

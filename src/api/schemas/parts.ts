@@ -56,4 +56,4 @@ export const timeMs = {
 } as const
 export const base64 = { type: 'string', contentEncoding: 'base64' } as const
 export const text = { type: 'string' } as const
-export const validatorIndex = { ...u32, description: 'Place in the list of validators, from 0.' } as const
+export const validatorIndex = { ...u32, description: 'Zero-based index in the validator set.' } as const

@@ -4,14 +4,17 @@ import { hexHash, hexSignature, integer, listOf, objectOf, ref, type Schema, tim
 const base64 = { type: 'string', contentEncoding: 'base64' } as const
 const headerBytes = {
   ...base64,
-  description: 'The encoding of a header; its SHA-256 is the block id.',
+  description: 'An encoded header; its SHA-256 is the block id.',
 } as const
 const finalization = {
   ...base64,
-  description: 'The encoding of the finalization of the (last) header.',
+  description: 'The encoded finalization of the (last) header.',
 } as const
-const messageBytes = { ...base64, description: 'The encoding of a message; its SHA-256 is its id.' } as const
-const path = listOf(hexHash, { maxItems: 64, description: 'RFC 9162, from the leaf up.' })
+const messageBytes = { ...base64, description: 'An encoded message; its SHA-256 is its id.' } as const
+const path = listOf(hexHash, {
+  maxItems: 64,
+  description: 'A Merkle audit path (RFC 9162), from the leaf up.',
+})
 
 function typeOf(name: string): Schema {
   return { type: 'string', const: `diseq/1/${name}` }
@@ -40,12 +43,12 @@ const merkleProof = {
     ),
     objectOf({ nodes: trieNodes }),
   ],
-  description: "The original's form of a proof; with `absent`, that nothing is there.",
+  description: "A proof in the original DISEQ's format; with `absent`, an absence proof.",
 }
 
 const present = objectOf(
   {
-    position: { ...u32, description: "Place of the namespace's leaf." },
+    position: { ...u32, description: "Index of the namespace's leaf." },
     messages: listOf(objectOf({ index: u32, message: messageBytes }), { minItems: 1 }),
     path,
   },
@@ -53,7 +56,7 @@ const present = objectOf(
 )
 const absent = objectOf(
   {
-    position: { ...u32, description: 'Place that its leaf would have.' },
+    position: { ...u32, description: 'Index that its leaf would have.' },
     neighbours: listOf(objectOf({ namespace: { type: 'string' }, count: u32, root: hexHash }), {
       maxItems: 2,
     }),
@@ -68,15 +71,14 @@ const links = listOf(
     finalization,
     set: {
       ...base64,
-      description:
-        'The encoding of the validator set from the next height on; its SHA-256 is `nextValidatorsHash`.',
+      description: 'The encoded validator set from the next height; its SHA-256 is `nextValidatorsHash`.',
     },
   }),
   { minItems: 1 },
 )
 const sets = {
   ...links,
-  description: 'With sets=true: the changes of the validators since genesis, if there are any.',
+  description: 'With sets=true: the validator set changes since genesis, if any.',
 }
 
 function keyProof(type: string): Schema {
@@ -136,6 +138,6 @@ export const proofSchemas = {
       ids: listOf(hexHash),
       signature: hexSignature,
     },
-    { description: "The node's signed word that it has these messages on its disk." },
+    { description: "The node's signed acknowledgement that these messages are on its disk." },
   ),
 } as const

@@ -19,7 +19,7 @@ export function plain(
   return { description, content: { 'text/plain': { schema: text }, ...asJson } }
 }
 
-export const noContent: Schema = { type: 'null', description: 'Nothing more to say.' }
+export const noContent: Schema = { type: 'null', description: 'No further details.' }
 
 /** The refusals of a route, by status, as problem documents. */
 export function problems(codes: readonly ProblemCode[]): Record<number, Schema> {

@@ -25,7 +25,7 @@ const namespace = {
   type: 'string',
   minLength: 1,
   maxLength: maxNamespaceBytes,
-  description: `1 to ${maxNamespaceBytes} bytes of UTF-8. Names that begin with "diseq/" are the protocol's own.`,
+  description: `1 to ${maxNamespaceBytes} bytes of UTF-8. Names that start with "diseq/" are reserved for the protocol.`,
 } as const
 
 const messageFields = {
@@ -34,18 +34,18 @@ const messageFields = {
   timestamp: {
     ...u32,
     description:
-      'A 32-bit nonce that makes equal data distinct; a time in milliseconds does not fit. 0 if absent, so that resending is harmless.',
+      'A 32-bit nonce that distinguishes identical data; a time in milliseconds does not fit. Defaults to 0, so that retries are idempotent.',
   },
   expiresAt: { ...integer, description: 'The last height whose block may include it.' },
 }
 
 const messageInput = inputOf(messageFields, {
   optional: ['namespace', 'timestamp', 'expiresAt'],
-  description: 'A message to be sequenced. Null in an optional field means the same as its absence.',
+  description: 'A message to be sequenced. Null in an optional field is the same as omitting it.',
 })
 
 const sequencedMessage = objectOf(
-  { index: { ...u32, description: 'Place in the block, from 0.' }, id: hexHash, ...messageFields },
+  { index: { ...u32, description: 'Zero-based index in the block.' }, id: hexHash, ...messageFields },
   { optional: ['namespace', 'expiresAt'] },
 )
 
@@ -61,7 +61,7 @@ const poolMessage = objectOf(
     id: hexHash,
     receivedAt: timeMs,
     listedBy: listOf(validatorIndex, {
-      description: 'Validators whose pool commitments of this height list it, as far as this node has them.',
+      description: 'Validators whose pool commitments for this height list it, as far as this node knows.',
     }),
     ...messageFields,
   },
@@ -69,8 +69,8 @@ const poolMessage = objectOf(
 )
 
 const stateFields = {
-  height: { ...integer, description: 'Of its block; with state "final" only.' },
-  index: { ...u32, description: 'Place in the block; with state "final" only.' },
+  height: { ...integer, description: 'Height of its block; only with state "final".' },
+  index: { ...u32, description: 'Index in the block; only with state "final".' },
   reason: text,
 }
 
@@ -93,30 +93,30 @@ const knownState = objectOf(
   },
   {
     optional: ['height', 'index', 'reason'],
-    description: 'As MessageState; "unknown": this node never saw it.',
+    description: 'As in MessageState, plus "unknown" if this node has never seen it.',
   },
 )
 
 const submitted = objectOf(
   {
-    ids: listOf(hexHash, { description: 'Of the messages, in the order sent.' }),
+    ids: listOf(hexHash, { description: 'Message ids, in the order sent.' }),
     messages: listOf(ref('MessageState'), {
-      description: 'With wait=final, in a reply of 200: where each is.',
+      description: 'With wait=final, in a 200 response: the state of each message.',
     }),
     duplicates: listOf(u32, {
       description:
-        'Which messages, from 0, add nothing: equal to one before them in the request, or known already. Absent where there are none.',
+        'Zero-based indexes of messages that duplicate an earlier one in the request, or that were already known. Absent if there are none.',
     }),
     receipt: ref('Receipt'),
     detail: {
       ...text,
       description:
-        'With wait=final, in a reply of 202: that the messages are not yet final, and how to go on.',
+        'With wait=final, in a 202 response: explains that the messages are not final yet, and what to do next.',
     },
   },
   {
     optional: ['messages', 'duplicates', 'receipt', 'detail'],
-    description: "Messages that are on this node's disk.",
+    description: "Messages stored on this node's disk.",
   },
 )
 
@@ -147,7 +147,7 @@ const finalization = objectOf(
     blockId: hexHash,
     signatures: listOf(objectOf({ validator: validatorIndex, signature: hexSignature })),
   },
-  { description: 'The finalize votes of a quorum: what makes the block final.' },
+  { description: "A quorum's finalize votes, which make the block final." },
 )
 
 const block = objectOf(
@@ -157,7 +157,7 @@ const block = objectOf(
     time: timeMs,
     header: { anyOf: [ref('Header'), { type: 'null' }], description: 'Null for genesis.' },
     headerBytes: { ...base64, type: ['string', 'null'], description: 'The bytes whose SHA-256 is the id.' },
-    signature: { ...nullable(hexSignature), description: "The leader's." },
+    signature: { ...nullable(hexSignature), description: "The leader's signature." },
     messages: listOf(ref('SequencedMessage')),
     commitments: listOf(
       objectOf({ validator: validatorIndex, time: timeMs, entryCount: u32, signature: hexSignature }),
@@ -175,7 +175,10 @@ const blockOrder = objectOf({
   commitments: listOf(
     objectOf({
       validator: validatorIndex,
-      bytes: { ...base64, description: 'As signed: which batches the validator had, and since when.' },
+      bytes: {
+        ...base64,
+        description: 'As signed: the batches that the validator had, and when it received them.',
+      },
       signature: hexSignature,
     }),
   ),
@@ -185,7 +188,7 @@ const blockOrder = objectOf({
       author: { ...hexHash, description: 'Key of the node that collected the messages.' },
       messageCount: {
         ...u32,
-        description: 'Messages of the batch in the block, which stand there together.',
+        description: "The number of the batch's messages in the block, where they are adjacent.",
       },
     }),
   ),
@@ -195,8 +198,9 @@ const milliseconds = { type: 'number', format: 'double', minimum: 0 } as const
 const phaseTimes = objectOf(Object.fromEntries(phases.map((phase) => [phase, milliseconds])), {
   optional: phases,
   description:
-    'Milliseconds. collect: from the first pool commitment to a quorum of them; propose: to the proposal; notarize: to ' +
-    'its notarization; finalize: to a quorum of finalize votes; store: to the block on disk.',
+    'Durations in milliseconds. collect: from the first pool commitment to a quorum of them; propose: ' +
+    'until the proposal; notarize: until its notarization; finalize: until a quorum of finalize votes; ' +
+    'store: until the block is on disk.',
 })
 
 const heightSummary = objectOf(
@@ -211,11 +215,11 @@ const heightSummary = objectOf(
       description: 'Validators whose pool commitments the leader attached.',
     }),
     voted: listOf(validatorIndex, {
-      description: 'Validators whose finalize votes this node keeps: a quorum.',
+      description: 'The quorum of validators whose finalize votes this node stores.',
     }),
     phases: {
       anyOf: [phaseTimes, { type: 'null' }],
-      description: 'Null for blocks that the node fetched, and for those of before its start.',
+      description: 'Null for blocks that the node synced from peers or stored before its last start.',
     },
   },
   { description: 'A final block without its messages.' },
@@ -228,11 +232,13 @@ const problem = objectOf(
     type: text,
     title: text,
     status: { type: 'integer', minimum: 400, maximum: 599 },
-    detail: { ...text, description: 'One plain sentence.' },
-    code: { type: 'string', enum: problemCodes, description: 'What programs branch on.' },
-    index: { ...u32, description: 'Which of the messages sent it is about, from 0.' },
-    ids: listOf(hexHash, { description: 'Messages of a streamed request that were accepted before it.' }),
-    firstHeight: { ...integer, description: 'pruned: the first block that this node has.' },
+    detail: { ...text, description: 'A human-readable explanation.' },
+    code: { type: 'string', enum: problemCodes, description: 'A stable, machine-readable error code.' },
+    index: { ...u32, description: 'Zero-based index of the message that caused the error.' },
+    ids: listOf(hexHash, {
+      description: 'Messages of a streamed request that were accepted before the error.',
+    }),
+    firstHeight: { ...integer, description: "With code pruned: this node's first block." },
   },
   { optional: ['index', 'ids', 'firstHeight'], description: 'RFC 9457.' },
 )
@@ -244,20 +250,22 @@ const signing = objectOf(
       type: 'string',
       enum: signingCodes,
       description:
-        'signing; convicted: signs, but leads no more, since the chain holds evidence that its key signed twice; ' +
-        'follows: no validator; catching-up; record-missing, record-older: its signing record is gone or an old copy; ' +
-        'used-elsewhere: another process signs with its key; awaits-others: it asks what it signed before; ' +
-        'awaits-height: it signs from a later block on; blocks-missing: its database lacks blocks that it signed, and no ' +
-        'other validator has them; absent: none of the recent blocks has a signature of it; unknown: there is no block to tell by.',
+        'signing; convicted: signing, but no longer chosen as leader, because the chain holds evidence ' +
+        'that it double-signed; follows: not a validator; catching-up; record-missing, record-older: ' +
+        'its signing record is missing or stale; used-elsewhere: another process is signing with its ' +
+        'key; awaits-others: asking peers for its previous signatures; awaits-height: signs from a ' +
+        'later block; blocks-missing: its database lacks blocks that it signed, and no other validator ' +
+        'has them; absent: its signature is missing from recent blocks; unknown: too few blocks to ' +
+        'tell.',
     },
-    reason: { ...text, description: 'The same in words.' },
+    reason: { ...text, description: 'A human-readable explanation of the code.' },
     obstacle: {
       ...text,
-      description: 'Of a node that is no validator: why it could not sign if it became one.',
+      description: 'For a follower: what would prevent it from signing if it became a validator.',
     },
-    obstacleCode: { type: 'string', enum: signingCodes, description: 'The same as a code.' },
+    obstacleCode: { type: 'string', enum: signingCodes, description: 'The obstacle as a code.' },
   },
-  { optional: ['obstacle', 'obstacleCode'], description: 'Whether a validator signs, else why not.' },
+  { optional: ['obstacle', 'obstacleCode'], description: 'Whether a validator is signing, and if not, why.' },
 )
 
 const validator = objectOf({
@@ -272,16 +280,19 @@ const validator = objectOf({
   missedVotes: {
     ...u32,
     description:
-      'Of the last `recentBlocks` final blocks at which it had power, those that carry no signature of it: neither its ' +
-      'pool commitment, nor its vote in the finalization, nor its proposal. A quorum of votes is enough for a ' +
-      'finalization, so a missing vote alone says nothing.',
+      'How many of the last `recentBlocks` final blocks at which it had voting power carry no ' +
+      'signature from it: no pool commitment, finalize vote or proposal. A finalization needs only a ' +
+      'quorum, so a missing vote alone means nothing.',
   },
-  lastSignedHeight: { ...nullable(integer), description: 'The last of these blocks that carries one.' },
+  lastSignedHeight: {
+    ...nullable(integer),
+    description: 'The latest of these blocks that carries its signature.',
+  },
 })
 
 const warning = objectOf({
   code: { type: 'string', enum: warningCodes },
-  reason: { ...text, description: 'What is wrong and what to do.' },
+  reason: { ...text, description: 'The problem and its remedy.' },
 })
 
 const vote = objectOf(
@@ -303,7 +314,7 @@ const evidence = objectOf({
   second: signedPayload,
   proof: objectOf(
     { type: { type: 'string', const: 'diseq/1/evidence' }, evidence: base64 },
-    { description: 'The same for a verifier, to be checked offline.' },
+    { description: 'The same evidence as a proof that can be verified offline.' },
   ),
 })
 
@@ -316,7 +327,7 @@ const peer = objectOf({
   latencyMs: {
     type: ['number', 'null'],
     format: 'double',
-    description: 'Round trip of the last ping or request.',
+    description: 'Round-trip time of the latest ping or request.',
   },
 })
 
@@ -325,43 +336,46 @@ const status = objectOf(
     health: objectOf(
       {
         state: { type: 'string', enum: ['well', 'weak', 'halted', 'behind'] },
-        sentence: { ...text, description: 'What waits, who is away, how many more may fail.' },
+        sentence: {
+          ...text,
+          description: 'Finality, offline validators and the remaining fault tolerance, in words.',
+        },
       },
-      { description: 'How the network is, as this node sees it.' },
+      { description: "The network's health, as this node sees it." },
     ),
     alarms: listOf(objectOf({ name: text, problem: text, remedy: text }), {
-      description: 'Problems that need the operator, with their remedies.',
+      description: "Problems that need the operator's attention, with their remedies.",
     }),
     chainId: text,
     genesisHash: hexHash,
     version: text,
-    protocol: { ...u32, description: 'The newest rules that this software knows.' },
+    protocol: { ...u32, description: 'The latest protocol version that this release supports.' },
     faultModel: { type: 'string', enum: faultModels },
-    rules: { ...u32, description: 'The rules in force at the next height.' },
-    eraBlocks: { ...u32, description: 'Blocks of an era; 0 where the chain has none.' },
+    rules: { ...u32, description: 'The protocol version in effect at the next height.' },
+    eraBlocks: { ...u32, description: 'Blocks per era; 0 if the chain has no eras.' },
     peerId: text,
-    validator: { ...nullable(u32), description: "This node's index; null where it only follows." },
+    validator: { ...nullable(u32), description: "This node's validator index; null for a follower." },
     firstHeight: { ...integer, description: 'The first block that this node has.' },
     finalHeight: integer,
     finalBlockId: hexHash,
     finalBlockTime: timeMs,
     stateRoot: hexHash,
-    height: { ...integer, description: 'The height under way.' },
+    height: { ...integer, description: 'The current consensus height.' },
     view: u32,
     isReady: { type: 'boolean' },
-    reason: { ...text, description: 'Why it is not ready.' },
-    reasonCode: { type: 'string', enum: notReadyCodes, description: 'The same for programs.' },
+    reason: { ...text, description: 'Why the node is not ready.' },
+    reasonCode: { type: 'string', enum: notReadyCodes, description: 'The reason as a code.' },
     signing: ref('Signing'),
     membership: objectOf(
       {
         state: { type: 'string', enum: ['joins', 'leaves', 'left'] },
         from: { ...integer, description: 'The first height of this state.' },
-        mayStop: { type: 'boolean', description: 'Whether the network can do without this node.' },
-        reason: { ...text, description: 'The same in words.' },
+        mayStop: { type: 'boolean', description: 'Whether this node can be shut down safely.' },
+        reason: { ...text, description: 'A human-readable explanation of the code.' },
       },
-      { description: 'Only of a node that becomes a validator or is none any more.' },
+      { description: 'Present only for an incoming or outgoing validator.' },
     ),
-    warnings: listOf(warning, { description: 'What its operator has to look at; empty where all is well.' }),
+    warnings: listOf(warning, { description: 'Warnings for the operator; empty if there are none.' }),
     peerCount: u32,
     permissioned: {
       type: 'boolean',
@@ -377,14 +391,20 @@ const status = objectOf(
       ...objectOf({
         deltaMs: {
           ...integer,
-          description: 'The longest delay between honest validators that genesis allows.',
+          description: "The genesis file's bound on delays between honest validators.",
         },
-        reachedPower: { ...integer, description: 'Power that answers within it, this validator included.' },
+        reachedPower: {
+          ...integer,
+          description: 'Voting power that responds within the bound, including this validator.',
+        },
         longestDelayMs: { ...integer, description: 'Longest round trip to a validator.' },
-        longestPauseMs: { ...integer, description: 'Longest time for which this node stood still.' },
-        timesAway: { ...integer, description: 'How often it took itself for away since its start.' },
+        longestPauseMs: { ...integer, description: 'Longest pause of this process.' },
+        timesAway: {
+          ...integer,
+          description: 'Times it has paused voting since it started, after a stall or loss of connectivity.',
+        },
       }),
-      description: 'Delays of the last ten minutes; only in the synchronous fault model.',
+      description: 'Delays in the last ten minutes; only in the synchronous fault model.',
     },
   },
   { optional: ['reason', 'reasonCode', 'membership', 'allows', 'synchrony'] },

@@ -15,7 +15,7 @@ export function addAttestCommand(program: Command, context: Context): void {
   const command = newCommand(
     program,
     'attest',
-    'print what tells a contract on Ethereum that a message is final',
+    'print calldata that proves to an Ethereum contract that a message is final',
   )
   noteIdleOptions(command, context, {
     genesis: ['contract', 'attesters', 'check'],
@@ -23,45 +23,48 @@ export function addAttestCommand(program: Command, context: Context): void {
     blocks: ['namespace'],
   })
   command
-    .argument('[id]', "id of a final message: prints the data of a call of the contract's finalMessage")
+    .argument('[id]', "id of a final message: print the calldata for the contract's finalMessage")
     .addOption(nodeOption())
-    .option('--record <height>', 'print the call that makes the contract remember a block', height)
-    .option('--recorded', 'with an id: the call without signatures, for a block that the contract remembers')
+    .option('--record <height>', 'print the call that records a block in the contract', height)
+    .option(
+      '--recorded',
+      'with an id: print the call without signatures, for a block that the contract has recorded',
+    )
     .option(
       '--list <list>',
-      "with an id, --record or --namespace: the contract's attesters(); the call gets the fewest signatures that this list demands",
+      "with an id, --record or --namespace: the contract's attesters(); the call includes only as many signatures as this list requires",
       listOf,
     )
-    .option('--contract', 'print the data of the transaction that makes the contract, with its first list')
-    .option('--attesters', 'print the list of the newest validators that attest')
+    .option('--contract', 'print the transaction data that deploys the contract with its first attester list')
+    .option('--attesters', 'print the latest attester list')
     .option(
       '--after <list>',
-      "print the calls that bring a contract up to date, one a line; takes its attesters(), or that list's height",
+      "print the calls that update a contract, one per line; takes its attesters(), or that list's height",
       (text) => (/^\s*\d{1,16}\s*$/.test(text) ? height(text) : listOf(text)),
     )
     .option(
       '--check <list>',
-      "say whether a contract's list is a true one of the chain, and who is missing",
+      "verify a contract's attester list against the chain, and report missing validators",
       listOf,
     )
     .option(
       '--genesis <file>',
-      "with --contract, --attesters or --check: the network's genesis file, from a source that you trust",
+      "with --contract, --attesters or --check: the network's genesis file, from a trusted source",
     )
     .option(
       '--namespace <name>',
-      "print the call of an inbox's accept, for all messages of a namespace",
+      "print the inbox's accept call for all messages of a namespace",
       namespaceOf,
     )
     .option('--height <height>', 'with --namespace: the first block (default: 1)', height)
     .option(
       '--blocks <count>',
-      `with --namespace: the most blocks (default: ${maxRangeBlocks})`,
+      `with --namespace: the maximum number of blocks (default: ${maxRangeBlocks})`,
       integerOption({ min: 1, max: maxRangeBlocks }),
     )
     .option(
       '--inbox <address>',
-      'with --namespace: print the transaction that makes an inbox, which believes the contract at this address',
+      'with --namespace: print the transaction that deploys an inbox, which trusts the contract at this address',
       addressOf,
     )
     .action((id: string | undefined, options: Omit<AttestOptions, 'terminal'>) =>
@@ -71,19 +74,18 @@ export function addAttestCommand(program: Command, context: Context): void {
 
 async function attest(id: string | undefined, options: AttestOptions): Promise<void> {
   const { record, recorded, contract, attesters, after, check, namespace, inbox, list } = options
-  if (inbox !== undefined && namespace === undefined)
-    throw new UsageError('--inbox: --namespace is needed with it')
-  if (recorded && id === undefined) throw new UsageError('--recorded: the id of a message is needed with it')
+  if (inbox !== undefined && namespace === undefined) throw new UsageError('--inbox requires --namespace')
+  if (recorded && id === undefined) throw new UsageError('--recorded requires a message id')
   if (
     [id, record, contract, after ?? attesters, check, namespace].filter((each) => each !== undefined)
       .length !== 1
   )
     throw new UsageError(
-      'exactly one of these is needed: the id of a message, --record, --contract, --attesters, --after, --check, --namespace',
+      'expected exactly one of: a message id, --record, --contract, --attesters, --after, --check, --namespace',
     )
   if (list !== undefined && ((id ?? record ?? namespace) === undefined || recorded || inbox !== undefined))
     throw new UsageError(
-      '--list: it is for calls with signatures: of a message, of --record, or of --namespace',
+      '--list applies only to calls with signatures: a message id, --record or --namespace',
     )
   // It prints the calls that it has, also if it then fails.
   if (after !== undefined) return printChanges(after, options)
@@ -100,16 +102,16 @@ function listOf(text: string): Uint8Array {
   const hex = plainHex(text)
   const bytes = /^([0-9a-f]{2})+$/.test(hex) ? Buffer.from(hex, 'hex') : undefined
   if (bytes !== undefined && decodeAttesters(bytes).ok) return bytes
-  throw new InvalidArgumentError("A list in hex is needed, as the contract's attesters() returns it.")
+  throw new InvalidArgumentError("Expected a hex-encoded list, as returned by the contract's attesters().")
 }
 
 function addressOf(text: string): string {
   const hex = plainHex(text)
   if (/^[0-9a-f]{40}$/.test(hex)) return `0x${hex}`
-  throw new InvalidArgumentError('An address of 40 hex digits is needed.')
+  throw new InvalidArgumentError('Expected an address of 40 hex digits.')
 }
 
 function namespaceOf(text: string): string {
   if (text !== '' && Buffer.byteLength(text) <= maxNamespaceBytes) return text
-  throw new InvalidArgumentError(`1 to ${maxNamespaceBytes} bytes of UTF-8 are needed.`)
+  throw new InvalidArgumentError(`Expected 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
 }

@@ -57,49 +57,42 @@ const afterKillMs = 10_000
 
 export function addBenchCommand(program: Command, context: Context): void {
   const count = (min: number, max: number) => integerOption({ min, max })
-  const command = newCommand(
-    program,
-    'bench',
-    'measure a network: final messages a second, and time to finality',
-  )
+  const command = newCommand(program, 'bench', "benchmark a network's throughput and time to finality")
   noteIdleOptions(command, context, { validators: ['network'], profile: ['network'] })
   command
     .addOption(new Option('--network <kind>', 'local: start validators on this machine').choices(['local']))
     .option('--validators <n>', 'with --network local: number of validators', count(1, 16), defaultValidators)
-    .option('--node <url>', 'a node of the network to measure; repeat it for several', addNode)
+    .option('--node <url>', 'a node of the network to benchmark (repeatable)', addNode)
     .addOption(
-      new Option(
-        '--rate <list>',
-        'messages a second, one stage for each number; max: as fast as nodes accept them',
-      )
+      new Option('--rate <list>', 'messages/s, one stage per number; max: as fast as nodes accept them')
         .default(['max'], 'max')
         .argParser(ratesOf),
     )
     .addOption(
-      new Option('--form <form>', 'single: one message a request; array, ndjson: many')
+      new Option('--form <form>', 'single: one message per request; array, ndjson: many')
         .choices(['single', 'array', 'ndjson'])
         .default('array'),
     )
-    .option('--group <n>', 'messages in one request, except with --form single', count(1, 10_000), 100)
+    .option('--group <n>', 'messages per request, except with --form single', count(1, 10_000), 100)
     .option('--size <bytes>', 'size of each message', count(8, 65_536), 200)
-    .option('--data <file>', 'file of messages to send instead of random ones, one a line in hex')
+    .option('--data <file>', 'file of messages to send instead of random ones, in hex, one per line')
     .option('--one-node', 'send to the first node only')
-    .option('--warm-up <seconds>', 'time under load before the measurement', count(0, 86_400), 10)
-    .option('--duration <seconds>', 'length of each stage', count(1, 86_400), 20)
+    .option('--warm-up <seconds>', 'warm-up time before measuring', count(0, 86_400), 10)
+    .option('--duration <seconds>', 'duration of each stage', count(1, 86_400), 20)
     .option(
       '--in-flight <n>',
-      `most open requests (default: ${inFlight.many}, with --form single ${inFlight.single})`,
+      `maximum concurrent requests (default: ${inFlight.many}, or ${inFlight.single} with --form single)`,
       count(1, 4_096),
     )
     .option(
       '--pending <n>',
-      'with rate max: most messages that are not final yet',
+      'with rate max: maximum number of pending messages',
       count(1, 10_000_000),
       20_000,
     )
     .option(
       '--prefill <n>',
-      'least number of messages in the chain before the first stage',
+      'prefill the chain to this many messages before the first stage',
       count(0, 100_000_000),
       0,
     )
@@ -108,14 +101,14 @@ export function addBenchCommand(program: Command, context: Context): void {
       'with --network local: kill this validator ten seconds before the first stage',
       count(0, 15),
     )
-    .option('--output <dir>', 'write figures.json, table.md and latency.svg there')
-    .option('--profile <dir>', 'with --network local: folder for a CPU profile of each node')
+    .option('--output <dir>', 'directory for figures.json, table.md and latency.svg')
+    .option('--profile <dir>', "with --network local: directory for each node's CPU profile")
     .action((options: Options) => bench(options, context))
 }
 
 async function bench(options: Options, { terminal }: Context): Promise<void> {
   if ((options.network === undefined) === (options.node === undefined))
-    throw new UsageError('either --network local or --node with an address is needed')
+    throw new UsageError('either --network local or --node is required')
   const workload = workloadOf(options)
   const network =
     options.network === undefined
@@ -142,26 +135,26 @@ async function runStages(
   const { workload, network, terminal } = run
   const all = network?.addresses ?? options.node ?? []
   if (options.kill !== undefined) {
-    if (network === undefined) throw new UsageError('--kill needs --network local')
+    if (network === undefined) throw new UsageError('--kill requires --network local')
     if (options.kill >= options.validators) throw new UsageError(`there is no validator ${options.kill}`)
     network.kill(options.kill)
-    terminal.note(`Killed node${options.kill}; measuring begins ${afterKillMs / 1000} s from now.`)
+    terminal.note(`Killed node${options.kill}; measurement starts in ${afterKillMs / 1000} s.`)
     await new Promise((resolve) => setTimeout(resolve, afterKillMs))
   }
   const alive = all.filter((_, index) => index !== options.kill)
   const [first, reader] = [alive[0], alive.at(-1)]
-  if (first === undefined || reader === undefined) throw new UsageError('no node is left to send to')
+  if (first === undefined || reader === undefined) throw new UsageError('no nodes left to send to')
   const processes = (network?.processes ?? []).filter((_, index) => index !== options.kill)
   const nodes = options.oneNode === true ? [first] : alive
   const targetWith = (form: Form) => new DiseqTarget({ nodes, reader, form, processes })
   const common = { drainMs, onProgress: (line: string) => terminal.note(line) }
   if (options.prefill > 0) {
-    const onProgress = (count: number) => terminal.progress(`${count} messages put in before`)
+    const onProgress = (count: number) => terminal.progress(`${count} messages prefilled`)
     await fillChain(targetWith('array'), { count: options.prefill, onProgress })
   }
   const stages: StageFigures[] = []
   for (const rate of options.rate) {
-    terminal.note(`Offering ${rate} messages a second (${workload.description}) …`)
+    terminal.note(`Offering ${rate} messages/s (${workload.description}) …`)
     const stage = await runStage(targetWith(options.form), workload, {
       ...common,
       ...loadOf(options, rate),
@@ -184,7 +177,7 @@ function report(options: Options, stages: readonly StageFigures[], terminal: Ter
     write('table.md', `${table}\n`)
     write('latency.svg', plotOf(stages, `${stages[0]?.messages ?? ''}, ${options.form}`))
   }
-  if (!isWhole) throw new Failure('messages that were accepted are missing from the chain, or in it twice')
+  if (!isWhole) throw new Failure('accepted messages are missing from the chain, or duplicated in it')
 }
 
 /** Also used by the comparison with other systems. */
@@ -195,7 +188,7 @@ export function workloadOf({ data, size }: Pick<Options, 'data' | 'size'>): Work
     .map(plainHex)
     .filter((line) => line !== '')
   const messages = lines.map((line) => Buffer.from(line, 'hex')).filter(({ length }) => length >= 8)
-  if (messages.length === 0) throw new UsageError(`${data}: a message a line in hex is needed`)
+  if (messages.length === 0) throw new UsageError(`${data}: expected one hex-encoded message per line`)
   return givenWorkload(messages, `the ${messages.length} messages of ${data}`)
 }
 
@@ -204,7 +197,7 @@ export function ratesOf(text: string): (number | 'max')[] {
     if (part === 'max') return part
     const rate = Number(part)
     if (!Number.isFinite(rate) || rate <= 0 || rate > 1_000_000)
-      throw new InvalidArgumentError('Numbers of messages a second are needed, with commas between, or max.')
+      throw new InvalidArgumentError('Expected comma-separated rates in messages/s, or max.')
     return rate
   })
 }

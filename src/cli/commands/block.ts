@@ -26,7 +26,7 @@ async function printBlock(
   const client = new Client({ nodes: [node] })
   const block = await client.block(height)
   if (block === undefined) {
-    const sentence = `block ${height}: ${node} has no final block of this height yet`
+    const sentence = `block ${height}: ${node} has no final block at this height yet`
     throw new Failure(`${sentence}${await unreadyHint(node)}`)
   }
   const senders = await sendersOf(client, block.messages, block.height)
@@ -60,9 +60,9 @@ function rowsOf({ height, id, time, header, finalization, messages }: BlockReply
   return [
     ...rows,
     ['leader', `validator ${header.leader} in view ${header.view}`],
-    ['final by', `validators ${voters} in view ${finalization.view}`],
+    ['finalized by', `validators ${voters} in view ${finalization.view}`],
     ['previous', header.previousBlockId],
     ['state root', header.stateRoot],
-    ['holds', plural(messages.length, 'message')],
+    ['contains', plural(messages.length, 'message')],
   ]
 }

@@ -9,7 +9,7 @@ import { demandHome } from '../home-folder.ts'
 /** As a node does by itself for damage that it meets. Where the database is behind a link, its folder is to be renamed. */
 function repairHint(home: string): string {
   const { database, damagedDatabase } = homePaths(home)
-  return `; rename the folder ${shellWord(database)} to ${shellWord(damagedDatabase)} and start the node: it makes a new one of the blocks there, and peers send those that are damaged`
+  return `; rename the directory ${shellWord(database)} to ${shellWord(damagedDatabase)} and start the node: it will rebuild the database from the readable blocks and fetch the rest from peers`
 }
 
 interface Options extends CommonOptions {
@@ -37,7 +37,7 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
   }
   for (const problem of problems) terminal.print(problem)
   if (problems.length === 0) {
-    terminal.print(`${home}: all is right, up to block ${height}.`)
+    terminal.print(`${home}: OK: verified up to block ${height}.`)
     return
   }
   // A problem of the signing record names its own remedy.

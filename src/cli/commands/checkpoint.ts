@@ -15,7 +15,7 @@ export function addCheckpointCommand(program: Command, context: Context): void {
     newCommand(
       program,
       'checkpoint',
-      'print the last final block and its validators, for others to begin there',
+      'print the latest final block and its validator set, as a trusted starting point for others',
     ),
   )
     .addOption(nodeOption())
@@ -27,7 +27,9 @@ async function printCheckpoint({ node }: Options, { terminal }: Context): Promis
   const { genesisHash, finalHeight, finalBlockId, finalBlockTime } = await client.status()
   const { from, set } = (await client.validators({ height: finalHeight + 1 })) ?? {}
   if (from === undefined || set === undefined)
-    throw new Failure(`${node}: this node does not tell its validator set; install the current release`)
+    throw new Failure(
+      `${node}: this node does not report its validator set; upgrade it to the latest release`,
+    )
   const checkpoint: CheckpointJson = {
     type: 'diseq/1/checkpoint',
     genesis: genesisHash,
@@ -39,5 +41,5 @@ async function printCheckpoint({ node }: Options, { terminal }: Context): Promis
   }
   // Always JSON, because it is made to be sent.
   terminal.print(JSON.stringify(checkpoint))
-  terminal.note('Whoever uses this trusts your node: hand it over as you would the genesis file.')
+  terminal.note('Anyone who uses this checkpoint trusts your node; share it as securely as the genesis file.')
 }

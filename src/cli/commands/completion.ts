@@ -6,8 +6,12 @@ const shells = ['bash', 'zsh', 'fish'] as const
 type Shell = (typeof shells)[number]
 
 export function addCompletionCommand(program: Command, { terminal }: Context): void {
-  newCommand(program, 'completion', 'print a completion script; for bash: source <(diseq completion bash)')
-    .addArgument(new Argument('<shell>', 'for which shell').choices(shells))
+  newCommand(
+    program,
+    'completion',
+    'print a shell completion script; for bash: source <(diseq completion bash)',
+  )
+    .addArgument(new Argument('<shell>', 'the shell').choices(shells))
     .action((shell: Shell, { json }: CommonOptions) => {
       const script = scriptFor(shell, program)
       terminal.print(json ? JSON.stringify({ shell, script }) : script)

@@ -14,19 +14,19 @@ interface Options extends CommonOptions {
 }
 
 export function addDebugCommand(program: Command, context: Context): void {
-  const debug = program.command('debug').description('find out what is wrong')
-  newCommand(debug, 'dump', 'write state, config and logs of a node into a folder, without keys')
+  const debug = program.command('debug').description('diagnose a node')
+  newCommand(debug, 'dump', "write a node's state, configuration and logs to a directory, without keys")
     .addOption(homeOption())
-    .option('--output <dir>', 'folder to make (default: diseq-dump-<time>)')
-    .option('--node <url>', 'address of the running node (default: that of the home)', nodeAddress)
-    .option('--heap', 'the memory of the running node as well: this part does hold its keys')
+    .option('--output <dir>', 'directory to create (default: diseq-dump-<time>)')
+    .option('--node <url>', 'URL of the running node (default: from its home)', nodeAddress)
+    .option('--heap', 'also write a heap snapshot of the running node, which does contain its keys')
     .action((options: Options) => dump(options, context))
 }
 
 async function dump({ home, output, node, heap, json }: Options, { terminal }: Context): Promise<void> {
   demandHome(home)
   const folder = output ?? `diseq-dump-${new Date().toISOString().replace(/[:.]/g, '-')}`
-  if (existsSync(folder)) throw new UsageError(`${folder}: exists already; use another --output`)
+  if (existsSync(folder)) throw new UsageError(`${folder}: already exists; use another --output`)
   const { files, missing, heapFile } = await makeDump({
     home,
     folder,
@@ -40,7 +40,6 @@ async function dump({ home, output, node, heap, json }: Options, { terminal }: C
     return
   }
   terminal.print(`Wrote ${files.length} files to ${folder}.`)
-  for (const line of missing) terminal.note(`left out: ${line}`)
-  if (heapFile !== undefined)
-    terminal.note(`${heapFile} holds the node's keys, as its memory does: hand it to nobody.`)
+  for (const line of missing) terminal.note(`skipped: ${line}`)
+  if (heapFile !== undefined) terminal.note(`${heapFile} contains the node's keys; do not share it.`)
 }

@@ -29,11 +29,11 @@ interface DevnetFlags extends NetworkFlags {
 }
 
 export function addDevnetCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'devnet', 'run a network on this machine, made at the first start')
-  command.option('--output <dir>', 'folder of the network', './.diseq')
+  const command = newCommand(program, 'devnet', 'run a local network, creating it on the first start')
+  command.option('--output <dir>', "the network's directory", './.diseq')
   command.option(
     '--base-blob-port <port>',
-    'port for rollups of the first node (default: 26658, or another where that is taken)',
+    "the first node's blob API port (default: 26658, or another if that is in use)",
     integerOption({ min: 1, max: 65_535 }),
   )
   addNetworkFlags(command)
@@ -56,7 +56,7 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
     onEnd: (node, how) => {
       const { length } = network.nodes
       terminal.note(
-        `${node.name} ended (${how}); ${children.count} of ${length} nodes run. Its log: ${homePaths(node.home).log}`,
+        `${node.name} exited (${how}); ${children.count} of ${length} nodes running. Log: ${homePaths(node.home).log}`,
       )
       if (children.count === 0) allEnded.resolve('all ended')
     },
@@ -66,7 +66,7 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
   const watched = watchNetwork(network, children, { isJson, terminal, signal: stopping.signal })
   try {
     const cause = await Promise.race([signal, allEnded.promise, watched])
-    if (cause === 'all ended') throw new Failure(`${flags.output}: every node ended; the lines above say why`)
+    if (cause === 'all ended') throw new Failure(`${flags.output}: all nodes exited; see the errors above`)
   } finally {
     stopping.abort()
     // Waits to report blocks that became final just now, unless the user insists on ending.
@@ -74,7 +74,7 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
     if (children.count > 0) await stopNodes(children, insisted, terminal)
     terminal.endSoon?.()
   }
-  terminal.note(`Stopped. The data are in ${flags.output}; the next start goes on from there.`)
+  terminal.note(`Stopped. Data is kept in ${flags.output}; the next start resumes the chain.`)
 }
 
 async function stopNodes(children: ChildNodes, insisted: Promise<void>, terminal: Terminal): Promise<void> {
@@ -82,7 +82,7 @@ async function stopNodes(children: ChildNodes, insisted: Promise<void>, terminal
   void insisted.then(() => children.kill())
   const late = await children.stop()
   for (const { name } of late)
-    terminal.note(`${name} did not stop in time and was killed; its next start recovers.`)
+    terminal.note(`${name} did not stop in time and was killed; it will recover on its next start.`)
 }
 
 /** The network in the folder, on free ports; makes it if necessary. Given ports hold for this run, and for later runs
@@ -94,14 +94,14 @@ async function openNetwork(flags: NetworkFlags, terminal: Terminal): Promise<Tes
   if (existing === undefined) {
     const options = { ...defaultTestnetOptions, ...wanted }
     await requireFreePorts(portsOf(options), '127.0.0.1')
-    terminal.note(`Making a network in ${flags.output} …`)
+    terminal.note(`Creating a network in ${flags.output} …`)
     return makeTestnet(flags.output, options, Date.now())
   }
   const { baseHttpPort, baseP2pPort, ...others } = wanted
   checkAgreement(flags.output, existing.options, others)
   if (existing.options.hosts !== undefined) {
     throw new UsageError(
-      `${flags.output}: made for several hosts; run "diseq start" on each, or use another --output`,
+      `${flags.output}: created for multiple hosts; run "diseq start" on each, or use another --output`,
     )
   }
   const made = existing.options
@@ -115,7 +115,7 @@ async function openNetwork(flags: NetworkFlags, terminal: Terminal): Promise<Tes
   const { baseHttpPort: usual } = defaultTestnetOptions
   if (baseHttpPort === undefined && made.baseHttpPort !== usual) {
     terminal.note(
-      `HTTP ports begin at ${made.baseHttpPort}, as this network was made; --base-http-port ${usual} chooses the usual ones for a run.`,
+      `This network was created with HTTP ports from ${made.baseHttpPort}; pass --base-http-port ${usual} to use the default ports for this run.`,
     )
   }
   return network
@@ -186,14 +186,14 @@ function greeting(network: Testnet, addresses: readonly string[], height: number
   const { options, genesis, nodes } = network
   const [first = ''] = addresses
   const folder = relative('.', nodes[0]?.home ?? '.').replace(/[\\/]?node0$/, '')
-  const state = height === 0 ? 'a new chain' : `goes on after block ${height}`
+  const state = height === 0 ? 'a new chain' : `resuming after block ${height}`
   const node = first === 'http://127.0.0.1:8080' ? '' : ` --node ${first}`
   return [
     '',
     `${plural(nodes.length, 'validator')} of "${genesis.chainId}" (${options.faultModel}) in ${folder || '.'}, ${state}:`,
     ...addresses.map((address, index) => `  node${index}  ${address}`),
     '',
-    `Look      ${first}/`,
+    `Explorer  ${first}/`,
     `Try this  ${ownCommand()} send --wait${node} "hello"`,
     `or        curl ${first}/schedule -H 'content-type: application/json' -d '{"data":[1,2,3],"timestamp":0}'`,
     `Rollups   ${blobApisOf(network).slice(0, 4).join(' ')}`,

@@ -36,23 +36,22 @@ interface Options extends CommonOptions {
 }
 
 export function addFollowCommand(program: Command, context: Context): void {
-  const command = newCommand(
-    program,
-    'follow',
-    'print messages as they become final, each once, until Ctrl-C',
-  )
+  const command = newCommand(program, 'follow', 'print each message as it becomes final, until interrupted')
   noteIdleOptions(command, context, { evidence: ['light'] })
   command
     .option(
       '--node <url>',
-      'address of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat it to continue with another when one ends',
+      'URL of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat for failover',
       addNode,
     )
-    .option('--namespace <name>', 'only messages of this namespace')
-    .option('--senders <file>', 'only messages signed by these senders: a public key and a name on each line')
+    .option('--namespace <name>', 'only messages in this namespace')
+    .option(
+      '--senders <file>',
+      'only messages signed by the senders in this file: a public key and a name per line',
+    )
     .option(
       '--from <height>',
-      'begin with this block; without it, with the next one',
+      'start at this block (default: the next one)',
       integerOption({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     )
     .option(
@@ -67,29 +66,28 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--genesis-hash <hash>',
-      'the chain that --from is of, as --json prints it; another one at this address is an error',
+      'the chain that --from refers to, as printed by --json; fail if the node is on another chain',
       hashOption,
     )
     .option(
       '--count <n>',
-      'end after so many messages',
+      'exit after this many messages',
       integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }),
     )
-    .option('--light', 'trust no node: verify every block from genesis on; without --namespace, print blocks')
-    .option('--genesis <file>', "with --light: the network's genesis file, from a source that you trust")
-    .option('--checkpoint <file>', 'with --light: continue from the block in this file, and update it')
     .option(
-      '--evidence <file>',
-      'with --light: file for two final blocks of one height, if they are found',
-      'diseq-fork.json',
+      '--light',
+      'run as a light client: verify every block from genesis; without --namespace, print blocks',
     )
+    .option('--genesis <file>', "with --light: the network's genesis file, from a trusted source")
+    .option('--checkpoint <file>', 'with --light: resume from the block in this file, and keep it updated')
+    .option('--evidence <file>', 'with --light: file in which to save evidence of a fork', 'diseq-fork.json')
     .action((options: Options) => follow(options, context))
 }
 
 async function follow(options: Options, { terminal }: Context): Promise<void> {
   const { node, namespace, since, genesisHash, count, json } = options
   if (namespace !== undefined && (namespace === '' || Buffer.byteLength(namespace) > 64)) {
-    throw new UsageError(`--namespace: 1 to 64 bytes are needed, not ${Buffer.byteLength(namespace)}`)
+    throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${Buffer.byteLength(namespace)}`)
   }
   const nodes = node ?? [defaultNode(terminal.env)]
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
@@ -98,13 +96,12 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
   if (options.light === true) {
     if (genesisHash !== undefined)
-      throw new UsageError('--genesis-hash: with --light, --genesis names the chain')
+      throw new UsageError('--genesis-hash: with --light, use --genesis to identify the chain')
     const { genesis, checkpoint, evidence } = options
-    if (genesis === undefined)
-      throw new UsageError('--light: --genesis is needed, to verify blocks against it')
+    if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
     if (options.senders !== undefined && namespace === undefined)
       throw new UsageError(
-        '--senders: with --light, --namespace is needed; without it only blocks are printed',
+        '--senders with --light requires --namespace; without it only blocks are printed',
       )
     const { from, to } = await rangeOf(options, client, terminal)
     const endNotes = tellUnready(nodes, terminal)
@@ -131,7 +128,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
     return
   }
   if (options.genesis !== undefined || options.checkpoint !== undefined)
-    throw new UsageError('--genesis and --checkpoint are for --light')
+    throw new UsageError('--genesis and --checkpoint require --light')
   const { from, to } = await rangeOf(options, client, terminal)
   if (from !== undefined && from <= to) void noteWhereFar(client, from, terminal)
   const blocks = client.stream({
@@ -191,7 +188,7 @@ async function noteWhereFar(client: Client, from: number, terminal: Terminal): P
   // The stream itself reports nodes that do not answer.
   const status = await client.status().catch(() => undefined)
   if (status !== undefined && from > status.finalHeight + 1)
-    terminal.note(`Waiting for block ${from}: the last final block is ${status.finalHeight}.`)
+    terminal.note(`Waiting for block ${from}; the latest final block is ${status.finalHeight}.`)
 }
 
 type Message = FollowedBlock['messages'][number]
@@ -207,7 +204,7 @@ function jsonOf({ height, time, genesisHash }: FollowedBlock, message: Message, 
 
 function hashOption(text: string): string {
   const hash = plainHex(text)
-  if (!/^[0-9a-f]{64}$/.test(hash)) throw new InvalidArgumentError('64 hex digits are needed.')
+  if (!/^[0-9a-f]{64}$/.test(hash)) throw new InvalidArgumentError('Expected 64 hex digits.')
   return hash
 }
 

@@ -11,9 +11,13 @@ interface Options extends CommonOptions {
 }
 
 export function addForkCommand(program: Command, context: Context): void {
-  newCommand(program, 'fork', 'show two final blocks of one height that a node met, and choose between them')
+  newCommand(
+    program,
+    'fork',
+    'show a fork (two final blocks at one height) that a node has seen, and choose a branch',
+  )
     .addOption(homeOption())
-    .option('--follow <id>', 'go on with this block, as all operators have agreed to')
+    .option('--follow <id>', 'follow this block, as agreed by all operators')
     .action((options: Options) => settle(options, context))
 }
 
@@ -36,20 +40,20 @@ async function settle({ home, follow, json }: Options, { terminal }: Context): P
     return
   }
   if (known === undefined) {
-    terminal.print(`${home}: this node met no fork.`)
+    terminal.print(`${home}: this node has not seen a fork.`)
     return
   }
   const { fork, own, genesis } = known
   const { height, finalizations, followed } = fork
   if (follow !== undefined) {
-    terminal.print(`${home}: goes on with block ${followed} of height ${height}.`)
+    terminal.print(`${home}: now following block ${followed} at height ${height}.`)
     if (aside !== undefined) {
       terminal.note(
-        `It had the other one, so it fetches the chain again. Its old database, with messages that were not final, is in ${aside}.`,
+        `It was on the other branch, so it will resync the chain. Its old database, including pending messages, is in ${aside}.`,
       )
       if (known.finalizedTo > height)
         terminal.note(
-          `Its validator voted to finalize up to height ${known.finalizedTo} there, so it signs only once this side has that block. If this side ends below it and needs this validator, start no node: put that folder back, and follow the other block everywhere.`,
+          `Its validator voted to finalize up to height ${known.finalizedTo} on that branch, so it will not sign until this branch reaches that height. If this branch is shorter and needs this validator, do not start any node: restore that directory, and follow the other block on all nodes.`,
         )
     }
     return
@@ -57,14 +61,14 @@ async function settle({ home, follow, json }: Options, { terminal }: Context): P
   const both = signersOfBoth(finalizations)
   terminal.print(
     table([
-      ['two final blocks of height', String(height)],
+      ['fork at height', String(height)],
       ...finalizations.map((each): [string, string] => [
-        each.blockId === own ? 'this node has' : 'the other one',
+        each.blockId === own ? 'local block' : 'other block',
         `${each.blockId}, signed in view ${each.view} by ${namesOf(signersOf(each), genesis)}`,
       ]),
       ['voted to finalize', known.finalizedTo === 0 ? 'nothing' : `up to height ${known.finalizedTo}`],
       ['signed both', both.length === 0 ? 'nobody' : namesOf(both, genesis)],
-      ['follows', followed ?? 'neither, until you run "diseq fork --follow ID" with this home'],
+      ['follows', followed ?? 'neither, until you run "diseq fork --follow ID" on this home'],
     ]),
   )
 }

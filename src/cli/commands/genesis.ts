@@ -17,12 +17,9 @@ interface Options extends CommonOptions {
 }
 
 export function addGenesisCommand(program: Command, context: Context): void {
-  newCommand(program, 'genesis', 'make a genesis from records of validators, and print it')
-    .requiredOption('--chain <name>', 'name of the chain: 1 to 32 of a-z, 0-9 and -')
-    .requiredOption(
-      '--validator <file...>',
-      'records that "diseq keys" printed, in the order of the validators',
-    )
+  newCommand(program, 'genesis', 'create a genesis file from validator records, and print it')
+    .requiredOption('--chain <name>', 'chain id: 1 to 32 characters from a-z, 0-9 and -')
+    .requiredOption('--validator <file...>', 'validator records from "diseq keys", in validator order')
     .addOption(faultModelOption().default('byzantine'))
     .addOption(deltaOption())
     .option(
@@ -45,9 +42,9 @@ function printGenesis(
   })
   terminal.print(genesisToJson(genesis).trimEnd())
   terminal.note(
-    `Genesis of "${chain}" with ${plural(records.length, 'validator')}; its hash is ${genesis.hash}.`,
+    `Created the genesis file of "${chain}" with ${plural(records.length, 'validator')}. Genesis hash: ${genesis.hash}`,
   )
   terminal.note(
-    'Every operator needs this same file: compare the hash, then run "diseq init --genesis FILE".',
+    'Every operator needs this exact file: compare the hash, then run "diseq init --genesis FILE".',
   )
 }

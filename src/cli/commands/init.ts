@@ -20,11 +20,11 @@ interface Options extends CommonOptions {
 }
 
 export function addInitCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'init', 'make the home of one node, validator or not')
+  const command = newCommand(program, 'init', 'initialize the home directory of a validator or follower')
   command
     .addOption(homeOption())
-    .requiredOption('--genesis <file>', 'the genesis of the network')
-    .option('--checkpoint <file>', 'a block that you trust: take no other one at its height')
+    .requiredOption('--genesis <file>', "the network's genesis file")
+    .option('--checkpoint <file>', 'a trusted checkpoint: reject any other block at its height')
   addConfigFlags(command, [
     'http',
     'p2p',
@@ -45,7 +45,7 @@ function initHome(
   flags: Flags,
   { terminal }: Context,
 ): void {
-  if (!isThere(file)) throw new UsageError(`${file}: there is no such genesis file`)
+  if (!isThere(file)) throw new UsageError(`${file}: genesis file not found`)
   const genesis = readGenesisFile(file)
   // The config's own check reads the flags before they are written. Other options keep their defaults.
   const checked = loadConfig({ home, flags, env: {} })
@@ -67,10 +67,10 @@ function initHome(
     if (problem !== undefined) terminal.note(`Warning: ${problem.reason}.`)
     if (validatorIndex === undefined && isNew)
       terminal.note(
-        `Made new keys in ${homePaths(home).keys}: none of the validators in this genesis has them, so this node will not vote. If you sent the record of keys that you have, run "diseq init" with their home.`,
+        `Generated new keys in ${homePaths(home).keys}. They do not belong to a validator in this genesis file, so this node will not vote. If you already submitted a validator record, run "diseq init" on the home that has its keys.`,
       )
     if (checked.bootstrap.length + checked.persistentPeers.length === 0)
-      terminal.note('It knows no peer yet: others must reach it, or name one with "bootstrap" in its config.')
+      terminal.note('No bootstrap peers are configured: set "bootstrap" in the config, or have other nodes connect to this one.')
   }
 
   if (json) {
@@ -86,16 +86,15 @@ function initHome(
     warn()
     return
   }
+  const role = validatorIndex !== undefined ? `validator ${validatorIndex}` : isNew ? 'a follower' : 'a node'
+  terminal.print(`Initialized ${home} as ${role} of "${genesis.chainId}".`)
   // Restored keys may belong to a validator that joined later, which only the chain shows.
-  const otherRole = isNew
-    ? 'follows the chain without voting'
-    : 'is not a genesis validator; it votes if a change request adds or has added its keys'
-  const role = validatorIndex === undefined ? otherRole : `is validator ${validatorIndex}`
-  terminal.print(`Made ${home}: a node of "${genesis.chainId}" that ${role}.`)
-  terminal.print(`The genesis hash is ${genesis.hash}: compare it with the other operators'.`)
+  if (validatorIndex === undefined && !isNew)
+    terminal.print('It is not a genesis validator; it votes if a change request adds or has added its keys.')
+  terminal.print(`Genesis hash: ${genesis.hash} (compare it with the other operators').`)
   if (trusted !== undefined)
-    terminal.print(`It takes no other block at height ${trusted.height} than ${trusted.blockId}.`)
-  terminal.print(`Its peer id is ${peerId}; its options are in ${homePaths(home).config}.`)
-  terminal.print(`Run it with: ${commandFor('start --home', home, terminal.env)}`)
+    terminal.print(`It will accept only block ${trusted.blockId} at height ${trusted.height}.`)
+  terminal.print(`Peer id: ${peerId}. Configuration: ${homePaths(home).config}.`)
+  terminal.print(`Start it with: ${commandFor('start --home', home, terminal.env)}`)
   warn()
 }

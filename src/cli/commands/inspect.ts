@@ -12,11 +12,11 @@ interface Options extends CommonOptions {
 }
 
 export function addInspectCommand(program: Command, context: Context): void {
-  newCommand(program, 'inspect', 'show the data of a stopped node')
+  newCommand(program, 'inspect', "inspect a stopped node's data")
     .addOption(homeOption())
     .option(
       '--block <height>',
-      'a block of it, with its messages',
+      'show this block and its messages',
       integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }),
     )
     .action((options: Options) => inspect(options, context))
@@ -47,8 +47,8 @@ function rowsOf({
   peers,
   record,
 }: HomeView): [string, string][] {
-  const own = validator === undefined ? 'follows, without voting' : `validator ${validator}`
-  const role = hasSigner ? 'votes through a signer, if its key is a validator’s' : own
+  const own = validator === undefined ? 'follower (non-voting)' : `validator ${validator}`
+  const role = hasSigner ? "uses a remote signer; votes if the signer's key is a validator’s" : own
   const last = record?.last.at(-1)
   const state = record === undefined ? '' : stateOf(record)
   return [
@@ -57,15 +57,15 @@ function rowsOf({
     ['final height', `${tip.height} (${formatTime(tip.time)})`],
     ['final block', tip.id],
     ['pool', `${plural(pool.messageCount, 'message')}, ${formatBytes(pool.sizeBytes)}`],
-    ['caught', caught.length === 0 ? 'nobody' : `validators ${caught.join(', ')}`],
+    ['double-signed', caught.length === 0 ? 'none' : `validators ${caught.join(', ')}`],
     ...(record === undefined
       ? []
       : ([
           [
             'signed',
             record.isMissing
-              ? 'nothing: there is no record'
-              : `${plural(record.count, 'signature')}${last === undefined ? '' : `, last a ${last.kind} of height ${last.height}`}${state}`,
+              ? 'nothing: no signing record'
+              : `${plural(record.count, 'signature')}${last === undefined ? '' : `, most recently a ${last.kind} at height ${last.height}`}${state}`,
           ],
         ] as [string, string][])),
     ['knows', plural(peers.length, 'peer')],
@@ -73,9 +73,9 @@ function rowsOf({
 }
 
 function stateOf({ awaitsFloor, halted }: NonNullable<HomeView['record']>): string {
-  if (halted === 'exported') return ', exported: its node does not start'
+  if (halted === 'exported') return ', exported: the node will not start'
   if (halted === 'used-elsewhere') return ', stopped: another process signed with its key'
-  return awaitsFloor ? ', waits until others report their heights' : ''
+  return awaitsFloor ? ', waiting for peers to report their heights' : ''
 }
 
 async function printBlock(
@@ -86,7 +86,7 @@ async function printBlock(
 ): Promise<void> {
   const { inspectBlock } = await import('../../check/inspect.ts')
   const found = await inspectBlock(home, height)
-  if (found === undefined) throw new Failure(`${home}: has no block ${height}`)
+  if (found === undefined) throw new Failure(`${home}: block ${height} not found`)
   const { block, finalization } = found.final
   const { id, header } = block
   const voters = finalization.signatures.map(({ validator }) => validator)
@@ -107,9 +107,9 @@ async function printBlock(
       ['id', id],
       ['time', formatTime(header.time)],
       ['leader', `validator ${header.leader} in view ${header.view}`],
-      ['final by', `validators ${voters.join(', ')}`],
+      ['finalized by', `validators ${voters.join(', ')}`],
       ['state root', header.stateRoot],
-      ['holds', plural(found.messages.length, 'message')],
+      ['contains', plural(found.messages.length, 'message')],
     ]),
   )
   for (const [index, { id, message }] of found.messages.entries()) {

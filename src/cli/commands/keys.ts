@@ -25,20 +25,23 @@ interface Options extends CommonOptions {
 }
 
 export function addKeysCommand(program: Command, context: Context): void {
-  newCommand(program, 'keys', "make a node's keys, and print their public halves as a record for others")
+  newCommand(program, 'keys', "generate a node's keys, and print its public validator record")
     .addOption(homeOption())
     .option(
       '--name <name>',
-      'name of the validator, for people (at most 64 bytes)',
+      'human-readable validator name (at most 64 bytes)',
       // Commands name validators by it, and nobody sees blanks at its ends.
       (text: string) => text.trim(),
       '',
     )
     .option('--power <n>', 'voting power', integerOption({ min: 1, max: 0xffff_ffff }), 1)
-    .option('--own-vrf-key', 'a VRF secret of its own, instead of one that follows from the voting key')
-    .option('--encrypt', 'encrypt the voting and VRF keys with a passphrase, asked for at the terminal')
+    .option('--own-vrf-key', 'generate an independent VRF key instead of deriving it from the voting key')
+    .option('--encrypt', 'encrypt the voting and VRF keys with a passphrase, prompted for at the terminal')
     .addOption(
-      new Option('--decrypt', 'write encrypted keys in the clear again').conflicts(['encrypt', 'ownVrfKey']),
+      new Option('--decrypt', 'decrypt the keys and store them unencrypted').conflicts([
+        'encrypt',
+        'ownVrfKey',
+      ]),
     )
     .action((options: Options) => makeOrShowKeys(options, context))
 }
@@ -50,12 +53,13 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
   // Before keys are made: without a passphrase they would stay in the clear.
   const early = encrypt && !isThere ? readNewPassphrase(folder) : undefined
   if (isThere) {
-    if (ownVrfKey) throw new UsageError(`${folder}: there are keys already; --own-vrf-key is for new ones`)
-    terminal.note(`The keys in ${folder} were there already.`)
+    if (ownVrfKey)
+      throw new UsageError(`${folder}: keys already exist; --own-vrf-key applies only to new keys`)
+    terminal.note(`Using the existing keys in ${folder}.`)
   } else {
     writeKeys(home, randomKeys({ hasOwnVrfSecret: ownVrfKey === true }))
-    terminal.note(`Made keys in ${folder}: keep a copy in a safe place, and show them to nobody.`)
-    terminal.note('The record below is public: it is what "diseq genesis" takes.')
+    terminal.note(`Generated keys in ${folder}. Back them up and keep them secret.`)
+    terminal.note('The validator record below is public; it is the input to "diseq genesis".')
   }
   if (hasNodeKeyAlone(home)) {
     printNodeKey(home, terminal)
@@ -66,8 +70,8 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
     sealKeys(home, encrypt ? (early ?? readNewPassphrase(folder)) : undefined)
     terminal.note(
       encrypt
-        ? `The voting key in ${folder} is encrypted now. Its passphrase cannot be recovered. Copies from before are not encrypted.`
-        : `The keys in ${folder} are in the clear now.`,
+        ? `The voting key in ${folder} is now encrypted. A lost passphrase cannot be recovered. Earlier copies remain unencrypted.`
+        : `The keys in ${folder} are now unencrypted.`,
     )
   }
   // Always JSON, because the record is made to be sent.
@@ -77,7 +81,7 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
 /** A signer has the other keys, so here is no record of a validator. */
 function printNodeKey(home: string, terminal: Context['terminal']): void {
   terminal.note(
-    'Only the key of the node is here. Its validator votes through a signer: run "diseq keys" there.',
+    'This home has only the node key. Its validator uses a remote signer; run "diseq keys" on the signer\'s home.',
   )
   terminal.print(JSON.stringify(publicNodeKeyOf(home), null, 2))
 }

@@ -15,8 +15,8 @@ interface Options extends CommonOptions {
 const poolMax = 1_000
 
 export function addMessageCommand(program: Command, context: Context): void {
-  newCommand(program, 'message', 'show a message: whether it waits or is final, its place and its data')
-    .argument('<id>', 'its id, as "diseq send" printed it')
+  newCommand(program, 'message', "show a message's status, position and data")
+    .argument('<id>', 'the message id, as printed by "diseq send"')
     .addOption(nodeOption())
     .action((id: string, options: Options) => printMessage(hashOf(id, 'id'), options, context))
 }
@@ -65,6 +65,6 @@ async function dataOf(
 
 async function stateText({ state, reason }: MessageState, node: string): Promise<string> {
   if (state === 'final') return 'final'
-  if (state !== 'pending') return `${state}: ${reason ?? 'the node does not say why'}`
-  return `waits for a block${await unreadyHint(node)}`
+  if (state !== 'pending') return `${state}: ${reason ?? 'no reason given'}`
+  return `pending${await unreadyHint(node)}`
 }

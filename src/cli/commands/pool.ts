@@ -11,9 +11,9 @@ interface Options extends CommonOptions {
 }
 
 export function addPoolCommand(program: Command, context: Context): void {
-  addHomeOfNode(newCommand(program, 'pool', 'show the messages that wait on a node, oldest first'))
+  addHomeOfNode(newCommand(program, 'pool', "list a node's pending messages, oldest first"))
     .addOption(nodeOption())
-    .option('--limit <n>', 'how many to show', integerOption({ min: 0, max: 1_000 }), 20)
+    .option('--limit <n>', 'maximum number of messages to show', integerOption({ min: 0, max: 1_000 }), 20)
     .action((options: Options) => printPool(options, context))
 }
 

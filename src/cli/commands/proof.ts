@@ -31,30 +31,30 @@ interface Options extends CommonOptions {
 const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addProofCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" checks without any node')
+  const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" can check offline')
   noteIdleOptions(command, context, { blocks: ['namespace', 'headers'], from: ['key'], to: ['from'] })
   command
-    .argument('[id]', 'id of a final message: proves its place')
+    .argument('[id]', 'id of a final message: prove its position')
     .addOption(nodeOption())
-    .option('--trie', 'with an id: also that its data is in the latest trie')
-    .option('--namespace <name>', 'all messages of this namespace in a block, or that there are none')
-    .option('--key <hex>', 'that a key of the trie is there, or that it is not')
+    .option('--trie', 'with an id: also prove that its data is in the latest trie')
+    .option('--namespace <name>', "prove a namespace's complete contents in a block, even if empty")
+    .option('--key <hex>', 'prove that a key is present in or absent from the trie')
     .option(
       '--evidence <validator>',
-      'that the validator of this index signed what no honest one signs',
+      'prove that the validator with this index double-signed',
       integerOption({ min: 0, max: 0xffff }),
     )
-    .option('--headers', 'that blocks are final, each the next after the one before')
-    .option('--sets', 'every change of the validators, which "diseq verify --sets" takes for bare proofs')
-    .option('--bare', 'leave out the changes of the validators, for verifiers that get them separately')
+    .option('--headers', 'prove that a range of consecutive blocks is final')
+    .option('--sets', 'prove every validator set change, for "diseq verify --sets" with bare proofs')
+    .option('--bare', 'omit validator set changes, for verifiers that obtain them separately')
     .option(
       '--height <height>',
-      'with an id: the block that has it, by default the newest; with --namespace, --headers and --sets: the first block; with --key: of which block the state is meant',
+      'with an id: the block that contains it (default: the latest); with --namespace, --headers or --sets: the first block; with --key: the block whose state to use',
       heightOption,
     )
     .option(
       '--blocks <n>',
-      'with --namespace and --headers: how many blocks',
+      'with --namespace or --headers: number of blocks',
       integerOption({ min: 1, max: 1_000 }),
       1,
     )
@@ -64,10 +64,9 @@ export function addProofCommand(program: Command, context: Context): void {
 }
 
 async function printProof(id: string | undefined, options: Options, { terminal }: Context): Promise<void> {
-  if (id === undefined && options.trie === true)
-    terminal.note('--trie does nothing without the id of a message.')
+  if (id === undefined && options.trie === true) terminal.note('--trie has no effect without a message id.')
   if (options.evidence !== undefined && options.height !== undefined)
-    terminal.note('--height does nothing with --evidence.')
+    terminal.note('--height has no effect with --evidence.')
   const proof = await fetchProof(id, options)
   terminal.print(JSON.stringify(proof))
 }
@@ -79,9 +78,7 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     (each) => each !== undefined,
   ).length
   if (given !== 1) {
-    throw new UsageError(
-      'one of these is needed: the id of a message, --namespace, --key, --evidence, --headers or --sets',
-    )
+    throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
   }
   if (id !== undefined) {
     const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true, height })
@@ -94,7 +91,7 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     const found = await (from === undefined
       ? client.trieProof(hashOf(key, '--key'), height === undefined ? {} : { height })
       : client.trieRangeProof(hashOf(key, '--key'), { from, to, height }))
-    return found ?? fail(`--height: ${node} has no trie of block ${height ?? 1} to prove against`)
+    return found ?? fail(`--height: ${node} has no trie for block ${height ?? 1} to prove against`)
   }
   if (options.evidence !== undefined) {
     const found = (await client.evidence()).find(({ validator }) => validator === options.evidence)
@@ -102,19 +99,19 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
   }
   if (options.sets === true) {
     const found = await client.setChain({ after: (height ?? 1) - 1 })
-    return found ?? fail(`--sets: ${node} knows no change of the validators from block ${height ?? 1} on`)
+    return found ?? fail(`--sets: ${node} knows of no validator set change since block ${height ?? 1}`)
   }
   const range = { from: height ?? demandHeight(options), limit: blocks ?? 1 }
   const found = await (namespace === undefined
     ? client.headerChain(range)
     : client.namespaceProof(namespace, range))
   return (
-    found ?? fail(`block ${height}: ${node} has no final block of this height yet${await unreadyHint(node)}`)
+    found ?? fail(`block ${height}: ${node} has no final block at this height yet${await unreadyHint(node)}`)
   )
 }
 
 function demandHeight({ namespace }: Options): never {
-  throw new UsageError(`${namespace === undefined ? '--headers' : '--namespace'}: --height is needed with it`)
+  throw new UsageError(`${namespace === undefined ? '--headers' : '--namespace'} requires --height`)
 }
 
 /** Reason for which a message has no proof yet, or never will. */
@@ -122,8 +119,8 @@ export async function whyNotFinal(client: Client, id: string, node: string): Pro
   const message = await client.message(id)
   const hint = await unreadyHint(node)
   if (message === undefined) return `${node} does not know it${hint}`
-  if (message.state === 'pending') return `it waits for a block; a proof comes with that${hint}`
-  return `it will not be in the chain: ${message.reason ?? message.state}`
+  if (message.state === 'pending') return `still pending; a proof will be available once it is final${hint}`
+  return `it will not be included in the chain: ${message.reason ?? message.state}`
 }
 
 function fail(sentence: string): never {

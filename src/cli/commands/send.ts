@@ -43,11 +43,11 @@ export function addSendCommand(program: Command, context: Context): void {
   command
     .argument(
       '[data...]',
-      'a message each; or "-": a message a line of standard input, without blanks at line ends and empty lines',
+      'one message per argument; or "-" to read one per line from standard input, ignoring trailing whitespace and empty lines',
     )
     .option(
       '--node <url>',
-      'address of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat it for failover, which keeps the order',
+      'URL of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat for failover, which preserves order',
       addNode,
     )
     .option(
@@ -55,18 +55,18 @@ export function addSendCommand(program: Command, context: Context): void {
       'send each message to this many nodes at once (default: 1)',
       integerOption({ min: 1, max: 1_000 }),
     )
-    .option('--spread', 'send to the nodes in turn; the messages become final in any order')
+    .option('--spread', 'send to the nodes round-robin; order is not preserved')
     .option('--namespace <name>', 'namespace of the messages: 1 to 64 bytes')
-    .option('--hex', 'the data are hex digits')
+    .option('--hex', 'the data is hex-encoded')
     .option(
       '--file <path>',
-      'a message of the bytes of this file as they are, or with "-" of standard input; repeat it for more',
+      'send this file\'s raw bytes as one message, or standard input with "-" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
-    .option('--wait', 'wait until the messages are final, and print their place: id, height, index')
+    .option('--wait', 'wait until the messages are final, and print their positions: id, height, index')
     .option(
       '--wait-timeout <seconds>',
-      'with --wait: give up after so long; the messages stay accepted',
+      'with --wait: stop waiting after this long; the messages remain accepted',
       integerOption({ min: 1, max: 1_000_000 }),
       120,
     )
@@ -75,10 +75,7 @@ export function addSendCommand(program: Command, context: Context): void {
       'a 32-bit nonce that is part of the message (default: 0)',
       integerOption({ min: 0, max: u32Max }),
     )
-    .option(
-      '--unique',
-      'each message counts, even if an equal one was sent before: gives each a random --timestamp',
-    )
+    .option('--unique', 'do not deduplicate identical messages: give each a random --timestamp')
     .option(
       '--expires-at <height>',
       'the last height whose block may include them',
@@ -88,7 +85,7 @@ export function addSendCommand(program: Command, context: Context): void {
       '--sign <file>',
       'sign each message with this key ("diseq sender-key"); implies --unique unless --timestamp is given',
     )
-    .option('--genesis <file>', "with --sign: the network's genesis file, from a source that you trust")
+    .option('--genesis <file>', "with --sign: the network's genesis file, from a trusted source")
     .action((data: readonly string[], options: Options) => send(data, options, context))
 }
 
@@ -97,7 +94,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   const nodes = options.node ?? [defaultNode(terminal.env)]
   const { fanout = 1, sign } = options
   if (fanout > new Set(nodes).size)
-    throw new UsageError(`--fanout ${fanout}: give at least ${fanout} different addresses with --node`)
+    throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
   const client = new PatientClient({ nodes, fanout, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
   const unsigned = groupsOf(
@@ -130,22 +127,22 @@ async function send(data: readonly string[], options: Options, context: Context)
   } finally {
     endNotes()
   }
-  if (count === 0) throw new UsageError('standard input holds no message: nothing was sent')
+  if (count === 0) throw new UsageError('no messages on standard input; nothing was sent')
   if (count >= manyMessages)
     terminal.note(`${plural(count, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`)
   if (duplicates.count > 0)
     terminal.note(
-      `diseq: sent before, and counted once: message${duplicates.count === 1 ? '' : 's'} ${duplicates} (equal messages are one; with --unique each counts)`,
+      `diseq: duplicate, sequenced only once: message${duplicates.count === 1 ? '' : 's'} ${duplicates} (use --unique to send identical messages separately)`,
     )
   if (lost > 0) {
-    terminal.note(`diseq: ${plural(lost, 'message')} will not be in the chain (marked above)`)
+    terminal.note(`diseq: ${plural(lost, 'message')} will not be included in the chain (marked above)`)
     context.exitCode = exitCodes.failed
   }
   if (client.failure !== undefined) {
     const { code, message } = client.failure
     const why = code === 'timeout' ? `not final within ${options.waitTimeout} s` : formatText(message)
     terminal.note(
-      `diseq: ${why}: ${open}; accepted and on the way all the same: "diseq proof ID" tells when one is final, and --wait-timeout waits longer`,
+      `diseq: ${why}: ${open}; accepted and still pending. Check with "diseq proof ID", or raise --wait-timeout`,
     )
     context.exitCode = exitCodes.failed
   }
@@ -159,10 +156,10 @@ function messageMaker({
   sign,
 }: Options): (data: Uint8Array) => OutgoingMessage {
   if (unique === true && timestamp !== undefined)
-    throw new UsageError('--unique: it chooses the timestamps itself; leave out --timestamp')
+    throw new UsageError('--unique: cannot be combined with --timestamp, because it chooses the timestamps')
   if (namespace !== undefined) {
     const size = new TextEncoder().encode(namespace).length
-    if (size < 1 || size > 64) throw new UsageError(`--namespace: 1 to 64 bytes are needed, not ${size}`)
+    if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
   }
   const fields = {
     ...(namespace === undefined ? {} : { namespace }),

@@ -10,7 +10,7 @@ export function addSenderKeyCommand(program: Command, { terminal }: Context): vo
     'sender-key',
     'create a key for "send --sign" unless it exists, and print its public key',
   )
-    .argument('<file>', 'file of the secret key')
+    .argument('<file>', 'path of the secret key file')
     .action((file: string, { json }: CommonOptions) => {
       const isNew = !isThere(file)
       if (isNew) writeSenderKey(file)

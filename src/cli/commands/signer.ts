@@ -19,37 +19,41 @@ interface Options extends CommonOptions {
 }
 
 export function addSignerCommand(program: Command, context: Context): void {
-  newCommand(program, 'signer', "hold a validator's keys and signing record for one or more nodes")
+  newCommand(
+    program,
+    'signer',
+    "run a remote signer that holds a validator's keys and signing record for one or more nodes",
+  )
     .addOption(homeOption())
-    .option('--socket <path>', 'socket for nodes on this machine (default: signer.sock in the home)')
+    .option('--socket <path>', 'socket for local nodes (default: signer.sock in the home)')
     .addOption(
-      new Option('--listen <host:port>', 'address for nodes on other machines, by TLS').argParser(
+      new Option('--listen <host:port>', 'TLS listen address for nodes on other machines').argParser(
         readHostPort,
       ),
     )
     .addOption(
       new Option(
         '--node <key...>',
-        'nodeKey of each node that may connect from another machine; "diseq keys" prints it',
+        'nodeKey of each node that may connect from another machine, as printed by "diseq keys"',
       ).argParser((text: string, before: readonly PublicKey[] | undefined) => [
         ...(before ?? []),
         readKey(text),
       ]),
     )
-    .option('--attest', 'sign for contracts on Ethereum too, whatever its nodes call final')
+    .option('--attest', 'also sign attestations for Ethereum contracts, trusting its nodes on what is final')
     .action((options: Options) => runSigner(options, context))
 }
 
 async function runSigner(options: Options, { terminal }: Context): Promise<void> {
   const { home, listen, node: nodes = [], json } = options
   if (listen !== undefined && nodes.length === 0)
-    throw new UsageError('--listen: name the nodes that may connect with --node')
+    throw new UsageError('--listen requires --node, to list the nodes that may connect')
   const log = createLogger(loadConfig({ home, flags: {}, env: terminal.env }))
   for (const path of exposedKeyFiles(home))
-    log.warn({ path }, 'others on this machine may read this key: chmod 600')
+    log.warn({ path }, 'this key file is readable by other users: chmod 600')
   // No error, because a validator may have been started in this way for long.
   if (listen === undefined && nodes.length > 0)
-    log.warn('--node does nothing without --listen: nodes on other machines cannot connect')
+    log.warn('--node has no effect without --listen: nodes on other machines cannot connect')
   const { signal } = terminal.untilStopped({ isService: true })
   const { startSigner } = await import('../../node/signing/signer-process.ts')
   const socket = options.socket ?? homePaths(home).signerSocket
@@ -67,11 +71,11 @@ async function runSigner(options: Options, { terminal }: Context): Promise<void>
   })
   const { addresses } = signer
   terminal.print(
-    json ? JSON.stringify({ home, addresses }) : `Running: nodes reach it at ${addresses.join(' and ')}`,
+    json ? JSON.stringify({ home, addresses }) : `Running: listening for nodes at ${addresses.join(' and ')}`,
   )
   const error = await signer.stopped
   terminal.endSoon?.()
-  if (error !== undefined) throw new Failure(`${home}: the signer stopped by itself: ${lineOf(error)}`)
+  if (error !== undefined) throw new Failure(`${home}: the signer stopped unexpectedly: ${lineOf(error)}`)
 }
 
 function readHostPort(text: string): HostPort {
@@ -82,7 +86,6 @@ function readHostPort(text: string): HostPort {
 
 function readKey(text: string): PublicKey {
   const key = plainHex(text)
-  if (!/^[0-9a-f]{64}$/.test(key))
-    throw new InvalidArgumentError('The nodeKey of a node is needed: 64 hex digits.')
+  if (!/^[0-9a-f]{64}$/.test(key)) throw new InvalidArgumentError("Expected a node's nodeKey: 64 hex digits.")
   return key as PublicKey
 }

@@ -19,23 +19,25 @@ interface Options extends CommonOptions {
 type Change = (opened: OpenedRecord) => Promise<void>
 
 export function addSigningCommand(program: Command, context: Context): void {
-  const signing = program.command('signing').description("a validator's right to sign")
-  newCommand(signing, 'resume', 'sign again, after the record was lost or the key was seen elsewhere')
+  const signing = program
+    .command('signing')
+    .description("manage a validator's signing record (double-sign protection)")
+  newCommand(signing, 'resume', 'resume signing after the record was lost or the key was used elsewhere')
     .addOption(homeOption())
-    .option('--now', 'go on with the validators that are connected, where "diseq status" says so')
-    .option('--yes', 'answer the questions of --now')
+    .option('--now', 'proceed with only the connected validators; use only if "diseq status" advises it')
+    .option('--yes', 'skip the confirmation prompts of --now')
     .addOption(fromOption())
     .action((options: Options) => resume(options, context))
   const old = { hidden: true }
-  newCommand(signing, 'export', 'print the record, and never sign here again', old)
+  newCommand(signing, 'export', 'print the signing record, and disable signing in this home', old)
     .addOption(homeOption())
     .action((options: Options) => exportRecord(options, context))
-  newCommand(signing, 'import', 'take in an exported record, and sign on', old)
-    .argument('<file>', 'what "diseq signing export" printed')
+  newCommand(signing, 'import', 'import a signing record, and resume signing', old)
+    .argument('<file>', 'output of "diseq signing export"')
     .addOption(homeOption())
     .addOption(fromOption())
     .action((file: string, options: Options) => importRecord(file, options, context))
-  newCommand(signing, 'start-over', 'as resume', old)
+  newCommand(signing, 'start-over', 'same as resume', old)
     .addOption(homeOption())
     .addOption(fromOption())
     .action((options: Options) => change(options, context, (opened) => openGap(opened, options)))
@@ -44,7 +46,9 @@ export function addSigningCommand(program: Command, context: Context): void {
 /** Scripts of earlier releases give it, above all where nobody else can tell the height (`Gap.unsignedFrom`). */
 function fromOption(): Option {
   const read = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
-  return new Option('--from <height>', 'the key never signed from this height on').argParser(read).hideHelp()
+  return new Option('--from <height>', 'the key has never signed at or above this height')
+    .argParser(read)
+    .hideHelp()
 }
 
 async function exportRecord({ home }: Options, { terminal }: Context): Promise<void> {
@@ -58,12 +62,12 @@ async function exportRecord({ home }: Options, { terminal }: Context): Promise<v
   // Always JSON, because the record is made to be moved.
   terminal.print(text.trimEnd())
   terminal.note(
-    `Never start this node again once its record and keys are in use elsewhere: it would sign twice. It refuses to start from now on. If nobody uses the record after all, run "diseq signing resume --home ${shellWord(home)}".`,
+    `Never start this node again once its record and keys are in use elsewhere: it would double-sign. It now refuses to start. If the record ends up unused, run "diseq signing resume --home ${shellWord(home)}".`,
   )
 }
 
 async function importRecord(file: string, options: Options, context: Context): Promise<void> {
-  if (!isThere(file)) throw new UsageError(`${file}: there is no such file`)
+  if (!isThere(file)) throw new UsageError(`${file}: no such file`)
   const text = readSentFile(file, 'signing-record')
   await change(options, context, async (opened) => {
     const { record, databaseNumber } = opened
@@ -80,8 +84,8 @@ async function importRecord(file: string, options: Options, context: Context): P
 async function resume(options: Options, context: Context): Promise<void> {
   const { now = false, yes } = options
   const questions = [
-    'Is it sure that no other process has the key of this validator?',
-    'Is it sure that validators that are not connected never come back, or have no later block?',
+    "Are you sure that no other process is using this validator's key?",
+    'Are you sure that the disconnected validators will never return, or have no later block?',
   ]
   if (now && yes !== true && !(await confirm(context.terminal, questions)))
     throw new Failure('nothing was changed')
@@ -109,9 +113,9 @@ async function change({ home, json }: Options, { terminal }: Context, action: Ch
     { replacesDamaged: true },
   )
   if (json) terminal.print(JSON.stringify({ home, signFrom }))
-  else if (signFrom !== null) terminal.print(`${home}: signs again.`)
+  else if (signFrom !== null) terminal.print(`${home}: signing resumed.`)
   else
     terminal.print(
-      `${home}: signs again once others have told what it signed before. "diseq status" shows when.`,
+      `${home}: signing will resume once peers have reported its previous signatures. Check with "diseq status".`,
     )
 }

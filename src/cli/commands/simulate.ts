@@ -32,55 +32,57 @@ const seedsForAllMarks = 10_000
 const seedsPerNote = 250
 
 export function addSimulateCommand(program: Command, context: Context): void {
-  newCommand(program, 'simulate', 'run real replicas on a simulated network, with faults from a seed')
+  newCommand(program, 'simulate', 'run real replicas on a simulated network, with seeded fault injection')
     .addOption(
       new Option('--seed <n>', 'the first seed')
         .argParser(integerOption({ min: 0, max: 0xffff_ffff }))
         .default(1),
     )
     .addOption(
-      new Option('--count <n>', 'seeds to run, one after another; 0: until stopped')
+      new Option('--count <n>', 'number of consecutive seeds to run; 0: until stopped')
         .argParser(integerOption({ min: 0, max: 1_000_000_000 }))
         .default(1),
     )
     .addOption(
-      new Option('--validators <n>', 'number of validators (default: the seed decides)').argParser(
+      new Option('--validators <n>', 'number of validators (default: derived from the seed)').argParser(
         integerOption({ min: 1, max: 100 }),
       ),
     )
     .addOption(
       new Option(
         '--faults <groups>',
-        `only these groups of faults, separated by commas: ${groups.join(', ')}; or none`,
+        `only these fault groups, comma-separated: ${groups.join(', ')}; or none`,
       ).argParser(groupsOf),
     )
     .addOption(
-      new Option('--lies <names>', 'lies, separated by commas (default: the seed decides)').argParser(
-        (text: string) => text.split(','),
-      ),
+      new Option(
+        '--lies <names>',
+        'Byzantine behaviors, comma-separated (default: derived from the seed)',
+      ).argParser((text: string) => text.split(',')),
     )
     .addOption(faultModelOption())
     .addOption(
-      new Option('--longer <n>', 'factor for the length of a run and its number of faults')
+      new Option('--longer <n>', "multiplier for a run's length and number of faults")
         .argParser(integerOption({ min: 1, max: 100 }))
         .default(1),
     )
     .addOption(
-      new Option('--jobs <n>', 'processes that share the seeds; 0: one for each core')
+      new Option('--jobs <n>', 'number of worker processes; 0: one per core')
         .argParser(integerOption({ min: 0, max: 256 }))
         .default(1),
     )
     .option('--trace', 'print every event of the run')
-    .option('--no-shrink', 'do not reduce a failing run')
+    .option('--no-shrink', 'do not shrink a failing run')
     .action((options: Options) => simulate(options, context))
 }
 
 async function simulate(options: Options, context: Context): Promise<void> {
   const { lieNames } = await import('../../simulation/index.ts')
   const unknown = options.lies?.find((lie) => !lieNames.includes(lie))
-  if (unknown !== undefined) throw new UsageError(`--lies: "${unknown}" is none of: ${lieNames.join(', ')}`)
+  if (unknown !== undefined)
+    throw new UsageError(`--lies: unknown behavior "${unknown}"; expected one of: ${lieNames.join(', ')}`)
   if (options.trace !== undefined && options.count !== 1)
-    throw new UsageError('--trace prints one run: give it a --seed, and no --count')
+    throw new UsageError('--trace prints a single run: pass --seed without --count')
   if (options.count === 1) await simulateOne(options, context)
   else await simulateMany(options, context)
 }
@@ -147,7 +149,7 @@ async function simulateMany(options: Options, context: Context): Promise<void> {
     context.exitCode = exitCodes.failed
     terminal.note(`no run reached: ${missed.join('; ')}`)
   }
-  for (const line of [...tally.faultLines, 'rare branches of the node:', ...tally.markLines])
+  for (const line of [...tally.faultLines, 'rare code paths reached:', ...tally.markLines])
     terminal.print(line)
   terminal.print(tally.line)
 }
@@ -169,8 +171,8 @@ async function explainFailure(report: RunReport, options: Options, context: Cont
   const { terminal } = context
   context.exitCode = exitCodes.failed
   const { check, text, atMs } = report.violation ?? { check: '', text: '', atMs: 0 }
-  terminal.note(`seed ${report.seed} breaks ${check} at ${Math.round(atMs)} ms: ${text}`)
-  terminal.note(`see it again: ${replayCommand(report.seed, options)}`)
+  terminal.note(`seed ${report.seed} violates ${check} at ${Math.round(atMs)} ms: ${text}`)
+  terminal.note(`reproduce with: ${replayCommand(report.seed, options)}`)
   if (!options.shrink) return
   const { run, scenarioOf, shrink } = await import('../../simulation/index.ts')
   const scenario: Scenario = scenarioOf(generateOptions(report.seed, options))
@@ -179,10 +181,10 @@ async function explainFailure(report: RunReport, options: Options, context: Cont
     onStep: (step) => terminal.progress(`shrinking: ${step}`),
   })
   const { faults, liars, submissions } = shrunk.scenario
-  terminal.note(`it takes no more than this to fail (${shrunk.runs} runs):`)
+  terminal.note(`minimal failing case (${shrunk.runs} runs):`)
   for (const fault of faults) terminal.note(`  ${JSON.stringify(fault)}`)
   for (const liar of liars) terminal.note(`  ${JSON.stringify(liar)}`)
-  terminal.note(`  ${plural(submissions.length, 'submission')}; and what happens then:`)
+  terminal.note(`  ${plural(submissions.length, 'submission')}; resulting trace:`)
   await run(shrunk.scenario, { trace: (line) => terminal.note(line) })
 }
 
@@ -202,6 +204,6 @@ function groupsOf(text: string): FaultGroup[] {
   const names = text.split(',')
   const unknown = names.find((name) => !groups.includes(name))
   if (unknown !== undefined)
-    throw new InvalidArgumentError(`"${unknown}" is none of: ${groups.join(', ')}, none.`)
+    throw new InvalidArgumentError(`Unknown group "${unknown}"; expected one of: ${groups.join(', ')}, none.`)
   return names as FaultGroup[]
 }

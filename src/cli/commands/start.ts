@@ -32,14 +32,14 @@ export function addStartCommand(program: Command, context: Context): void {
 async function runNode(options: Options, context: Context): Promise<void> {
   const { home } = options
   const { terminal } = context
-  demandHome(home, `; make one with "diseq init --home ${shellWord(home)} --genesis FILE"`)
+  demandHome(home, `; create one with "diseq init --home ${shellWord(home)} --genesis FILE"`)
   const config = loadConfig({ home, flags: flagsGiven(options), env: terminal.env })
   const log = createLogger(config)
   const { config: configPath } = homePaths(home)
   if (statSync(configPath, { throwIfNoEntry: false })?.size === 0)
-    log.warn({ path: configPath }, 'this file is empty, so every option has its default')
+    log.warn({ path: configPath }, 'the config file is empty; using defaults')
   for (const path of exposedKeyFiles(home))
-    log.warn({ path }, 'others on this machine may read this key: chmod 600')
+    log.warn({ path }, 'this key file is readable by other users: chmod 600')
 
   // This comes before the start, which may take minutes: a signal during the start also ends the node.
   const { signal, insisted } = terminal.untilStopped({ isService: true })
@@ -49,7 +49,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
     stopping.abort()
   })
   void insisted.then(() => {
-    log.warn('stopped at once, on the second signal; the next start recovers')
+    log.warn('forced shutdown on a second signal; the node will recover on the next start')
     process.exit(exitCodes.failed)
   })
   const { startNode } = await import('../../node/node.ts')
@@ -77,7 +77,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
       }
       if (!stopping.signal.aborted && repairs < repairsMax && (await prepareRepair({ home, error, log })))
         continue
-      if (isStarted) throw new Failure(`${home}: the node stopped by itself: ${lineOf(error)}`)
+      if (isStarted) throw new Failure(`${home}: the node stopped unexpectedly: ${lineOf(error)}`)
       throw error
     }
   } catch (error) {

@@ -13,18 +13,22 @@ interface Flags extends NetworkFlags {
 }
 
 export function addTestnetCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'testnet', 'make a genesis and a home for each node of a network')
-  command.requiredOption('--output <dir>', 'folder to make')
+  const command = newCommand(
+    program,
+    'testnet',
+    'create a genesis file and a home for each node of a test network',
+  )
+  command.requiredOption('--output <dir>', 'directory to create')
   addNetworkFlags(command)
   addConfigFlags(command, ['permissioned'])
   command
     .option(
       '--hosts <name...>',
-      'a host for each node; all then use the base ports, on all interfaces for peers',
+      'one host per node; all nodes then use the base ports, and listen for peers on all interfaces',
     )
     .option(
       '--bootstrap <multiaddr...>',
-      'peers to join through, with their peer ids (default: two of the other nodes)',
+      'bootstrap peers, with their peer ids (default: two of the other nodes)',
     )
     .action((flags: Flags) => printTestnet(flags, context))
 }
@@ -50,10 +54,10 @@ function printTestnet(flags: Flags, { terminal }: Context): void {
     )
     return
   }
-  terminal.print(`Made ${plural(nodes.length, 'node')} of "${genesis.chainId}" in ${flags.output}.`)
+  terminal.print(`Created ${plural(nodes.length, 'node')} of "${genesis.chainId}" in ${flags.output}.`)
   terminal.print(`Genesis hash: ${genesis.hash}`)
   for (const { home, http } of nodes)
     terminal.print(`  ${commandFor('start --home', home, terminal.env)}   # http://${formatHostPort(http)}`)
   if (options.hosts === undefined)
-    terminal.print(`All at once: ${commandFor('devnet --output', flags.output, terminal.env)}`)
+    terminal.print(`Start all nodes: ${commandFor('devnet --output', flags.output, terminal.env)}`)
 }

@@ -54,49 +54,69 @@ const dayMs = 86_400_000
 const u32Max = 0xffff_ffff
 
 export function addValidatorsCommand(program: Command, context: Context): void {
-  const validators = program.command('validators').description('list the validators, or change who they are')
-  addHomeOfNode(newCommand(validators, 'list', 'show the validators of the next height, or of another one'))
+  const validators = program.command('validators').description('list or change the validator set')
+  addHomeOfNode(newCommand(validators, 'list', 'list the validators at the next height, or at a given one'))
     .addOption(nodeOption())
-    .option('--height <height>', 'of this height', integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }))
+    .option(
+      '--height <height>',
+      'the height (default: the next one)',
+      integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+    )
     .action((options: NodeOptions & { readonly height?: number }) => list(options, context))
   addHomeOfNode(
-    newCommand(validators, 'propose', 'make a request for other validators or limits, and print it'),
+    newCommand(
+      validators,
+      'propose',
+      'create a request to change the validator set or chain parameters, and print it',
+    ),
   )
     .addOption(nodeOption())
     .option(
       '--add <record...>',
-      'records of newcomers, which "diseq keys" prints; RECORD=2 gives power 2 instead of 1',
+      'records of incoming validators, from "diseq keys"; RECORD=2 sets voting power 2 instead of 1',
     )
-    .option('--remove <validator...>', 'names or indexes of validators that leave')
-    .option('--power <validator=n...>', 'another power for a validator, by name or index', addPower)
+    .option('--remove <validator...>', 'names or indexes of outgoing validators')
+    .option('--power <validator=n...>', "set a validator's voting power, by name or index", addPower)
     .option(
       '--set <limit=n...>',
-      'another limit of the chain, such as maxBlockBytes=3000000; eraBlocks=N begins eras, protocol=N newer rules',
+      'set a chain parameter, such as maxBlockBytes=3000000; eraBlocks=N enables eras, protocol=N upgrades the protocol',
       addParameter,
     )
-    .option('--days <n>', 'how long the request can be submitted', integerOption({ min: 1, max: 365 }), 7)
+    .option('--days <n>', 'how long the request remains valid', integerOption({ min: 1, max: 365 }), 7)
     .action((options: ProposeOptions) => propose(options, context))
-  askNodeOfHome(newCommand(validators, 'sign', 'explain a request, ask, and print your approval'))
-    .argument('<request>', 'file that "diseq validators propose" printed')
+  askNodeOfHome(
+    newCommand(validators, 'sign', 'review a change request, confirm it, and print your signature'),
+  )
+    .argument('<request>', 'output of "diseq validators propose"')
     .addOption(homeOption())
     .addOption(nodeOption())
-    .option('--yes', 'do not ask')
+    .option('--yes', 'skip the confirmation prompts')
     .action((file: string, options: SignOptions) => sign(file, options, context))
-  askNodeOfHome(newCommand(validators, 'ready', "print a newcomer's word that its node follows the chain"))
-    .argument('<request>', 'file that "diseq validators propose" printed')
+  askNodeOfHome(
+    newCommand(
+      validators,
+      'ready',
+      "print an incoming validator's signed confirmation that its node is in sync",
+    ),
+  )
+    .argument('<request>', 'output of "diseq validators propose"')
     .addOption(homeOption())
     .addOption(nodeOption())
     .action((file: string, options: SignOptions) => printReady(file, options, context.terminal))
   askNodeOfHome(
-    newCommand(validators, 'submit', 'submit a request with all signatures, and wait until it is in force'),
+    newCommand(
+      validators,
+      'submit',
+      'submit a change request with its signatures, and wait until it takes effect',
+    ),
   )
-    .argument('<request>', 'file that "diseq validators propose" printed')
-    .argument('[files...]', 'what "sign" and "ready" printed; other JSON files are left out')
+    .argument('<request>', 'output of "diseq validators propose"')
+    .argument('[files...]', 'output of "sign" and "ready"; other JSON files are ignored')
     .addOption(homeOption().makeOptionMandatory(false))
     .addOption(nodeOption())
     .option(
       '--without <validator...>',
-      'validators for whose nodes nobody has to wait: they may stop at newer rules, or run where this node does not see them',
+      'validators whose nodes not to wait for: they may halt at a protocol upgrade, or be unreachable from this node',
     )
     .action((file: string, others: readonly string[], options: SubmitOptions) =>
       submitRequest({ file, others, options, terminal: context.terminal }),
@@ -109,7 +129,8 @@ async function list(
 ) {
   const client = new Client({ nodes: [node] })
   const reply = await client.validators(height === undefined ? {} : { height })
-  if (reply === undefined) throw new Failure(`${node}: the validators of height ${height} are not known yet`)
+  if (reply === undefined)
+    throw new Failure(`${node}: the validator set at height ${height} is not known yet`)
   if (json) return terminal.print(JSON.stringify(reply))
   const { quorum, powerTotal, faultyMax, validators } = reply
   const rows = validators.map(({ index, name, power, signing }): [string, string] => {
@@ -118,7 +139,7 @@ async function list(
     return [`${index}  ${formatText(name)}`, state]
   })
   terminal.print(table(rows))
-  terminal.print(`Power ${quorum} of ${powerTotal} decides, and power ${faultyMax} may fail.`)
+  terminal.print(`Quorum: ${quorum} of ${powerTotal} voting power; tolerates ${faultyMax} faulty.`)
   // That line counts those who have failed already.
   if (
     validators.some(
@@ -126,7 +147,7 @@ async function list(
     )
   ) {
     const { health } = await client.status()
-    if (health !== undefined) terminal.note(`Now: ${formatText(health.sentence)}`)
+    if (health !== undefined) terminal.note(`Health: ${formatText(health.sentence)}`)
   }
 }
 
@@ -135,7 +156,7 @@ async function propose(
   { terminal }: Context,
 ) {
   if (add.length + remove.length + power.length + parameters.length === 0)
-    throw new UsageError('one of --add, --remove, --power and --set is needed')
+    throw new UsageError('one of --add, --remove, --power or --set is required')
   const added = add.map(readNewcomer)
   const own = await retryWhileLagging(node, terminal, () => askOwnNode(node))
   const powers = [...remove.map((who) => ({ who, power: 0 })), ...power]
@@ -148,7 +169,7 @@ async function propose(
   const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
     ? '; incoming validators run "diseq validators ready"'
     : ''
-  terminal.note(`Each operator runs "diseq validators sign" with this file${incoming}.`)
+  terminal.note(`Each operator runs "diseq validators sign" on this file${incoming}.`)
 }
 
 async function sign(path: string, { home, node, yes }: SignOptions, context: Context): Promise<void> {
@@ -162,7 +183,9 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
   const { votingSeed } = readVotingKeys(home)
   const index = ownPlaceOf(file, votingSeed, home)
   if ((own.set.validators[index]?.power ?? 0) === 0)
-    throw new UsageError(`${home}: this key is no validator's yet; a newcomer runs "diseq validators ready"`)
+    throw new UsageError(
+      `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready"`,
+    )
   const doubts = explain(file, own, terminal)
   if (yes === true) for (const doubt of doubts) terminal.note(`${capital(doubt)}.`)
   const questions = ['Sign this request?', ...doubts.map((doubt) => `Are you sure? ${capital(doubt)}.`)]
@@ -185,14 +208,14 @@ function explain(
 function readNewcomer(given: string): Validator {
   const [, path = given, power = '1'] = existsSync(given) ? [] : (/^(.*)=(\d+)$/s.exec(given) ?? [])
   if (Number(power) < 1 || Number(power) > u32Max)
-    throw new UsageError(`--add ${given}: a power from 1 to ${u32Max} is needed`)
+    throw new UsageError(`--add ${given}: expected a voting power from 1 to ${u32Max}`)
   return { ...checkValidatorRecord(readSentFile(path, 'validator-record'), path), power: Number(power) }
 }
 
 function addPower(text: string, before: readonly WantedPower[] | undefined): readonly WantedPower[] {
   const [, who = '', power = ''] = /^(.+)=\s*(\d+)\s*$/s.exec(text) ?? []
   if (who === '' || Number(power) > u32Max)
-    throw new InvalidArgumentError('A validator and its power are needed, such as anna=2.')
+    throw new InvalidArgumentError('Expected a validator and its voting power, such as anna=2.')
   return [...(before ?? []), { who, power: Number(power) }]
 }
 

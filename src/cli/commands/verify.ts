@@ -18,12 +18,16 @@ interface Options extends CommonOptions {
 }
 
 export function addVerifyCommand(program: Command, context: Context): void {
-  newCommand(program, 'verify', 'check a proof offline: exit 0 if it holds, 1 with the check that failed')
-    .argument('<proof>', 'file of the proof, or "-" for standard input')
-    .requiredOption('--genesis <file>', "the network's genesis file, from a source that you trust")
+  newCommand(
+    program,
+    'verify',
+    'verify a proof offline: exit 0 if it is valid, or 1 with the check that failed',
+  )
+    .argument('<proof>', 'proof file, or "-" for standard input')
+    .requiredOption('--genesis <file>', "the network's genesis file, from a trusted source")
     .option(
       '--sets <file>',
-      'a checkpoint of somebody you trust, or for a bare proof the changes of the validators ("diseq proof --sets"); repeat it for more',
+      'a trusted checkpoint, or, for a bare proof, the validator set changes from "diseq proof --sets" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
     .action((proof: string, options: Options) => verify(proof, options, context))
@@ -52,12 +56,12 @@ function sentenceOf(refused: Refused, { trust, genesis }: { trust: Trust; genesi
   const isUnknownSet = reason === 'other-validators'
   if (isOtherGenesis(refused)) {
     const { chainId, hash } = trust.genesis
-    const other = isUnknownSet ? 'lacks the changes that replaced all of them' : 'is forged'
-    return `${genesis} (chain "${chainId}", hash ${hash}) is probably the genesis file of another network: none of its validators signed this proof; if it is the right file, the proof ${other}`
+    const other = isUnknownSet ? 'lacks the validator set changes that replaced all of them' : 'is forged'
+    return `${genesis} (chain "${chainId}", hash ${hash}) probably belongs to another network: none of its validators signed this proof; if it is the right genesis file, the proof ${other}`
   }
   const where = detail === '' ? '' : ` (${formatText(detail)})`
   const remedy = isUnknownSet
-    ? '; fetch it again with "diseq proof", which includes the changes of the validators, or pass them with --sets'
+    ? '; fetch it again with "diseq proof", which includes validator set changes, or pass them with --sets'
     : ''
   return `${refusalSentences[reason]}${where}${remedy}`
 }

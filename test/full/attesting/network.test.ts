@@ -112,7 +112,10 @@ test('contracts follow a network', async (t) => {
     await stop(leaver)
   }
 
-  assert.match((await attest(node, '--contract', ...genesis)).err, /no final block yet; send a message first/)
+  assert.match(
+    (await attest(node, '--contract', ...genesis)).err,
+    /no final blocks yet; send a message first/,
+  )
   const oldest = await send()
   const contract = await made('DiseqLightClient', '--contract', ...genesis)
   const forgotten = await made('DiseqLightClient', '--contract', ...genesis)
@@ -124,7 +127,10 @@ test('contracts follow a network', async (t) => {
   }
 
   await t.test('three of four attest, one of them through a signer', async () => {
-    assert.match(await checked(contract), /newest validators\.\n.*0 may be away\. Not listed: node3\./)
+    assert.match(
+      await checked(contract),
+      /latest validator set\.\n.*tolerates 0 offline\. Not listed: node3\./,
+    )
     assert.equal(await errorOf(contract, oldest.id), undefined)
     assert.equal(await errorOf(contract, oldest.id, '--recorded'), 'NoQuorum')
     assert.equal(await errorOf(contract, '--record', String(oldest.height)), undefined)
@@ -138,8 +144,11 @@ test('contracts follow a network', async (t) => {
     await Promise.all([signer.end('SIGKILL'), stop(fourth)])
     const { code, err } = await attest(node, id)
     assert.equal(code, 1)
-    assert.match(err, /power 2 of the 3 needed have signed; node3 did not answer; node1 did not attest/)
-    assert.match(await checked(contract), /Not listed: node3\. Listed, but not signing now: node1\./)
+    assert.match(
+      err,
+      /only 2 of the required 3 voting power has signed; node3 did not respond; node1 did not attest/,
+    )
+    assert.match(await checked(contract), /Not listed: node3\. Listed, but not currently signing: node1\./)
     await Promise.all([signer.start(['--attest']), start(fourth)])
     await waitFor('it signs', async () => (await errorOf(contract, id)) === undefined)
   })
@@ -166,7 +175,7 @@ test('contracts follow a network', async (t) => {
   await t.test('a validator joins', async () => {
     await change([first, third, fourth], [fifth], [])
     await waitFor('the list is old', async () =>
-      /The validators have changed since/.test(await checked(contract)),
+      /The validator set has changed since/.test(await checked(contract)),
     )
     await follow(contract, [0, 1, 2, 3, 4])
   })

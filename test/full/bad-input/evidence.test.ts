@@ -90,7 +90,7 @@ test('two votes of one validator become evidence on every node, on disk, in the 
     assert.equal(code, 0, err)
     assert.match(
       out.trimEnd(),
-      /^proven +node3 \(1\) signed what no honest validator signs\nat height +\d+\nwhat +notarizes that contradict each other$/,
+      /^proven +node3 \(1\) double-signed\nat height +\d+\nwhat +conflicting notarizes$/,
     )
   })
 

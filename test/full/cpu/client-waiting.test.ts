@@ -79,7 +79,7 @@ test('a node that cannot be asked for many messages is asked for each', async ()
   let looks = 0
   const { client } = clientOf((path) => {
     if (isSend(path)) return accepted()
-    if (path.endsWith('/states')) return json(405, { detail: 'This route takes GET,HEAD only.' })
+    if (path.endsWith('/states')) return json(405, { detail: 'This route allows only GET,HEAD.' })
     looks += 1
     return json(200, looks < 4 ? { id: 'x', state: 'pending' } : final(path.slice(-1), looks))
   })

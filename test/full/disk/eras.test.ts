@@ -57,7 +57,7 @@ test('a node joins by the newest era, also after kill -9 at any moment of it, an
   const gone = await joiner.get('/v1/blocks/1')
   assert.equal(gone.status, 410)
   assert.equal(JSON.parse(gone.text).firstHeight, firstHeight)
-  assert.match((await joiner.get(`/v1/messages/${old}`)).text, new RegExp(`since block ${firstHeight}`))
+  assert.match((await joiner.get(`/v1/messages/${old}`)).text, new RegExp(`first block is ${firstHeight}`))
   const { status, text } = await joiner.post('/v1/messages?wait=final', { data: 'bmV3' })
   assert.equal(status, 200, text)
   assert.equal((await joiner.get(`/v1/blocks/${height + 1}`)).status, 200)

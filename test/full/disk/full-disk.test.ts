@@ -83,7 +83,7 @@ test('a node whose disk takes no write stops and says why, and goes on from ther
   assert.equal(node.ending, 1)
   assert.match(
     node.logOfLastRun(),
-    /^diseq: .*stopped by itself: .*could not be written.*is the disk full\?$/m,
+    /^diseq: .*stopped unexpectedly: .*could not be written.*is the disk full\?$/m,
   )
 
   await node.start()
@@ -116,7 +116,7 @@ test('init and keys on a full disk say so, and do all of their work once there i
   assert.deepEqual([keys.code, keys.out], [1, ''])
   assert.match(keys.err, /^diseq: .*is the disk full/)
   assert.deepEqual(readdirSync(homePaths(home).keys), [])
-  assert.match((await diseq('unlimited', 'keys')).err, /^Made keys in /)
+  assert.match((await diseq('unlimited', 'keys')).err, /^Generated keys in /)
 
   const cut = await diseq('1000', ...init)
   assert.deepEqual([cut.code, cut.out], [1, ''])

@@ -15,7 +15,7 @@ test('a node that cannot write its process id ends, and says so', async (t) => {
   mkdirSync(join(node.home, 'node.pid'))
   await assert.rejects(node.start(), /ended at its start: 1/)
   assert.equal(node.ending, 1)
-  assert.match(node.logOfLastRun(), /^diseq: .*node\.pid: this is a folder, and a file is needed$/m)
+  assert.match(node.logOfLastRun(), /^diseq: .*node\.pid: expected a file, but found a directory$/m)
 })
 
 test('a signal ends a node that still starts, in order', async (t) => {

@@ -205,6 +205,6 @@ test('a body of nothing but brackets is refused before it is parsed', async (t) 
   for (const body of ['['.repeat(1_000_000), `[${'0,'.repeat(200_000)}0]`]) {
     const reply = await post('/v1/messages', body)
     assert.equal(reply.statusCode, 422)
-    assert.match(reply.body, /too much at once/)
+    assert.match(reply.body, /too large to process/)
   }
 })

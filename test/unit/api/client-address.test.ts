@@ -54,9 +54,12 @@ test('a range of all addresses believes whoever connects, and nobody before', ()
 test('tells the operator of a proxy that hides its clients, and of no other', () => {
   const nginx = { httpVersion: '1.0' }
   assert.match(seenBy([], '127.0.0.1', '192.0.2.1').advice ?? '', /trustedProxies to \[127\.0\.0\.1\]/)
-  assert.match(seenBy([], '127.0.0.1', undefined, nginx).advice ?? '', /does not limit its clients/)
-  assert.match(seenBy([], '172.18.0.1', '192.0.2.1').advice ?? '', /counts all of its clients as one/)
-  assert.match(seenBy(['127.0.0.1'], '127.0.0.1', undefined, nginx).advice ?? '', /let the proxy send/)
+  assert.match(seenBy([], '127.0.0.1', undefined, nginx).advice ?? '', /does not apply to its clients/)
+  assert.match(seenBy([], '172.18.0.1', '192.0.2.1').advice ?? '', /treats all of its clients as one/)
+  assert.match(
+    seenBy(['127.0.0.1'], '127.0.0.1', undefined, nginx).advice ?? '',
+    /configure the proxy to send/,
+  )
   assert.equal(seenBy(['127.0.0.1'], '127.0.0.1', '192.0.2.1', nginx).advice, undefined)
   assert.equal(seenBy([], '127.0.0.1').advice, undefined)
   assert.equal(seenBy([], '192.0.2.1', '198.51.100.9').advice, undefined)

@@ -160,25 +160,25 @@ test('says why as a sentence, however the node worded it', async (t) => {
 
 test('names in words what a parameter has to be', async (t) => {
   const { get, post } = callsTo(t)
-  const hash = '64 digits of lower-case hex'
+  const hash = '64 lowercase hex digits'
   for (const [url, told] of [
-    ['/v1/pool?limit=-1', "The request's query is refused: limit must be a whole number, at least 0."],
-    ['/v1/headers?from=0', "The request's query is refused: from must be a whole number, at least 1."],
-    ['/v1/headers', "The request's query is refused: it must have required property 'from'."],
-    ['/v1/pool?x=1', 'The request\'s query is refused: it has the unknown field "x".'],
+    ['/v1/pool?limit=-1', 'Invalid query: limit must be a non-negative integer.'],
+    ['/v1/headers?from=0', 'Invalid query: from must be a positive integer.'],
+    ['/v1/headers', "Invalid query: it must have required property 'from'."],
+    ['/v1/pool?x=1', 'Invalid query: it has the unknown field "x".'],
     [
       '/v1/blocks/x',
-      'The request\'s path is refused: height must be a whole number, "latest" or an id of 64 digits of lower-case hex.',
+      'Invalid path: height must be a height, "latest" or a block id of 64 lowercase hex digits.',
     ],
-    ['/v1/messages/x', `The request's path is refused: id must be ${hash}.`],
-    ['/v1/trie/x/proof', `The request's path is refused: key must be ${hash}.`],
+    ['/v1/messages/x', `Invalid path: id must be ${hash}.`],
+    ['/v1/trie/x/proof', `Invalid path: key must be ${hash}.`],
   ] as const) {
     const reply = await get(url)
     assert.deepEqual([reply.statusCode, reply.json().detail], [400, told])
   }
   assert.equal(
     (await post('/v1/messages?wait=now', { data: 'AA==' })).json().detail,
-    "The request's query is refused: wait must be one of: final.",
+    'Invalid query: wait must be one of: final.',
   )
 })
 

@@ -308,7 +308,7 @@ test('refuses what is not valid with 400 and why, and keys and signatures that a
   const { node, post } = callsTo(t)
   node.outcome = { kind: 'rejected', reason: 'the signature does not verify' }
   const reply = await post('/commit', signed)
-  assert.deepEqual([reply.statusCode, reply.body], [400, 'It was rejected: the signature does not verify.'])
+  assert.deepEqual([reply.statusCode, reply.body], [400, 'Rejected: the signature does not verify.'])
   node.signed.length = 0
   const wrong = [
     { ...signed, signature: [] },

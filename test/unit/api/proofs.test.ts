@@ -38,7 +38,7 @@ test('every proof route answers what the verifier takes', async (t) => {
   }
   const elsewhere = await get(`/v1/messages/${id}/proof?height=2`)
   assert.equal(elsewhere.statusCode, 404)
-  assert.match(elsewhere.body, /no final message with this id in block 2/)
+  assert.match(elsewhere.body, /No final message with this id was found on this node in block 2/)
 })
 
 test('a proof that stays as it is may be kept for good, and is not sent again to those who have it', async (t) => {
@@ -161,7 +161,7 @@ test('a trie that is no longer kept is 404, and says so', async (t) => {
   assert.equal((await get(`${url}2`)).statusCode, 200)
   const reply = await get(`${url}1`)
   assert.equal(reply.statusCode, 404)
-  assert.match(reply.json().detail, /no longer kept/)
+  assert.match(reply.json().detail, /has been pruned/)
 })
 
 test('a receipt comes with the reply where it is asked for, one for the whole request', async (t) => {

@@ -32,7 +32,7 @@ test('410 with the first height that there is, for everything that is older', as
     assert.equal(reply.statusCode, 410, path)
     const { code, firstHeight, detail } = reply.json()
     assert.deepEqual([code, firstHeight], ['pruned', 4], path)
-    assert.match(detail, /This node has blocks from height 4 on/)
+    assert.match(detail, /This node only has blocks from height 4;/)
   }
   const original = await get('/get/block/3')
   assert.deepEqual(
@@ -64,8 +64,11 @@ test('of an unknown message it says since when it would know', async (t) => {
   const node = await aNode()
   const { get } = callsTo(t, {}, node)
   const path = `/v1/messages/${'ab'.repeat(32)}`
-  assert.match((await get(path)).json().detail, /no message with this id since block 4, its first/)
-  assert.match((await get(`${path}/proof`)).json().detail, /no final message with this id since block 4/)
+  assert.match((await get(path)).json().detail, /was found on this node, whose first block is 4/)
+  assert.match(
+    (await get(`${path}/proof`)).json().detail,
+    /No final message with this id was found on this node, whose first block is 4/,
+  )
   node.first = 1
-  assert.match((await get(path)).json().detail, /no message with this id\.$/)
+  assert.match((await get(path)).json().detail, /No message with this id was found on this node\.$/)
 })

@@ -21,7 +21,7 @@ for (const [name, path, type, body, status, reason] of [
     413,
     /larger than 1000 bytes/,
   ],
-  ['another type', '/v1/messages', 'text/plain', rest, 415, /needs the header/],
+  ['another type', '/v1/messages', 'text/plain', rest, 415, /requires the header/],
   ['a bad line before many others', '/v1/messages', lines, line('{bad}'), 400, /"index":0/],
   ['a line that is too long', '/v1/messages', lines, line('A'.repeat(8 << 20)), 413, /"index":0/],
   ['more lines than are taken', '/v1/messages', lines, line(''), 413, /at most 5 lines/],

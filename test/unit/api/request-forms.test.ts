@@ -37,7 +37,7 @@ test('a body may have a mark, or be UTF-16 or in the charset that it names', () 
   assert.equal(asUtf8(unread, 'no-such-charset'), unread)
   assert.equal(asUtf8(Buffer.from([0x7b, 0, 0, 0, 0x7d, 0, 0, 0])).toString(), '{}')
   assert.equal(firstLine(Buffer.from(`\ufeff${text}`)).toString(), text)
-  assert.throws(() => firstLine(marked), /lines are UTF-16; send UTF-8/)
+  assert.throws(() => firstLine(marked), /is encoded as UTF-16; send UTF-8/)
 })
 
 test('content types count in any letter case, with parameters, and by their other names', async (t) => {
@@ -64,14 +64,14 @@ test('a type that a route does not take is refused with those that it takes', as
     assert.equal(reply.statusCode, 415)
     return reply.headers['content-type']?.includes('json') ? reply.json().detail : reply.body
   }
-  const json = 'The request needs the header "Content-Type: application/json"'
+  const json = 'The request requires the header "Content-Type: application/json"'
   const lines = ' or "Content-Type: application/x-ndjson"'
-  assert.equal(await detailOf('/v1/messages', 'text/plain'), `${json}${lines}, not "text/plain".`)
+  assert.equal(await detailOf('/v1/messages', 'text/plain'), `${json}${lines}, got "text/plain".`)
   assert.equal(
     await detailOf('/v1/messages/states', 'application/x-ndjson'),
-    `${json}, not "application/x-ndjson".`,
+    `${json}, got "application/x-ndjson".`,
   )
-  assert.equal(await detailOf('/schedule', 'text/plain'), `${json}, not "text/plain".`)
+  assert.equal(await detailOf('/schedule', 'text/plain'), `${json}, got "text/plain".`)
 })
 
 test('compressed bodies are refused by name, and an empty one is called empty', async (t) => {
@@ -89,7 +89,7 @@ test('OPTIONS tells the methods of a route; a parameter given twice is named', a
   const options = await call({ method: 'OPTIONS', url: '//v1/status/' })
   assert.deepEqual([options.statusCode, options.headers.allow], [204, 'GET,HEAD'])
   const twice = await get('/v1/blocks?limit=1&limit=2')
-  assert.match(twice.json().detail, /limit must be given once/)
+  assert.match(twice.json().detail, /limit must be given only once/)
 })
 
 test('"not modified" varies as the reply does for which it stands, also for pages of other origins', async (t) => {

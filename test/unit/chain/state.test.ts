@@ -116,7 +116,7 @@ describe('advance', () => {
     assert.throws(() => advance(state, step(elsewhere)), /does not follow/)
     assert.throws(
       () => advance(state, step(aBlock({ height: 1, previousBlockId, stateRoot: other }))),
-      /another trie/,
+      /different trie/,
     )
 
     const block = aBlock({ height: 1, previousBlockId })
@@ -189,7 +189,7 @@ describe('restoreState', () => {
     assert.equal(restoreState({ ...parts, recent: blocks }).height, 3)
     assert.throws(() => restoreState({ ...parts, recent: blocks.slice(1) }), /too few/)
     const { trie } = genesisState(genesis, sha256)
-    assert.throws(() => restoreState({ ...parts, trie, recent: blocks }), /another trie/)
+    assert.throws(() => restoreState({ ...parts, trie, recent: blocks }), /different trie/)
   })
 })
 

@@ -86,7 +86,7 @@ test('the help of start has the default of every option, and devnet has those th
   assert.doesNotMatch(out, /--http /)
   await assertWrongUsage(
     ['devnet', '--output', join(scratch, 'refused'), '--cors-origins', 'a.example'],
-    /^diseq: --cors-origins: an origin such as/,
+    /^diseq: --cors-origins: expected an origin such as/,
   )
 })
 
@@ -117,38 +117,43 @@ test('the version is that of the package', async () => {
 test('wrong calls exit 2 with one line that says what to do', async () => {
   await assertWrongUsage(['statsu'], /^diseq: unknown command 'statsu' \(Did you mean status\?\)/)
   await assertWrongUsage(['status', '--nod', 'x'], /unknown option '--nod' \(Did you mean --node\?\)/)
-  await assertWrongUsage(['status', '--node', 'localhost:1'], /An address such as http/)
+  await assertWrongUsage(['status', '--node', 'localhost:1'], /Expected a URL such as http/)
   await assertWrongUsage(
     ['block', 'first'],
-    /is invalid for argument 'height'\. An integer from 0 to \d+ is needed; --help shows what there is$/,
+    /is invalid for argument 'height'\. Expected an integer from 0 to \d+; see --help$/,
   )
   await assertWrongUsage(['block'], /missing required argument 'height'/)
   await assertWrongUsage(['keys'], /required option '--home <dir>' not specified/)
-  await assertWrongUsage(['keys', '--home', scratch, '--power', '0'], /An integer from 1 to 4294967295/)
+  await assertWrongUsage(
+    ['keys', '--home', scratch, '--power', '0'],
+    /Expected an integer from 1 to 4294967295/,
+  )
   await assertWrongUsage(
     ['testnet', '--output', scratch, '--fault-model', 'partial'],
     /Allowed choices are byzantine, crash, synchronous/,
   )
   await assertWrongUsage(
     ['testnet', '--output', join(scratch, 'fast'), '--fault-model', 'synchronous', '--delta-ms', '249'],
-    /An integer from 250 to 60000 is needed/,
+    /Expected an integer from 250 to 60000/,
   )
   await assertWrongUsage(
     ['testnet', '--output', join(scratch, 'crash'), '--fault-model', 'crash', '--delta-ms', '500'],
-    /--delta-ms: only the synchronous fault model has a delay, not crash/,
+    /--delta-ms: applies only to the synchronous fault model, not crash/,
   )
-  await assertWrongUsage(['start', '--home', join(scratch, 'none')], /not the home of a node; make one with/)
-  await assertWrongUsage(['check', '--home', join(scratch, 'none')], /not the home of a node/)
-  await assertWrongUsage(['send', 'a', '-'], /"-" \(standard input\) stands alone/)
-  await assertWrongUsage(['send', '--hex', 'abc'], /message 1: pairs of hex digits/)
-  await assertWrongUsage(['send', '--hex', '-'], /standard input, line 2: pairs of hex/, { input: '\nxy\n' })
-  await assertWrongUsage(['send', '-'], /standard input holds no message/, { input: '\n\n' })
-  await assertWrongUsage(['send'], /^diseq: nothing to send: give a message/)
-  await assertWrongUsage(['send', '--hex', '--file', 'x'], /--file sends bytes as they are/)
-  await assertWrongUsage(['send', '--file', 'x', '-'], /stands alone/)
+  await assertWrongUsage(['start', '--home', join(scratch, 'none')], /not a node's home; create one with/)
+  await assertWrongUsage(['check', '--home', join(scratch, 'none')], /not a node's home/)
+  await assertWrongUsage(['send', 'a', '-'], /"-" \(standard input\) cannot be combined with/)
+  await assertWrongUsage(['send', '--hex', 'abc'], /message 1: --hex expects pairs of hex digits/)
+  await assertWrongUsage(['send', '--hex', '-'], /standard input, line 2: --hex expects pairs of hex/, {
+    input: '\nxy\n',
+  })
+  await assertWrongUsage(['send', '-'], /no messages on standard input/, { input: '\n\n' })
+  await assertWrongUsage(['send'], /^diseq: nothing to send: pass a message/)
+  await assertWrongUsage(['send', '--hex', '--file', 'x'], /--file sends raw bytes/)
+  await assertWrongUsage(['send', '--file', 'x', '-'], /cannot be combined with/)
   await assertWrongUsage(
     ['send', '--namespace', 'x'.repeat(65), 'a'],
-    /--namespace: 1 to 64 bytes are needed, not 65/,
+    /--namespace: expected 1 to 64 bytes, got 65/,
   )
 })
 
@@ -171,7 +176,7 @@ test('a damaged database is named with what to do, in one line', async () => {
   assert.equal(code, 1)
   assert.match(
     err,
-    /^diseq: .*is damaged: .*; move the folder "database" away, and nothing else of the home,/,
+    /^diseq: .*is damaged: .*; move the "database" directory \(and nothing else\) out of the home,/,
   )
   assert.equal(err.split('\n').length, 1)
 })
@@ -187,7 +192,7 @@ test('a home whose validator has a signer shows the key of the node alone', asyn
   rmSync(join(home, 'keys', 'voting.seed'))
   const { code, out, err } = await run(['keys', '--home', home])
   assert.equal(code, 0, err)
-  assert.match(err, /votes through a signer/)
+  assert.match(err, /uses a remote signer/)
   assert.deepEqual(JSON.parse(out), { peerId: record.peerId, nodeKey: record.nodeKey })
 })
 
@@ -196,7 +201,7 @@ test('operators make a network out of their records', async () => {
     ['a', 'b'].map(async (name) => {
       const { code, out, err } = await run(['keys', '--home', join(scratch, name), '--name', name])
       assert.equal(code, 0)
-      assert.match(err, /keep a copy/)
+      assert.match(err, /Back them up/)
       const file = join(scratch, `${name}.json`)
       writeFileSync(file, out)
       return file
@@ -226,15 +231,15 @@ test('operators make a network out of their records', async () => {
   assert.ok(genesis.err.includes(genesisHash))
   assert.match(readFileSync(join(scratch, 'b', 'config.yaml'), 'utf8'), /^http: 127\.0\.0\.1:8099$/m)
   const follower = await run(['init', '--home', join(scratch, 'c'), '--genesis', genesisFile])
-  assert.match(follower.out, /follows the chain without voting/)
+  assert.match(follower.out, /as a follower/)
   await run(['keys', '--home', join(scratch, 'restored')])
   const restored = await run(['init', '--home', join(scratch, 'restored'), '--genesis', genesisFile])
   assert.match(restored.out, /not a genesis validator; it votes if/)
-  assert.doesNotMatch(restored.out + restored.err, /without voting|not vote/)
-  assert.ok(follower.out.includes(`The genesis hash is ${genesisHash}`))
+  assert.doesNotMatch(restored.out + restored.err, /follower|not vote/)
+  assert.ok(follower.out.includes(`Genesis hash: ${genesisHash}`))
   await assertWrongUsage(
     ['init', '--home', join(scratch, 'c'), '--genesis', genesisFile],
-    /the home of a node already/,
+    /already a node's home/,
   )
 })
 
@@ -244,7 +249,7 @@ test('init takes a checkpoint of its own chain only, as mail delivers it', async
   writeFileSync(record, out)
   const genesisFile = join(scratch, 'trusting-genesis.json')
   const printed = await run(['genesis', '--chain', 'trusted', '--validator', record])
-  assert.match(printed.err, /with 1 validator;/)
+  assert.match(printed.err, /with 1 validator\./)
   writeFileSync(genesisFile, printed.out)
   const genesis = readGenesisFile(genesisFile)
   const set = Buffer.from(setOfGenesis(genesis).bytes).toString('base64')
@@ -269,9 +274,9 @@ test('init takes a checkpoint of its own chain only, as mail delivers it', async
     /this checkpoint belongs to another chain/,
   )
   await assertWrongUsage(init(fileOf({ height: 0 })), /the id of block 0 must be the genesis hash/)
-  await assertWrongUsage(init(genesisFile), /this is a genesis, and a checkpoint is needed/)
+  await assertWrongUsage(init(genesisFile), /this is a genesis file; expected a checkpoint/)
   const made = await run(init(fileOf({})))
-  assert.match(made.out, /takes no other block at height 7 than abab/)
+  assert.match(made.out, /accept only block abab.* at height 7/)
   assert.equal(JSON.parse(readFileSync(join(scratch, 'trusting', 'checkpoint.json'), 'utf8')).height, 7)
 })
 
@@ -283,7 +288,7 @@ test('a record that is there twice is refused with its file', async () => {
   assert.equal(code, 1)
   assert.match(err, /twice\.json: has the same votingKey as .*twice\.json/)
   const missing = await run(['genesis', '--chain', 'pair', '--validator', join(scratch, 'no.json')])
-  assert.match(missing.err, /no\.json: there is no such file/)
+  assert.match(missing.err, /no\.json: no such file/)
 })
 
 test('devnet refuses options that contradict its folder, and names both', async () => {
@@ -292,7 +297,7 @@ test('devnet refuses options that contradict its folder, and names both', async 
   assert.equal(JSON.parse(made.out).nodes.length, 2)
   await assertWrongUsage(
     ['devnet', '--output', output, '--validators', '3'],
-    /made with --validators 2, and --validators 3 was asked for/,
+    /created with --validators 2, but --validators 3 was given/,
   )
 })
 
@@ -303,7 +308,7 @@ test('an unknown key in the config of a home is named', async () => {
   writeFileSync(file, 'htpp: 127.0.0.1:1\n')
   await assertWrongUsage(
     ['start', '--home', join(output, 'node0')],
-    /config\.yaml: htpp: there is no such option \(did you mean http\?\)/,
+    /config\.yaml: htpp: unknown option \(did you mean http\?\)/,
   )
 })
 
@@ -337,7 +342,7 @@ test('a damaged signing record is given up by the command that its error names',
       /damaged in line 1: .*Run "diseq signing resume" with this home; never restore a copy$/,
     )
     const { code, out } = await run(['signing', 'resume', '--home', home])
-    assert.deepEqual([code, out.includes('signs again once others')], [0, true])
+    assert.deepEqual([code, out.includes('signing will resume once peers')], [0, true])
     assert.match(readFileSync(join(home, 'signing-record'), 'utf8'), /"gap":{"name"/)
   }
 })
@@ -351,8 +356,8 @@ test('a file in place of a folder, and a folder in place of a file, are named', 
     mkdirSync(join(home, name), { recursive: true })
     const { code, err } = await run(['init', '--home', home, '--genesis', genesis])
     assert.equal(code, 1)
-    assert.ok(err.endsWith(`${name}: this is a folder, and a file is needed`), err)
+    assert.ok(err.endsWith(`${name}: expected a file, but found a directory`), err)
   }
   const { err } = await run(['keys', '--home', join(genesis, 'home')])
-  assert.match(err, /a folder is needed, and a file is in its place$/)
+  assert.match(err, /a directory, but found a file$/)
 })

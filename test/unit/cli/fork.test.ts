@@ -49,9 +49,9 @@ test('says which blocks are final and who signed both, and changes nothing', asy
   const before = await file.load()
   const { code, out } = await run('fork', '--home', home)
   assert.equal(code, 0)
-  assert.match(out, /^two final blocks of height +2$/m)
-  assert.match(out, new RegExp(`^this node has +${ownId}, signed in view 0 by `, 'm'))
-  assert.match(out, new RegExp(`^the other one +${otherId}, signed in view 3 by `, 'm'))
+  assert.match(out, /^fork at height +2$/m)
+  assert.match(out, new RegExp(`^local block +${ownId}, signed in view 0 by `, 'm'))
+  assert.match(out, new RegExp(`^other block +${otherId}, signed in view 3 by `, 'm'))
   assert.match(out, /^signed both +\S/m)
   assert.match(out, /^follows +neither/m)
   assert.deepEqual(await file.load(), before)
@@ -60,7 +60,7 @@ test('says which blocks are final and who signed both, and changes nothing', asy
 test('goes on with its own block and keeps its database, however the id is written', async (context) => {
   const { home, ownId, file } = await aForkedHome(context)
   const { out } = await run('fork', '--home', home, '--follow', ` 0x${ownId.slice(0, 10).toUpperCase()}`)
-  assert.equal(out, `${home}: goes on with block ${ownId} of height 2.`)
+  assert.equal(out, `${home}: now following block ${ownId} at height 2.`)
   assert.equal((await file.load())[0]?.followed, ownId)
   assert.ok(existsSync(homePaths(home).database))
 })
@@ -68,7 +68,7 @@ test('goes on with its own block and keeps its database, however the id is writt
 test('puts the database aside to go on with the other block', async (context) => {
   const { home, file } = await aForkedHome(context)
   const { err } = await run('fork', '--home', home, '--follow', otherId)
-  assert.match(err, /fetches the chain again.*database-left-at-2\.$/)
+  assert.match(err, /will resync the chain.*database-left-at-2\.$/)
   assert.equal((await file.load())[0]?.followed, otherId)
   assert.deepEqual(
     readdirSync(home).filter((name) => name.startsWith('database')),
@@ -86,7 +86,10 @@ test('warns an operator whose validator went further on the side that it leaves'
   await record.signAll([aVote('finalize', 3, 0)])
   await record.close()
   const { err } = await run('fork', '--home', home, '--follow', otherId)
-  assert.match(err, /up to height 3 there, so it signs only once this side has that block/)
+  assert.match(
+    err,
+    /up to height 3 on that branch, so it will not sign until this branch reaches that height/,
+  )
 })
 
 test('refuses any other block, too few digits, and a home without a fork', async (context) => {
@@ -94,10 +97,10 @@ test('refuses any other block, too few digits, and a home without a fork', async
   for (const name of ['ab'.repeat(32), ownId.slice(0, 7), '']) {
     const { code, err } = await run('fork', '--home', home, '--follow', name)
     assert.equal(code, 2)
-    assert.match(err, /not one of the two final blocks of height 2/)
+    assert.match(err, /not one of the two final blocks at height 2/)
   }
   assert.equal((await file.load())[0]?.followed, undefined)
   rmSync(homePaths(home).forks)
-  assert.match((await run('fork', '--home', home)).out, /this node met no fork\.$/)
+  assert.match((await run('fork', '--home', home)).out, /this node has not seen a fork\.$/)
   assert.equal((await run('fork', '--home', home, '--follow', ownId)).code, 2)
 })

@@ -31,7 +31,7 @@ test('where no node runs the heap is refused, and whoever has the number in node
     writeFileSync(join(home, 'node.pid'), content)
     await assert.rejects(
       requestHeap(home, () => undefined, 200),
-      /no node runs here/,
+      /the node is not running/,
     )
   }
   assert.deepEqual([stranger.exitCode, stranger.signalCode], [null, null])

@@ -36,10 +36,10 @@ test('a message is shown wherever it is: waiting, then in its block', async () =
   const message = { data: new TextEncoder().encode('hello'), namespace: 'a', timestamp: 7 }
   const id = idOf(message)
   await node.submitMessages([message], { address: '' })
-  assert.match((await run('message', id)).out, /^state +waits for a block\ndata +\[a\] "hello"$/)
+  assert.match((await run('message', id)).out, /^state +pending\ndata +\[a\] "hello"$/)
   const proof = await run('proof', id)
   assert.equal(proof.code, 1)
-  assert.match(proof.err, /it waits for a block; a proof comes with that$/)
+  assert.match(proof.err, /still pending; a proof will be available once it is final$/)
 
   node.finalise()
   const { code, out, err } = await run('message', ` 0x${id.toUpperCase()}`)
@@ -75,7 +75,7 @@ test('a command with --home asks the node of that home, unless --node names anot
 
 test('--home finds a node that flags gave another address, and refuses a stranger at its port', async () => {
   const home = tempDir()
-  assert.match((await run('status', '--home', home)).err, /not the home of a node$/)
+  assert.match((await run('status', '--home', home)).err, /not a node's home$/)
   writeKeys(home, keysOf(1))
   writeFileSync(join(home, 'genesis.json'), '')
   mkdirSync(join(home, 'database'))
@@ -84,7 +84,7 @@ test('--home finds a node that flags gave another address, and refuses a strange
   for (const command of [['status'], ['pool'], ['checkpoint'], ['validators', 'list']]) {
     const { code, err } = await run(...command, '--home', home)
     assert.equal(code, 1)
-    assert.match(err, /127\.0\.0\.1:8080: another node than that of .* answers there/)
+    assert.match(err, /127\.0\.0\.1:8080: the node at this address does not belong to /)
   }
   writeFileSync(join(home, 'node.url'), 'http://0.0.0.0:9997\n')
   assert.equal(JSON.parse((await run('status', '--json', '--home', home)).out).peerId, status.peerId)
@@ -96,8 +96,8 @@ test('the list of validators ends with the sentence of the status while one is m
   const signing = { isSigning: false, code: 'absent', reason: 'offline for 40 s' } as const
   other.validators = () => ({ ...all, validators: all.validators.map((each) => ({ ...each, signing })) })
   const { out, err } = await run('validators', 'list', '--node', 'http://127.0.0.1:9997')
-  assert.match(out, /offline for 40 s\nPower .* may fail\.$/)
-  assert.equal(err, `Now: ${other.status().health.sentence}`)
+  assert.match(out, /offline for 40 s\nQuorum: .* faulty\.$/)
+  assert.equal(err, `Health: ${other.status().health.sentence}`)
 })
 
 test('a comment that zsh passes on is left out, unless it may be an argument', async () => {

@@ -37,12 +37,12 @@ after(() => {
 
 test('a value without its option is named with the option', async () => {
   for (const [args, sentence] of [
-    [['start', './node'], "'./node' stands without its option: write --home ./node"],
-    [['keys', 'a b'], "'a b' stands without its option: write --home 'a b'"],
-    [['init', genesis, '--home', 'x'], `write --genesis '${genesis}'`],
-    [['status', 'http://127.0.0.1:9'], 'write --node http://127.0.0.1:9'],
+    [['start', './node'], "unexpected argument './node': did you mean --home ./node?"],
+    [['keys', 'a b'], "unexpected argument 'a b': did you mean --home 'a b'?"],
+    [['init', genesis, '--home', 'x'], `did you mean --genesis '${genesis}'?`],
+    [['status', 'http://127.0.0.1:9'], 'did you mean --node http://127.0.0.1:9?'],
     [['start', '--hom', 'x'], "unknown option '--hom' (did you mean --home?)"],
-    [['send', '-hello'], `unknown option '-hello': after "--" a word may begin with "-"`],
+    [['send', '-hello'], 'unknown option \'-hello\': put "--" before arguments that start with "-"'],
   ] as const) {
     const { code, err } = await run(...args)
     assert.ok(err.includes(sentence), err)
@@ -55,7 +55,7 @@ test('a folder that is no home names the home that is meant', async () => {
   for (const path of [network, genesis]) {
     for (const command of ['start', 'check', 'inspect']) {
       const { code, err } = await run(command, '--home', path)
-      assert.ok(err.endsWith(`not the home of a node; do you mean --home ${home}?`), err)
+      assert.ok(err.endsWith(`not a node's home; did you mean --home ${home}?`), err)
       assert.equal(code, 2)
     }
   }
@@ -67,12 +67,12 @@ test('a genesis that was put into the folder first belongs to the home that is m
   const there = join(home, 'genesis.json')
   copyFileSync(genesis, there)
   const early = await run('start', '--home', home)
-  assert.match(early.err, /not the home of a node; make one with "diseq init /)
+  assert.match(early.err, /not a node's home; create one with "diseq init /)
   const made = await run('init', '--home', home, '--genesis', there)
   assert.equal(made.code, 0, made.err)
   assert.ok(existsSync(join(home, 'keys')))
   const again = await run('init', '--home', home, '--genesis', there)
-  assert.match(again.err, /this is the home of a node already/)
+  assert.match(again.err, /this directory is already a node's home/)
 })
 
 test('a home that this user may not read is not taken for a missing one', async (t) => {
@@ -83,7 +83,7 @@ test('a home that this user may not read is not taken for a missing one', async 
   for (const command of commands)
     assert.match(
       (await run(...command, '--home', `${home}-missing`)).err,
-      /not the home of a node|no genesis/,
+      /not a node's home|genesis file not found/,
     )
   chmodSync(home, 0o000)
   // Root may read everything.
@@ -107,7 +107,7 @@ test('a link to a missing file is an error, not the absence of the file', async 
   rmSync(config)
   symlinkSync('/nowhere/config.yaml', config)
   const { code, err } = await run('start', '--home', home)
-  assert.match(err, /config\.yaml: there is no such file/)
+  assert.match(err, /config\.yaml: no such file/)
   assert.equal(code, 1)
 })
 
@@ -119,7 +119,7 @@ test('a check names the damaged database where it is, also behind a link', async
   symlinkSync(data, join(home, 'database'))
   const { code, out } = await run('check', '--home', home)
   assert.equal(code, 1)
-  assert.ok(out.includes(`rename the folder ${data} to ${data}.damaged and start the node`), out)
+  assert.ok(out.includes(`rename the directory ${data} to ${data}.damaged and start the node`), out)
 })
 
 test('keys that are to be encrypted are not made without a passphrase', async (t) => {
@@ -130,18 +130,15 @@ test('keys that are to be encrypted are not made without a passphrase', async (t
   const home = join(scratch, 'encrypted')
   const { code, err } = await run('keys', '--encrypt', '--home', home)
   assert.deepEqual([code, existsSync(home)], [2, false])
-  assert.match(err, /there is no passphrase/)
+  assert.match(err, /a passphrase is required/)
 })
 
 test('an option that does nothing is named, and the command runs', async () => {
   const id = 'ab'.repeat(32)
   for (const [args, sentence] of [
-    [['send', 'x', '--wait-timeout', '5'], '--wait-timeout does nothing without --wait.'],
-    [['proof', id, '--blocks', '2'], '--blocks does nothing without --namespace or --headers.'],
-    [
-      ['proof', '--namespace', 'x', '--height', '1', '--trie'],
-      '--trie does nothing without the id of a message.',
-    ],
+    [['send', 'x', '--wait-timeout', '5'], '--wait-timeout has no effect without --wait.'],
+    [['proof', id, '--blocks', '2'], '--blocks has no effect without --namespace or --headers.'],
+    [['proof', '--namespace', 'x', '--height', '1', '--trie'], '--trie has no effect without a message id.'],
   ] as const) {
     const { code, err } = await run(...args, '--node', 'http://127.0.0.1:9')
     assert.equal(code, 1)
@@ -153,9 +150,9 @@ test('an option that does nothing is named, and the command runs', async () => {
 test('control characters and direction marks of names and paths stay text in all output', async () => {
   const home = join(scratch, 'a\u009b31m\u202eb')
   const made = await run('init', '--home', home, '--genesis', genesis)
-  assert.match(made.out, /a\\u009b31m\\u202eb: a node of/)
+  assert.match(made.out, /a\\u009b31m\\u202eb as a follower of/)
   const { out, err } = await run('keys', '--home', home, '--name', 'x\u007f\u202ey')
-  assert.match(err, /a\\u009b31m\\u202eb\/keys were there already/)
+  assert.match(err, /Using the existing keys in .*a\\u009b31m\\u202eb\/keys/)
   assert.match(out, /"x\\u007f\\u202ey"/)
   assert.equal(JSON.parse(out).name, 'x\u007f\u202ey')
 })
@@ -181,5 +178,5 @@ test('a leading ~ that no shell replaced is the folder of the user', async () =>
 test('a folder in place of the file to send is named', async () => {
   mkdirSync(join(scratch, 'folder'))
   const { err } = await run('send', '--file', join(scratch, 'folder'))
-  assert.ok(err.endsWith('folder: this is a folder, and a file is needed'), err)
+  assert.ok(err.endsWith('folder: expected a file, but found a directory'), err)
 })

@@ -50,9 +50,12 @@ test('a proof is fetched, and verified offline in words', async () => {
   assert.equal(code, 0)
   assert.match(out, /^proven +the message is final: message 0 of 2 in block 1$/m)
   assert.match(out, /^data +"block 1 message 0"$/m)
-  assert.match(out, /^final by +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\): power 4 of 4, a quorum being 3$/m)
+  assert.match(
+    out,
+    /^finalized by +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\): 4 of 4 voting power \(quorum 3\)$/m,
+  )
   assert.match(out, /^time +\d{4}-\d\d-\d\d .* \(1700000001000\)$/m)
-  assert.match(out, /^trie +its data is in it after block 3$/m)
+  assert.match(out, /^trie +contains its data after block 3$/m)
 })
 
 test('the proof of a message can be asked of one block', async () => {
@@ -131,30 +134,33 @@ test('a file of a proof or a genesis is UTF-8, with or without a byte order mark
 test('headers and receipts are explained too: what, by whom, at what height and time', async () => {
   const verify = async (proof: string) => (await run(['verify', '--genesis', genesis, '-'], proof)).out
   const headers = await verify(await proofOf('--headers', '--height', '1', '--blocks', '2'))
-  assert.match(headers, /^proven +blocks 1 to 2 are final, each after the one before$/m)
+  assert.match(headers, /^proven +blocks 1 to 2 are final and form a chain$/m)
   assert.match(headers, /^block +2, [0-9a-f]{64}$/m)
-  assert.match(headers, /^final by +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\): power 4 of 4, a quorum being 3$/m)
+  assert.match(
+    headers,
+    /^finalized by +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\): 4 of 4 voting power \(quorum 3\)$/m,
+  )
   assert.match(headers, /^time +.*\(1700000002000\)$/m)
   const receipt = await verify(JSON.stringify(chain.maker.receipt([id])))
-  assert.match(receipt, /^proven +the node has taken in 1 message; that says nothing of finality$/m)
+  assert.match(receipt, /^proven +the node accepted 1 message; this does not prove finality$/m)
   assert.match(receipt, /^node +[0-9a-f]{64} \(of v0 \(1\)\)$/m)
-  assert.match(receipt, /^at +\d{4}-.*, by its clock, when block 3 was final for it$/m)
+  assert.match(receipt, /^at +\d{4}-.* by its clock, at final height 3$/m)
   assert.match(receipt, new RegExp(`^ {2}${id}$`, 'm'))
 })
 
 test('wrong calls say what to do', async () => {
   const none = ['proof', '--node', 'http://a']
   for (const [args, line] of [
-    [none, /one of these is needed/],
-    [[...none, 'xy'], /id: 64 hex digits/],
-    [[...none, id, '--namespace', 'a'], /one of these is needed/],
-    [[...none, '--namespace', 'a'], /--namespace: --height is needed/],
-    [[...none, '--headers'], /--headers: --height is needed/],
-    [[...none, id, '--headers', '--height', '1'], /one of these is needed/],
-    [['verify', '--genesis', join(scratch, 'none.json'), '-'], /none\.json: there is no such file/],
+    [none, /expected one of: a message id/],
+    [[...none, 'xy'], /id: expected 64 hex digits/],
+    [[...none, id, '--namespace', 'a'], /expected one of: a message id/],
+    [[...none, '--namespace', 'a'], /--namespace requires --height/],
+    [[...none, '--headers'], /--headers requires --height/],
+    [[...none, id, '--headers', '--height', '1'], /expected one of: a message id/],
+    [['verify', '--genesis', join(scratch, 'none.json'), '-'], /none\.json: no such file/],
     [['verify', '--genesis', import.meta.filename, '-'], /proofs\.test\.ts: not JSON/],
-    [['follow', '--light'], /--light: --genesis is needed/],
-    [['follow', '--genesis', genesis], /are for --light/],
+    [['follow', '--light'], /--light requires --genesis/],
+    [['follow', '--genesis', genesis], /require --light/],
   ] as const) {
     const { code, err } = await run(args)
     assert.match(err, line)

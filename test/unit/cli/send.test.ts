@@ -29,7 +29,7 @@ test('says which messages were sent before, and sends equal ones on purpose', as
     [twice.code, twice.out.map((line) => JSON.parse(line).isDuplicate)],
     [0, [undefined, true]],
   )
-  assert.match(twice.err, /^diseq: sent before, and counted once: message 2 /)
+  assert.match(twice.err, /^diseq: duplicate, sequenced only once: message 2 /)
   assert.match((await run(node, t, 'add 7', 'add 5')).err, /: message 2 /)
   const unique = await run(node, t, '--unique', 'add 5', 'add 5')
   assert.deepEqual([new Set(unique.out).size, unique.err], [2, ''])
@@ -40,7 +40,7 @@ test('says which messages were sent before, and sends equal ones on purpose', as
 
 test('--fanout needs as many nodes', async (t) => {
   const { code, err } = await run(new FakeNode(), t, '--fanout', '2', 'a')
-  assert.deepEqual([code, err], [2, 'diseq: --fanout 2: give at least 2 different addresses with --node'])
+  assert.deepEqual([code, err], [2, 'diseq: --fanout 2: pass at least 2 distinct addresses with --node'])
 })
 
 test('a wait has an end, which leaves the ids and says how to go on', async (t) => {

@@ -125,7 +125,7 @@ test('follow --senders prints and counts only messages of listed senders', async
   }
   assert.match(
     (await run('follow', '--light', '--genesis', genesis, '--senders', list)).err,
-    /--namespace is needed/,
+    /requires --namespace/,
   )
 })
 
@@ -134,14 +134,14 @@ test('send --sign makes equal data distinct, unless timestamp and expiry are giv
   assert.deepEqual([original.expiresAt, node.waiting.at(-1)?.expiresAt], [4_096, 4_097])
   const repeat = () => send(annaKey, '--timestamp', '1', '--expires-at', '8193', 'x')
   assert.equal((await repeat()).code, 0)
-  assert.match((await repeat()).err, /sent before/)
+  assert.match((await repeat()).err, /duplicate/)
 })
 
 test('send --sign sends nothing that would count late, twice or on another chain', async () => {
   const before = node.submissions.length
   const other = fileOf('other.json', chain.genesisText.replace(/"chainId": *"/, '$&x'))
   for (const [args, sentence] of [
-    [[], /--genesis is needed/],
+    [[], /requires --genesis/],
     [['--genesis', genesis, '--expires-at', '8194'], /the latest is now 8193$/],
     [['--genesis', genesis, '--timestamp', '1'], /add --expires-at/],
     [['--genesis', other], /genesis/],
@@ -170,13 +170,13 @@ test('a key file is read however it was saved, and any other file is refused wit
     ['\n', /is empty/],
     [`${anna}\n`, /looks like a public key/],
     [pem + readFileSync(benKey, 'utf8'), /several keys/],
-    [pem.replace(/.\n-----END/, '\n-----END'), /damaged/],
+    [pem.replace(/.\n-----END/, '\n-----END'), /corrupted/],
     [privateKey.export({ type: 'pkcs8', format: 'pem' }), /another type/],
     [
       privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'p' }),
       /is encrypted/,
     ],
-    [chain.genesisText, /holds no key/],
+    [chain.genesisText, /contains no key/],
   ] as const)
     assert.throws(() => readSenderKey(fileOf('wrong.key', content)), cause)
 })
@@ -197,11 +197,11 @@ test('a list of senders is read however it was written, or refused with its line
   )
   for (const [content, cause] of [
     ['# nobody\n', /lists no sender/],
-    [`${anna} Anna\n${ben.slice(1)} Ben`, /line 2: no public key of 64 hex digits/],
+    [`${anna} Anna\n${ben.slice(1)} Ben`, /line 2: expected a public key of 64 hex digits/],
     [`${anna} ${ben}`, /line 1: several keys/],
     [`${anna} Anna\n${anna} Ben`, /line 2: this key is already listed, as Anna/],
     ['0'.repeat(64), /line 1: not an Ed25519 public key/],
-    [readFileSync(annaKey), /holds a secret key/],
+    [readFileSync(annaKey), /contains a secret key/],
   ] as const)
     assert.throws(() => readSenders(fileOf('wrong.txt', content)), cause)
 })

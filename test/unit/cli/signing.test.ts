@@ -40,7 +40,7 @@ test('an exported home refuses to start, and names the command that takes the ex
   assert.match(refused.err, new RegExp(`^diseq: .*was exported.*"diseq signing resume --home ${home}"$`))
 
   const resumed = await run('signing', 'resume', '--home', home)
-  assert.equal(resumed.out, `${home}: signs again.`)
+  assert.equal(resumed.out, `${home}: signing resumed.`)
 })
 
 test('an exported home whose record has signed elsewhere asks the others before it signs again', async (context) => {
@@ -48,7 +48,10 @@ test('an exported home whose record has signed elsewhere asks the others before 
   await run('signing', 'export', '--home', home)
   const { err } = await run('start', '--home', home, '--log-level', 'silent')
   const command = /is permanently lost, run "diseq (.*?)"/.exec(err)?.[1] ?? ''
-  assert.match((await run(...command.split(' '))).out, /signs again once others have told/)
+  assert.match(
+    (await run(...command.split(' '))).out,
+    /signing will resume once peers have reported its previous signatures/,
+  )
   assert.equal(await withSigningRecord(home, async ({ record }) => record.halted), undefined)
   assert.notEqual(await gapOf(home), undefined)
 })
@@ -107,7 +110,7 @@ test('an exported record can be imported where it came from, and exported again'
   const file = join(home, 'record.json')
   writeFileSync(file, out)
   const imported = await run('signing', 'import', file, '--home', home, '--from', '7')
-  assert.equal(imported.out, `${home}: signs again.`)
+  assert.equal(imported.out, `${home}: signing resumed.`)
   assert.equal(await gapOf(home), undefined)
 })
 
@@ -122,6 +125,6 @@ test('a record that is older than the database has a gap, whatever command its o
   for (const command of ['resume', 'start-over']) {
     const { code, out } = await run('signing', command, '--home', home)
     assert.equal(code, 0)
-    assert.match(out, /signs again once others/)
+    assert.match(out, /signing will resume once peers/)
   }
 })

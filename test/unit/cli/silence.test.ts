@@ -32,12 +32,12 @@ async function firstNote(
 }
 
 test('a silent command says what it waits for: a node, messages, its input or its own work', async () => {
-  assert.equal(await firstNote('block', 'http://b'), 'Waits for http://b: it has not answered yet.')
-  assert.match(await firstNote('follow', 'http://a'), /^Waits for messages from http:\/\/a: \w/)
+  assert.equal(await firstNote('block', 'http://b'), 'Waiting for http://b: it has not responded yet.')
+  assert.match(await firstNote('follow', 'http://a'), /^Waiting for messages from http:\/\/a: \w/)
   const read = (terminal: Terminal) => terminal.input()[Symbol.asyncIterator]().next()
-  assert.match(await firstNote('send', 'http://a', read), /^Waits for standard input/)
+  assert.match(await firstNote('send', 'http://a', read), /^Waiting for standard input/)
   const check = (terminal: Terminal) => terminal.progress('block 3 of 9')
-  assert.equal(await firstNote('check', 'http://a', check), 'Still at work: block 3 of 9')
+  assert.equal(await firstNote('check', 'http://a', check), 'Still working: block 3 of 9')
 })
 
 test('a command that has spoken gets no such note', async () => {

@@ -85,7 +85,7 @@ test('a node that does not answer is told as such', async () => {
     ended = tellUnready(['a'], { note: resolve }, { everyMs: 1, statusOf })
   })
   ended()
-  assert.equal(note, 'a: does not answer')
+  assert.equal(note, 'a: not responding')
 })
 
 let ended = (): void => undefined

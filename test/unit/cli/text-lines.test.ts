@@ -61,7 +61,7 @@ test('an argument whose bytes are not UTF-8 is refused, and one with a real U+FF
   const commandLine = (...words: Buffer[]) => Buffer.concat(words.flatMap((word) => [word, Buffer.of(0)]))
   const start = [Buffer.from('node'), Buffer.from('main.js'), Buffer.from('send'), Buffer.alloc(0)]
   const bad = commandLine(...start, Buffer.from('gr\xfc\xdfe', 'latin1'))
-  assert.match(refusalOfArguments(['send', '', 'gr\ufffd\ufffde'], () => bad) ?? '', /not UTF-8/)
+  assert.match(refusalOfArguments(['send', '', 'gr\ufffd\ufffde'], () => bad) ?? '', /not valid UTF-8/)
   const good = commandLine(...start, Buffer.from('\ufffd'))
   assert.equal(
     refusalOfArguments(['send', '', '\ufffd'], () => good),

@@ -76,7 +76,7 @@ describe('a request', () => {
     assert.equal(code, 0, err)
     assert.match(err, /^leaves +person 0 \(validator 0\), power 1 to 0, voting key [0-9a-f]{64}, node /m)
     assert.match(err, /^joins +person 4 \(validator 4\), power 1, /m)
-    assert.match(err, /^after +4 validators with power 4; power 3 decides, and power 1 may fail$/m)
+    assert.match(err, /^after +4 validators, voting power 4; quorum 3, tolerates 1 faulty$/m)
     assert.match(err, /validators ready/)
     request = saved('change.json', out)
   })
@@ -103,7 +103,7 @@ describe('a request', () => {
     for (const [input, refusal] of [
       ['no\n', /not signed/],
       ['\n', /not signed/],
-      ['', /nobody answered the question; --yes/],
+      ['', /confirmation required; pass --yes/],
     ] as const) {
       const { code, out, err } = await sign(request, 1, input)
       assert.notEqual(code, 0)
@@ -121,7 +121,7 @@ describe('a request', () => {
     const smaller = saved('smaller.json', (await run(['validators', 'propose', '--remove', '3'])).out)
     const once = await sign(smaller, 1, 'yes\nno\n')
     assert.equal(once.code, 1)
-    assert.match(once.err, /Are you sure\? Less power may fail afterwards: 0 instead of 1\./)
+    assert.match(once.err, /Are you sure\? The tolerated faulty voting power drops from 1 to 0\./)
     assert.equal((await sign(smaller, 1, 'yes\nyes\n')).code, 0)
   })
 
@@ -130,16 +130,16 @@ describe('a request', () => {
     writeKeys(stranger, keysOf(9))
     const foreign = await run(['validators', 'sign', request, '--home', stranger], 'yes\n')
     assert.equal(foreign.code, 2)
-    assert.match(foreign.err, /does not name the voting key of this home/)
-    assert.match((await sign(request, 4)).err, /a newcomer runs "diseq validators ready"/)
+    assert.match(foreign.err, /does not include this home's voting key/)
+    assert.match((await sign(request, 4)).err, /incoming validators run "diseq validators ready"/)
   })
 
   test('is not submitted before enough have signed and every newcomer is ready', async () => {
     const few = await run(['validators', 'submit', request, ...approvals.slice(1), '--home', homes[4] ?? ''])
     assert.equal(few.code, 1)
-    assert.match(few.err, /power 2 have signed, and 3 is needed; ask person 0, person 1$/)
+    assert.match(few.err, /only 2 of the required 3 voting power has signed; ask person 0, person 1$/)
     const unready = await run(['validators', 'submit', request, ...approvals])
-    assert.match(unready.err, /newcomers have to send .*: person 4$/)
+    assert.match(unready.err, /missing the output of .*: person 4$/)
   })
 
   test('gets the word of a newcomer from its own node alone', async () => {
@@ -147,7 +147,7 @@ describe('a request', () => {
     const { code, err } = await run(['validators', 'ready', request, '--home', homes[4] ?? ''])
     peerId = aValidator(4).peerId
     assert.equal(code, 1)
-    assert.match(err, /this is not the newcomer's node, .*; give its address with --node$/)
+    assert.match(err, /not the incoming validator's node \(.*\); pass its address with --node$/)
   })
 
   test('waits for the word of a newcomer that still asks what its key signed before', async (t) => {
@@ -170,10 +170,10 @@ describe('a request', () => {
     const { code, out, err } = await run(['validators', 'submit', request, ...files])
     assert.equal(behind.mock.callCount(), 3, 'it waits for the block that the newcomer names')
     assert.equal(code, 0, err)
-    assert.equal(out, 'The change is in force from height 5 on.')
+    assert.equal(out, 'The change is in effect from height 5.')
     const again = await run(['validators', 'submit', request, ...files])
     assert.equal(again.code, 1)
-    assert.match(again.err, /has taken this request already, as number 1/)
+    assert.match(again.err, /has already been applied, as change 1/)
     const list = await run(['validators', 'list', '--height', '5'])
     assert.match(list.out, /^0 {2}person 0 +has left$/m)
     assert.match(list.out, /^4 {2}person 4 +power 1/m)
@@ -199,7 +199,7 @@ test('a request for another limit is explained, and needs a node whose pool has 
   const refused = await sign(request, 1)
   node.pool = pool
   assert.equal(refused.code, 1)
-  assert.match(refused.err, /set poolMaxBytes to 14155776 or more/)
+  assert.match(refused.err, /set poolMaxBytes to at least 14155776/)
 })
 
 test('bare proofs from then on need the changes, or a checkpoint', async () => {
@@ -214,30 +214,30 @@ test('bare proofs from then on need the changes, or a checkpoint', async () => {
   const sets = saved('sets.json', (await run(['proof', '--sets'])).out)
   const whole = await verify('--sets', sets)
   assert.equal(whole.code, 0, whole.text)
-  assert.match(whole.text, /^final by +person 1 \(1\), .*person 4 \(1\): power 4 of 4/m)
+  assert.match(whole.text, /^finalized by +person 1 \(1\), .*person 4 \(1\): 4 of 4 voting power/m)
   const checkpoint = saved('checkpoint.json', (await run(['checkpoint'])).out)
   assert.equal((await verify('--sets', checkpoint)).code, 0)
   assert.match((await verify('--sets', sets, '--sets', sets)).text, /sets.json: other-validators/)
   const changes = await run(['verify', '--genesis', genesis, sets])
-  assert.match(changes.out, /^from 5 +set 1: person 1 \(1\), .* a quorum is 3$/m)
+  assert.match(changes.out, /^from 5 +set 1: person 1 \(1\), .*; quorum 3$/m)
 })
 
 test('wrong calls say what to do', async () => {
   for (const [args, line] of [
-    [['propose'], /one of --add, --remove, --power and --set is needed/],
-    [['propose', '--power', 'anna'], /A validator and its power are needed/],
-    [['propose', '--set', 'maxBlockBytes'], /A limit and a whole number are needed/],
-    [['propose', '--set', 'maxBlokBytes=3000000'], /no such limit \(did you mean maxBlockBytes\?\)/],
+    [['propose'], /one of --add, --remove, --power or --set is required/],
+    [['propose', '--power', 'anna'], /Expected a validator and its voting power/],
+    [['propose', '--set', 'maxBlockBytes'], /Expected a parameter and an integer/],
+    [['propose', '--set', 'maxBlokBytes=3000000'], /unknown parameter \(did you mean maxBlockBytes\?\)/],
     [['propose', '--set', 'maxBlockBytes=2000000'], /maxBlockBytes, which can only rise/],
     [['propose', '--set', 'maxBlockBytes=4000000'], /maxBlockBytes: an integer from 128 to 3145728/],
-    [['propose', '--set', 'maxBlockBytes=3000000', 'maxblockbytes=3000001'], /set twice/],
-    [['propose', '--set', 'maxBlockBytes=2097152'], /everything would stay as it is/],
-    [['propose', '--set', 'protocol=4'], /this release knows none after 3/],
+    [['propose', '--set', 'maxBlockBytes=3000000', 'maxblockbytes=3000001'], /set more than once/],
+    [['propose', '--set', 'maxBlockBytes=2097152'], /the request would change nothing/],
+    [['propose', '--set', 'protocol=4'], /this release supports only up to protocol 3/],
     [['propose', '--set', 'eraBlocks=8191'], /8192 to 2147483647 are possible/],
-    [['propose', '--add', record(4)], /validator already/],
-    [['propose', '--add', `${record(4)}=0`], /a power from 1/],
+    [['propose', '--add', record(4)], /already a validator/],
+    [['propose', '--add', `${record(4)}=0`], /a voting power from 1/],
     [['propose', '--add', join(scratch, 'none.json')], /no such file/],
-    [['sign', record(4), '--home', homes[1] ?? ''], /a validator's record, and a request/],
+    [['sign', record(4), '--home', homes[1] ?? ''], /a validator record; expected a change request/],
   ] as const) {
     const { code, err } = await run(['validators', ...args])
     assert.match(err, line)
@@ -251,13 +251,16 @@ test('eras need newer rules, and these need everybody, or a word about who may s
   assert.match(err, /^eraBlocks +0 to 8192\nprotocol +1 to 2$/m)
   const request = saved('eras.json', out)
   const hasty = await sign(request, 1, 'yes\nno\n')
-  assert.match(hasty.err, /Are you sure\? Eras stay for good: messages last for less than 8192 blocks/)
+  assert.match(
+    hasty.err,
+    /Are you sure\? Eras cannot be disabled: messages will expire in less than 8192 blocks/,
+  )
   const files = []
   for (const person of [1, 2, 3])
     files.push(saved(`eras${person}.json`, (await sign(request, person, 'yes\nyes\nyes\n')).out))
   const few = await run(['validators', 'submit', request, ...files])
   assert.equal(few.code, 1)
-  assert.match(few.err, /for protocol 2, and person 4 have not signed: .* --without/)
+  assert.match(few.err, /requires protocol 2, but person 4 have not signed, .* --without/)
   const taken = await run(['validators', 'submit', request, ...files, '--without', 'person 4'])
   assert.equal(taken.code, 0, taken.err)
 })

@@ -169,7 +169,7 @@ test('what is no node is told from one, and named by its address', async () => {
 })
 
 test('a redirection that loses what was posted is an error that names where to go', async () => {
-  const reply = json(405, { detail: 'This route takes POST only.' })
+  const reply = json(405, { detail: 'This route allows only POST.' })
   Object.defineProperties(reply, { redirected: { value: true }, url: { value: 'https://a/v1/messages' } })
   await assert.rejects(clientOf(() => reply).client.send([message('a')]), {
     code: 'bad-reply',

@@ -42,13 +42,13 @@ test('the file wins over the defaults, the environment over the file, flags over
 test('an unknown key of the file is named, with the one that was probably meant', () => {
   assert.throws(() => readConfigFile('viewTimeout: 5', 'a.yaml'), {
     code: 'wrong-config',
-    message: 'a.yaml: viewTimeout: there is no such option (did you mean viewTimeoutMs?)',
+    message: 'a.yaml: viewTimeout: unknown option (did you mean viewTimeoutMs?)',
   })
 })
 
 test('an unknown variable with our prefix is named, with the one that was probably meant', () => {
   assert.throws(() => loadConfig({ home, env: { DISEQ_LOGLEVEL: 'info' } }), {
-    message: 'environment variable DISEQ_LOGLEVEL: there is no such option (did you mean DISEQ_LOG_LEVEL?)',
+    message: 'environment variable DISEQ_LOGLEVEL: unknown option (did you mean DISEQ_LOG_LEVEL?)',
   })
 })
 
@@ -69,7 +69,7 @@ test('every option that takes on or off takes true or false, as a flag, as a var
     }
   }
   for (const line of ['signer: true', 'signer: on', 'blobApi: true', 'history: false', 'attest: 1'])
-    assert.throws(() => readConfigFile(line, 'a.yaml'), /is needed/, line)
+    assert.throws(() => readConfigFile(line, 'a.yaml'), /expected /, line)
 })
 
 test('variables of the command line and of others are left alone', () => {
@@ -174,20 +174,20 @@ test('variables that Kubernetes and Docker set for a service named diseq are no 
     { DISEQ_PORT: '8080' },
     { DISEQ_SERVICE_HOST: 'my host' },
   ])
-    assert.throws(() => loadConfig({ home, env: { ...wrong } }), /there is no such option/)
+    assert.throws(() => loadConfig({ home, env: { ...wrong } }), /unknown option/)
 })
 
 test('a bad value is named with its place and what is needed', () => {
   withFile('viewTimeoutMs: soon')
   assert.throws(() => loadConfig({ home, env: {} }), {
-    message: `${join(home, 'config.yaml')}: viewTimeoutMs: an integer from 10 to 86400000 is needed, in digits only, not "soon"`,
+    message: `${join(home, 'config.yaml')}: viewTimeoutMs: expected an integer from 10 to 86400000 (digits only), got "soon"`,
   })
   withFile('')
   assert.throws(() => loadConfig({ home, env: { DISEQ_HTTP: '8080' } }), {
-    message: 'environment variable DISEQ_HTTP: HOST:PORT, such as 127.0.0.1:8080, is needed, not "8080"',
+    message: 'environment variable DISEQ_HTTP: expected HOST:PORT, such as 127.0.0.1:8080, got "8080"',
   })
   assert.throws(() => loadConfig({ home, env: {}, flags: { logLevel: 'loud' } }), {
-    message: '--log-level: one of trace, debug, info, warn, error, fatal, silent is needed, not "loud"',
+    message: '--log-level: expected one of trace, debug, info, warn, error, fatal, silent, got "loud"',
   })
 })
 
@@ -197,7 +197,7 @@ test('invalid YAML and duplicate keys are refused with their line', () => {
     /^HomeError: a\.yaml, line 2: /,
   )
   assert.throws(() => readConfigFile('a: [1', 'a.yaml'), /^HomeError: a\.yaml, line 1: /)
-  assert.throws(() => readConfigFile('- http', 'a.yaml'), /lines of "option: value" are needed/)
+  assert.throws(() => readConfigFile('- http', 'a.yaml'), /expected "option: value" lines/)
 })
 
 test('integers are taken up to their bounds and no further', () => {
@@ -234,8 +234,8 @@ test('a bootstrap address without a peer id is refused', () => {
     `/dns4/a.example/tcp/2/p2p/${id}`,
   ])
   assert.deepEqual(read(''), [])
-  assert.throws(() => read('/ip4/127.0.0.1/tcp/1'), /a host, a TCP port and the peer id are needed/)
-  assert.throws(() => read('127.0.0.1:9080'), /a host, a TCP port and the peer id are needed/)
+  assert.throws(() => read('/ip4/127.0.0.1/tcp/1'), /a host, TCP port and peer id/)
+  assert.throws(() => read('127.0.0.1:9080'), /a host, TCP port and peer id/)
 })
 
 test('addresses that a node cannot listen on or dial are refused by name', () => {
@@ -246,10 +246,10 @@ test('addresses that a node cannot listen on or dial are refused by name', () =>
     '/ip4/10.0.0.1/udp/1/webrtc-direct',
   ]
   for (const address of others) {
-    assert.throws(() => read('p2p', address), /p2p.*a host and a TCP port such as .* are needed, not "/)
-    assert.throws(() => read('announce', address), /announce.*that others can reach.*, not "/)
+    assert.throws(() => read('p2p', address), /p2p.*expected a host and TCP port, such as .*, got "/)
+    assert.throws(() => read('announce', address), /announce.*that peers can reach.*, got "/)
   }
-  assert.throws(() => read('announce', '/ip4/0.0.0.0/tcp/9080'), /that others can reach/)
+  assert.throws(() => read('announce', '/ip4/0.0.0.0/tcp/9080'), /that peers can reach/)
   assert.deepEqual(read('p2p', '/ip4/0.0.0.0/tcp/0, /ip6/::/tcp/9080').p2p, [
     '/ip4/0.0.0.0/tcp/0',
     '/ip6/::/tcp/9080',
@@ -268,7 +268,7 @@ test('origins and proxies are checked', () => {
     '::1/128',
   ])
   for (const text of ['10.0.0.0/33', '10.0.0.0/8/8', 'proxy']) {
-    assert.throws(() => read({ DISEQ_TRUSTED_PROXIES: text }), /an IP address or a range/)
+    assert.throws(() => read({ DISEQ_TRUSTED_PROXIES: text }), /an IP address or a CIDR range/)
   }
 })
 

@@ -86,10 +86,10 @@ test('a record that was changed, or names a key of somebody else, is refused', (
       code: 'wrong-record',
       message,
     })
-  refused({ power: 2 }, /^a\.json: proofs\.votingKey does not fit/)
-  refused({ name: 'c' }, /proofs\.votingKey does not fit/)
-  refused({ votingKey: other.votingKey }, /proofs\.votingKey does not fit/)
-  refused({ nodeKey: other.nodeKey }, /peerId: not the peer id/)
+  refused({ power: 2 }, /^a\.json: proofs\.votingKey is invalid/)
+  refused({ name: 'c' }, /proofs\.votingKey is invalid/)
+  refused({ votingKey: other.votingKey }, /proofs\.votingKey is invalid/)
+  refused({ nodeKey: other.nodeKey }, /peerId: does not match nodeKey/)
   refused({ nodeKey: other.nodeKey, peerId: other.peerId }, /proofs\./)
   refused({ vrfKey: other.vrfKey }, /proofs\./)
   refused({ votingKey: '00'.repeat(32) }, /votingKey: not a valid key/)
@@ -102,7 +102,7 @@ test('each of the three proofs is needed', () => {
   const other = validatorRecordOf(randomKeys(), { name: 'a', power: 1 }).proofs
   for (const key of ['votingKey', 'nodeKey', 'vrfKey'] as const) {
     const text = changed(keys, { proofs: { ...proofs, [key]: other[key] } })
-    assert.throws(() => checkValidatorRecord(text, 'a'), new RegExp(`proofs\\.${key} does not fit`))
+    assert.throws(() => checkValidatorRecord(text, 'a'), new RegExp(`proofs\\.${key} is invalid`))
   }
 })
 
@@ -110,14 +110,14 @@ test('a record of another form is refused by the name of the field', () => {
   const keys = randomKeys()
   const refused = (text: string, message: RegExp) =>
     assert.throws(() => checkValidatorRecord(text, 'a.json'), { message })
-  refused('{', /^a\.json: not JSON/)
-  refused('[]', /an object is needed/)
+  refused('{', /^a\.json: invalid JSON/)
+  refused('[]', /expected an object/)
   refused(changed(keys, { extra: 1 }), /unknown field extra/)
   refused(changed(keys, { proofs: {} }), /proofs: votingKey is missing/)
-  refused(changed(keys, { power: 0 }), /power: an integer from 1/)
-  refused(changed(keys, { power: 4_294_967_296 }), /power: an integer from 1/)
-  refused(changed(keys, { name: 'x'.repeat(65) }), /name: a text of at most 64 bytes/)
-  refused(changed(keys, { votingKey: 'AX'.repeat(32) }), /votingKey: 64 hex digits/)
+  refused(changed(keys, { power: 0 }), /power: expected an integer from 1/)
+  refused(changed(keys, { power: 4_294_967_296 }), /power: expected an integer from 1/)
+  refused(changed(keys, { name: 'x'.repeat(65) }), /name: expected a string of at most 64 bytes/)
+  refused(changed(keys, { votingKey: 'AX'.repeat(32) }), /votingKey: expected 64 hex digits/)
 })
 
 test('the last power and name that fit are taken', () => {
@@ -152,7 +152,7 @@ test('a validator that is there twice, or shares one key with another, is refuse
   const twice = [recordFile(keys, 'a'), recordFile(keys, 'b')]
   assert.throws(() => makeGenesis({ chainId: 'test', records: twice, time }), {
     code: 'wrong-record',
-    message: 'b.json: has the same votingKey as a.json; each validator needs its own',
+    message: 'b.json: has the same votingKey as a.json; each validator must have its own',
   })
   const sameNode = [recordFile(keys, 'a'), recordFile({ ...randomKeys(), nodeSeed: keys.nodeSeed }, 'b')]
   assert.throws(() => makeGenesis({ chainId: 'test', records: sameNode, time }), /same nodeKey as a\.json/)
@@ -175,7 +175,7 @@ test('only the synchronous model has a delay, of a second unless another is give
   assert.equal('deltaMs' in makeGenesis({ ...options, faultModel: 'crash' }), false)
   assert.throws(() => makeGenesis({ ...options, faultModel: 'crash', deltaMs: 1_000 }), {
     code: 'wrong-genesis',
-    message: /only the synchronous fault model has a delay, not crash/,
+    message: /applies only to the synchronous fault model, not crash/,
   })
   const synchronous = (deltaMs?: number) =>
     makeGenesis({ ...options, faultModel: 'synchronous', ...(deltaMs && { deltaMs }) })
@@ -208,6 +208,6 @@ test('a home whose keys are only some of a validator is refused', () => {
   const wrong = { ...randomKeys(), votingSeed: keys.votingSeed }
   assert.throws(() => validatorIndexOf(genesis, wrong), {
     code: 'wrong-keys',
-    message: /another vrfKey for validator 0/,
+    message: /the vrfKey of validator 0 in the genesis file does not match/,
   })
 })

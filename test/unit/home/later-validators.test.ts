@@ -30,7 +30,7 @@ test('a home whose keys genesis does not have signs, and may have a signer, once
   )
   await assert.rejects(
     withSigningRecord(home, async () => {}),
-    /no validator of "test"/,
+    /not a validator of "test"/,
   )
 
   const file = new NodeRecordFile(homePaths(home).signingRecord)
@@ -58,8 +58,8 @@ test('a lost home whose keys genesis does not have starts over, or takes an expo
     assert.equal(code, 0, err)
     return out
   }
-  assert.match(await signing('start-over', '--home', lost), /signs again once others/)
+  assert.match(await signing('start-over', '--home', lost), /signing will resume once peers/)
   const record = join(scratch, 'record.json')
   writeFileSync(record, await signing('export', '--home', lost))
-  assert.match(await signing('import', record, '--home', moved), /signs again once others/)
+  assert.match(await signing('import', record, '--home', moved), /signing will resume once peers/)
 })

@@ -50,7 +50,7 @@ test('a home with encrypted keys asks for the passphrase; its node key needs non
   process.env.DISEQ_PASSPHRASE = 'two'
   assert.throws(() => readKeys(home), {
     code: 'wrong-keys',
-    message: /the passphrase does not open this key/,
+    message: /incorrect passphrase/,
   })
   assert.deepEqual(readNodeSeed(home), keys.nodeSeed)
 

@@ -50,11 +50,11 @@ test('a file of another kind is named, and the command that prints the right one
   writeFileSync(path, text)
   assert.throws(() => readSentFile(path, 'genesis'), {
     code: 'wrong-file',
-    message: `${path}: this is a validator's record, and a genesis is needed, which "diseq genesis" prints`,
+    message: `${path}: this is a validator record; expected a genesis file from "diseq genesis"`,
   })
   assert.match(
     wrongKindOf(genesisText, 'validator-record') ?? '',
-    /^this is a genesis, .* "diseq keys" prints$/,
+    /^this is a genesis file; .* "diseq keys"$/,
   )
   assert.match(wrongKindOf('{"type":"diseq/1/receipt"}', 'genesis') ?? '', /^this is a proof/)
   assert.match(
@@ -63,9 +63,9 @@ test('a file of another kind is named, and the command that prints the right one
   )
   assert.match(
     wrongKindOf(`${'0a'.repeat(32)}\n`, 'validator-record') ?? '',
-    /^this is a secret key, .* make new/,
+    /^this is a secret key; .* generate new/,
   )
-  assert.match(wrongKindOf(' \n', 'proof') ?? '', /^this file is empty/)
+  assert.match(wrongKindOf(' \n', 'proof') ?? '', /^the file is empty/)
   for (const right of [genesisText, '{', '{"validators":[]}'])
     assert.equal(wrongKindOf(right, 'genesis'), undefined)
 })

@@ -67,7 +67,7 @@ test('options that contradict the folder are refused with both values; equal one
   checkAgreement('dir', defaultTestnetOptions, {})
   assert.throws(() => checkAgreement('dir', defaultTestnetOptions, { validators: 7 }), {
     code: 'contradiction',
-    message: /^dir: made with --validators 4, and --validators 7 was asked for/,
+    message: /^dir: created with --validators 4, but --validators 7 was given/,
   })
   assert.throws(
     () => checkAgreement('dir', defaultTestnetOptions, { baseHttpPort: 9000 }),
@@ -90,7 +90,7 @@ test('a network runs on other ports without a change of its homes', () => {
 test('ports that overlap or do not exist are refused', () => {
   const make = (baseHttpPort: number, baseP2pPort: number, name: string) =>
     makeTestnet(join(scratch, name), { ...defaultTestnetOptions, baseHttpPort, baseP2pPort }, time)
-  assert.throws(() => make(8080, 8083, 'overlap'), /they must be 4 apart/)
+  assert.throws(() => make(8080, 8083, 'overlap'), /they must be at least 4 apart/)
   assert.throws(() => make(8080, 65_533, 'high'), /ports up to 65536/)
   assert.equal(make(65_532, 65_528, 'fits').nodes.length, 4)
 })
@@ -112,6 +112,6 @@ test('with a host each, all nodes use the base ports', () => {
   const tooFew = { ...defaultTestnetOptions, hosts }
   assert.throws(
     () => makeTestnet(join(scratch, 'few'), tooFew, time),
-    /4 validators need as many hosts, not 2/,
+    /expected 4 hosts, one per validator, got 2/,
   )
 })

@@ -67,7 +67,7 @@ test('keys on a disk that is not mounted yet are awaited, not made anew', () => 
   symlinkSync(disk, join(home, 'keys'))
   const notMounted = {
     code: 'not-mounted',
-    message: /this link leads to .*disk, and nothing is there; mount/,
+    message: /the symlink target .*disk does not exist; mount/,
   }
   assert.throws(() => readKeys(home), notMounted)
   mkdirSync(disk)
@@ -78,7 +78,10 @@ test('keys on a disk that is not mounted yet are awaited, not made anew', () => 
   mkdirSync(disk)
   assert.throws(() => readKeys(home), { code: 'missing', message: /diseq keys/ })
   writeFileSync(homePaths(home).signingRecord, '')
-  assert.throws(() => readKeys(home), { code: 'not-mounted', message: /are gone; if they are on a disk/ })
+  assert.throws(() => readKeys(home), {
+    code: 'not-mounted',
+    message: /are missing; mount their disk if they are on a separate one/,
+  })
   rmSync(disk, { recursive: true })
   renameSync(`${disk}.away`, disk)
   assert.deepEqual(readKeys(home), keys)
@@ -130,7 +133,7 @@ test('options for a home whose config says otherwise are refused instead of drop
   writeFileSync(homePaths(home).config, 'http: 127.0.0.1:8098\n')
   assert.throws(() => makeHome({ home, genesis, config }), {
     code: 'exists',
-    message: /another http than asked for/,
+    message: /already exists with a different http/,
   })
   assert.ok(!existsSync(homePaths(home).genesis))
   makeHome({ home, genesis, config: { http: { host: '127.0.0.1', port: 8098 } } })
@@ -150,7 +153,7 @@ test('empty key files count as none; where one of several is lost, none is made 
   writeFileSync(votingSeed, '')
   assert.throws(() => readKeys(home), {
     code: 'missing',
-    message: /voting\.seed: .*restore it from your copy/,
+    message: /voting\.seed: .*restore it from your backup/,
   })
   assert.throws(() => writeKeys(home, randomKeys()), { code: 'exists' })
 })
@@ -158,7 +161,7 @@ test('empty key files count as none; where one of several is lost, none is made 
 test('an empty genesis and an empty description of a network are named', () => {
   const path = join(scratch, 'empty.json')
   writeFileSync(path, '')
-  assert.throws(() => readGenesisFile(path), { message: /empty\.json: this file is empty/ })
+  assert.throws(() => readGenesisFile(path), { message: /empty\.json: the file is empty/ })
   writeFileSync(join(scratch, 'net', 'testnet.json'), '')
-  assert.throws(() => readTestnet(join(scratch, 'net')), { message: /testnet\.json: this file is damaged/ })
+  assert.throws(() => readTestnet(join(scratch, 'net')), { message: /testnet\.json: the file is corrupted/ })
 })

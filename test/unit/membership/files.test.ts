@@ -40,9 +40,9 @@ test('requests and signatures come back from their files, also through a mail', 
 test('another file is named, and one beside the signatures is left out', () => {
   assert.throws(() => readRequestFile(signatureToJson(ready), 'a.json'), {
     code: 'wrong-file',
-    message: /a request is needed/,
+    message: /a change request from/,
   })
-  assert.throws(() => readRequestFile('{"votingKey": "", "proofs": {}}', 'a.json'), /a validator's record/)
+  assert.throws(() => readRequestFile('{"votingKey": "", "proofs": {}}', 'a.json'), /a validator record/)
   for (const text of [requestToJson(file), '{}', 'nothing', ''])
     assert.equal(readSignatureFile(text, 'a'), undefined)
   const damaged = signatureToJson(ready).replace(/"time": \d+/, '"time": "x"')
@@ -81,9 +81,9 @@ test('of two words of a newcomer the later one counts', () => {
 
 test('a signature of another request or by another key names its file', () => {
   const other = requestFileOf(genesis.hash, requestFrom(set, { 0: 0 }))
-  assert.throws(() => collect([approve(other, 1, votingSeedOf(1))]), /0.json: it signs another request/)
-  assert.throws(() => collect([approve(file, 1, votingSeedOf(2))]), /not that of validator 1/)
-  assert.throws(() => collect([approve(file, 9, votingSeedOf(2))]), /not that of validator 9/)
+  assert.throws(() => collect([approve(other, 1, votingSeedOf(1))]), /0.json: signs a different request/)
+  assert.throws(() => collect([approve(file, 1, votingSeedOf(2))]), /not a valid signature of validator 1/)
+  assert.throws(() => collect([approve(file, 9, votingSeedOf(2))]), /not a valid signature of validator 9/)
 })
 
 test('the own place is that of the voting key', () => {
@@ -96,5 +96,5 @@ test('a request of another chain, one that is late and one that is overtaken are
   assert.equal(refusalOf(file, now), undefined)
   assert.match(refusalOf(file, { ...now, genesis: genesisOf([2, 1]) }) ?? '', /chain with genesis/)
   assert.match(refusalOf(file, { ...now, time: 10_001 }) ?? '', /until an earlier time/)
-  assert.match(refusalOf(file, { ...now, set: { ...set, number: 1 } }) ?? '', /another change came first/)
+  assert.match(refusalOf(file, { ...now, set: { ...set, number: 1 } }) ?? '', /superseded by change/)
 })

@@ -46,7 +46,11 @@ describe('a request is refused by name', () => {
       () => propose({ powers: [{ who: 'nobody', power: 0 }] }),
       /no validator has this name/,
     ],
-    ['an index beyond the roll', () => propose({ powers: [{ who: '4', power: 0 }] }), /the last one is 3/],
+    [
+      'an index beyond the roll',
+      () => propose({ powers: [{ who: '4', power: 0 }] }),
+      /the highest index is 3/,
+    ],
     [
       'a name of two',
       () => propose({ set: twins, powers: [{ who: 'anna', power: 0 }] }),
@@ -55,19 +59,19 @@ describe('a request is refused by name', () => {
     [
       'a validator twice',
       () => propose({ powers: ['0', 'person 0'].map((who) => ({ who, power: 0 })) }),
-      /named twice/,
+      /listed more than once/,
     ],
-    ['one that is there', () => propose({ added: [aValidator(1)] }), /validator already/],
+    ['one that is there', () => propose({ added: [aValidator(1)] }), /already a validator/],
     [
       'one with a key of another',
       () => propose({ added: [{ ...aValidator(9), nodeKey: aValidator(1).nodeKey }] }),
-      /one of its keys/,
+      /shares a key with/,
     ],
-    ['no change', () => propose({ powers: [{ who: '0', power: 1 }] }), /stay as it is/],
+    ['no change', () => propose({ powers: [{ who: '0', power: 1 }] }), /change nothing/],
     [
       'nobody left',
       () => propose({ powers: ['0', '1', '2', '3'].map((who) => ({ who, power: 0 })) }),
-      /nobody/,
+      /no validators would remain/,
     ],
   ]
   for (const [name, make, reason] of cases)
@@ -79,7 +83,7 @@ describe('a request is refused by name', () => {
       const keys = { votingKey: key(at), vrfKey: key(at), nodeKey: key(at) }
       return { ...aValidator(0), ...keys } as unknown as Validator
     })
-    assert.throws(() => propose({ added }), /257 validators, and at most 256/)
+    assert.throws(() => propose({ added }), /257 validators, but the maximum is 256/)
     assert.equal(propose({ added: added.slice(1) }).validators.length, 256)
   })
 })
@@ -114,7 +118,7 @@ test('the difference tells who comes and goes, and how much may fail', () => {
 test('it doubts where less may fail, and where newcomers alone could stop the chain', () => {
   const smaller = differenceOf(set, propose({ powers: [{ who: '0', power: 0 }] }), 'byzantine')
   assert.equal(smaller.doubts.length, 1)
-  assert.match(smaller.doubts[0] ?? '', /less power may fail afterwards: 0 instead of 1/)
+  assert.match(smaller.doubts[0] ?? '', /tolerated faulty voting power drops from 1 to 0/)
   const young = differenceOf(set, propose({ added: [aValidator(4), aValidator(5)] }), 'byzantine')
-  assert.match(young.doubts.join(), /newcomers have power 2, more than the 1/)
+  assert.match(young.doubts.join(), /incoming validators have voting power 2, more than the tolerated 1/)
 })

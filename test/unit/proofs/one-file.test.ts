@@ -147,7 +147,7 @@ test('diseq verify takes what diseq proof prints, and tells a wrong genesis file
     await proofOf(last.id, '--bare'),
   ]
   const alone = await verify(own, whole)
-  assert.match(alone.out, /^final by .*: power 4 of 4/m, alone.err)
+  assert.match(alone.out, /^finalized by .*: 4 of 4 voting power/m, alone.err)
   const sets = saved('sets.json', await proofOf('--sets'))
   assert.equal((await verify(own, whole, '--sets', sets)).code, 0)
   assert.match((await verify(own, bare)).err, /other-validators: .*fetch it again with "diseq proof"/)
@@ -157,7 +157,7 @@ test('diseq verify takes what diseq proof prints, and tells a wrong genesis file
     for (const proof of [early, whole, bare]) {
       const { code, err } = await verify({ ...own, ...other }, proof)
       assert.equal(code, 1)
-      assert.match(err, /genesis\.json \(chain .*\) is probably the genesis file of another network/)
+      assert.match(err, /genesis\.json \(chain .*\) probably belongs to another network/)
       assert.doesNotMatch(err, /--sets/)
     }
 })

@@ -22,7 +22,7 @@ export async function printMessage(id: string, options: AttestOptions): Promise<
 export async function printRecord(height: number, options: AttestOptions): Promise<void> {
   const { node, list } = options
   const found = await attestedBlock({ nodes: [node], height, list })
-  if (found === undefined) throw new MaybeLagging(`block ${height}: it is not final at ${node}`)
+  if (found === undefined) throw new MaybeLagging(`block ${height}: not final at ${node}`)
   await demandThreshold(`block ${height}`, found, options)
   print(found, options)
 }
@@ -31,12 +31,12 @@ export async function printRange(namespace: string, options: AttestOptions): Pro
   const { node, height: from = 1, blocks, list, terminal, json } = options
   const to = blocks === undefined ? undefined : from + blocks - 1
   const found = await attestedBatch({ nodes: [node], namespace, from, to, list })
-  if (found === undefined) throw new MaybeLagging(`block ${from}: it is not final at ${node}`)
+  if (found === undefined) throw new MaybeLagging(`block ${from}: not final at ${node}`)
   await demandThreshold(`blocks ${from} to ${found.to}`, found, options)
   print(found, options)
   if (json !== true)
     terminal.note(
-      `Messages in blocks ${from} to ${found.to}: ${found.count}. Go on with --height ${found.to + 1}.`,
+      `Messages in blocks ${from} to ${found.to}: ${found.count}. Continue with --height ${found.to + 1}.`,
     )
 }
 

@@ -28,8 +28,8 @@ export async function printCheck(list: Uint8Array, options: AttestOptions): Prom
   const { node, terminal, json } = options
   const { constructorData: _, ...found } = await checked('--check', options, list)
   if (json === true) return terminal.print(jsonOf(found))
-  const age = found.isNewest ? 'It has the newest validators.' : 'The validators have changed since.'
-  terminal.print(`A true list of this chain, of height ${found.height}. ${age}`)
+  const age = found.isNewest ? 'It has the latest validator set.' : 'The validator set has changed since.'
+  terminal.print(`Valid attester list for this chain, from height ${found.height}. ${age}`)
   terminal.print(await reserveOf(found, node))
 }
 
@@ -39,16 +39,16 @@ export async function printChanges(after: Uint8Array | number, options: AttestOp
   for (const call of calls) print(call, options)
   if (!isComplete) {
     const last = calls.at(-1)
-    const list = last === undefined ? 'this list' : `the list of height ${last.height}`
+    const list = last === undefined ? 'this list' : `the list at height ${last.height}`
     throw new Failure(
-      `--after: ${node} knows no way from ${list} to the newest one yet; a quorum of the old and of the new validators has to run with "attest: on", and a block has to follow that list`,
+      `--after: ${node} has no handover from ${list} to the latest list yet; a quorum of both the old and the new validators must run with "attest: on", and a block must follow that list`,
     )
   }
   if (calls.length === 0) terminal.note('The contract is up to date.')
 }
 
 async function checked(flag: string, { node, genesis }: AttestOptions, list?: Uint8Array): Promise<Report> {
-  if (genesis === undefined) throw new UsageError(`${flag}: --genesis is needed with it`)
+  if (genesis === undefined) throw new UsageError(`${flag} requires --genesis`)
   const found = await attesterList({ nodes: [node], trust: readTrust(genesis), list })
   if (found === undefined) throw await noList(flag, node)
   return { ...found, absent: await absentOf(found, node) }
@@ -58,11 +58,9 @@ async function checked(flag: string, { node, genesis }: AttestOptions, list?: Ui
 async function noList(flag: string, node: string): Promise<Failure> {
   const last = await lastAttested(node)
   if (last === undefined)
-    return new MaybeLagging(`${flag}: ${node} has no final block yet; send a message first`)
+    return new MaybeLagging(`${flag}: ${node} has no final blocks yet; send a message first`)
   await demandThreshold(flag, last, { node })
-  return new NotYet(
-    `${flag}: the newest validators have not signed their list yet; try again in some seconds`,
-  )
+  return new NotYet(`${flag}: the latest validators have not signed their list yet; retry in a few seconds`)
 }
 
 /** Listed validators that do not sign now: one stays in a list while it is down, has left, or has turned `attest` off.
@@ -91,10 +89,10 @@ async function reserveOf(
   node: string,
 ): Promise<string> {
   const parts = [
-    `Power ${power} is listed and ${threshold} has to sign, so ${power - threshold} may be away.`,
+    `Listed voting power: ${power}; threshold: ${threshold}; tolerates ${power - threshold} offline.`,
   ]
   if (missing.length > 0) parts.push(`Not listed: ${await namesOf(node, missing)}.`)
-  if (absent === undefined) parts.push(`${node} could not ask who signs now.`)
-  else if (absent.length > 0) parts.push(`Listed, but not signing now: ${await namesOf(node, absent)}.`)
+  if (absent === undefined) parts.push(`${node} could not check who is signing.`)
+  else if (absent.length > 0) parts.push(`Listed, but not currently signing: ${await namesOf(node, absent)}.`)
   return parts.join(' ')
 }

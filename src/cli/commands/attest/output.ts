@@ -58,14 +58,14 @@ export async function demandThreshold(
 ): Promise<void> {
   const { power, threshold, declined, silent } = call
   if (power >= threshold) return
-  const parts = [`${subject}: validators with power ${power} of the ${threshold} needed have signed`]
-  if (silent.length > 0) parts.push(`${await namesOf(node, silent)} did not answer`)
+  const parts = [`${subject}: only ${power} of the required ${threshold} voting power has signed`]
+  if (silent.length > 0) parts.push(`${await namesOf(node, silent)} did not respond`)
   if (declined.length > 0)
     parts.push(
-      `${await namesOf(node, declined)} did not attest, which takes "attest: on", the blocks and the key`,
+      `${await namesOf(node, declined)} did not attest, which requires "attest: on", the blocks and the key`,
     )
   if (list !== undefined)
-    parts.push('if the validators have changed since this list, --after prints the changes')
+    parts.push('if the validator set has changed since this list, --after prints the updates')
   throw new MaybeLagging(parts.join('; '))
 }
 

@@ -123,9 +123,9 @@ export class BenchNetwork {
     const deadlineMs = performance.now() + readyTimeoutMs
     for (const { node, child } of this.#nodes) {
       while (!(await isReady(addressOf(node)))) {
-        if (child.exitCode !== null) throw new Failure(`${node.name} of the measured network ended`)
+        if (child.exitCode !== null) throw new Failure(`${node.name} exited during the benchmark`)
         if (performance.now() > deadlineMs)
-          throw new Failure('the measured network is not ready after a minute')
+          throw new Failure('the benchmark network was not ready after a minute')
         await new Promise((resolve) => setTimeout(resolve, 100))
       }
     }
@@ -176,7 +176,7 @@ export async function freePorts(count: number): Promise<number> {
     const free = await Promise.all(Array.from({ length: count }, (_, index) => isFree(base + index)))
     if (free.every(Boolean)) return base
   }
-  throw new Failure('found no free ports in a row on this machine')
+  throw new Failure('could not find enough consecutive free ports')
 }
 
 function isFree(port: number): Promise<boolean> {

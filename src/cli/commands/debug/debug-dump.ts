@@ -62,14 +62,14 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   write('machine.json', `${JSON.stringify(await machine(home), null, 2)}\n`)
   for (const [name, path] of Object.entries({ 'config.yaml': paths.config, 'genesis.json': paths.genesis })) {
     if (existsSync(path)) write(name, readFileSync(path))
-    else missing.push(`${path}: not there`)
+    else missing.push(`${path}: not found`)
   }
   if (existsSync(paths.log)) write('node.log', endOf(paths.log))
-  else missing.push(`${paths.log}: the node writes its log elsewhere; add it by hand`)
+  else missing.push(`${paths.log}: the node logs elsewhere; add its log manually`)
   write('environment.json', `${JSON.stringify(ownVariables(env), null, 2)}\n`)
 
   const address = options.node ?? addressOfHome(home, env)
-  onProgress(`asking ${address}`)
+  onProgress(`querying ${address}`)
   const stranger = await strangerAt(address, home)
   if (stranger !== undefined) missing.push(`${address}: ${stranger}`)
   // All at once, so that a node which hangs costs one timeout.
@@ -120,7 +120,7 @@ function endOf(path: string): Uint8Array {
 function ownVariables(env: DumpOptions['env']): object {
   const shown = ['DISEQ_HOME', 'DISEQ_NODE', 'DISEQ_PASSPHRASE_FILE', ...optionKeys.map(environmentNameOf)]
   const own = Object.entries(env).filter(([name]) => name.startsWith('DISEQ_'))
-  return Object.fromEntries(own.map(([name, value]) => [name, shown.includes(name) ? value : '(left out)']))
+  return Object.fromEntries(own.map(([name, value]) => [name, shown.includes(name) ? value : '(redacted)']))
 }
 
 /** Why an address has no answers of this home's node; undefined if it has, or if a part of a node may hang. While a node is
@@ -129,18 +129,21 @@ async function strangerAt(address: string, home: string): Promise<string | undef
   const reply = await ask(`${address}/v1/status`)
   if (!('text' in reply))
     return /ECONNREFUSED/.test(reply.reason)
-      ? 'no node runs there; start it, or give its address with --node'
+      ? 'no node is running there; start it, or pass its address with --node'
       : undefined
   let own: PeerId
   try {
     own = peerIdOfHome(home)
   } catch (error) {
-    return `whose node answers there cannot be told: ${(error as Error).message}`
+    return `cannot identify the node at this address: ${(error as Error).message}`
   }
   const there = peerIdIn(reply.text)
   if (there === own) return undefined
-  const who = there === undefined ? 'no node of DISEQ answers there' : `another node answers there, ${there}`
-  return `${who}, and the node of this home is ${own}; start that one, or give its address with --node`
+  const who =
+    there === undefined
+      ? 'no DISEQ node responds at this address'
+      : `a different node responds at this address: ${there}`
+  return `${who}, but this home's node is ${own}; start it, or pass its address with --node`
 }
 
 function peerIdIn(status: string): unknown {

@@ -89,7 +89,7 @@ export class ChildNodes {
     })
     const log = createWriteStream(homePaths(node.home).log, { flags: 'a' })
     // Without room for its log the node continues, and its log ends here.
-    log.on('error', ({ message }) => this.#events.onTrouble(node, `its log can't be written: ${message}`))
+    log.on('error', ({ message }) => this.#events.onTrouble(node, `cannot write its log: ${message}`))
     if (child.stderr !== null) {
       onEachLine(child.stderr, (line) => {
         log.write(`${line}\n`)

@@ -8,7 +8,7 @@ export async function requireFreePorts(ports: readonly number[], host: string): 
   for (const port of ports) {
     if (await isFree(port, host)) continue
     throw new Failure(
-      `port ${port} of ${host} is taken, perhaps by a network that still runs; stop that, or choose others for this run with --base-http-port and --base-p2p-port (npm start takes them after a --)`,
+      `port ${port} on ${host} is in use, possibly by a network that is still running; stop it, or choose other ports for this run with --base-http-port and --base-p2p-port (with npm start, put them after --)`,
     )
   }
 }

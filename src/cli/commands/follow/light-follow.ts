@@ -98,9 +98,7 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
   } catch (error) {
     if (!(error instanceof ForkError)) throw error
     replaceFileSync(evidence, `${JSON.stringify(error.evidence)}\n`)
-    throw new Failure(
-      `${error.message}: ${evidence} ("diseq verify" explains it); nothing after it was followed`,
-    )
+    throw new Failure(`${error.message}: ${evidence} (inspect it with "diseq verify"); stopped following`)
   } finally {
     save()
   }
@@ -142,14 +140,12 @@ function beginningOf(trust: Trust, path: string | undefined): Beginning {
   if (whole.ok) return { trust: whole.trust }
   if (whole.reason === 'other-chain')
     throw new UsageError(
-      `${path}: this checkpoint is of another chain than the genesis file; delete it to begin anew`,
+      `${path}: this checkpoint and the genesis file belong to different chains; delete it to start over`,
     )
   const { height, id, time, genesisHash } = checkpointFields(text)
   const isWhole = [height, time].every((number) => Number.isSafeInteger(number) && Number(number) >= 0)
   if (!isWhole || height === undefined || time === undefined || !/^[0-9a-f]{64}$/.test(id ?? ''))
-    throw new UsageError(
-      `${path}: no checkpoint, as "diseq checkpoint" prints it; delete it to begin at genesis`,
-    )
+    throw new UsageError(`${path}: not a checkpoint from "diseq checkpoint"; delete it to start from genesis`)
   const block = { height, id: id as TrustedBlock['id'], time }
   return { trust, start: genesisHash === undefined ? block : { ...block, genesisHash } }
 }

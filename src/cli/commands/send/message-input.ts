@@ -30,13 +30,11 @@ export async function* arrivalsOf(
   terminal: Terminal,
 ): AsyncGenerator<readonly Uint8Array[]> {
   if (data.length + files.length === 0)
-    throw new UsageError('nothing to send: give a message, "-" for lines of standard input, or --file')
+    throw new UsageError('nothing to send: pass a message, "-" to read lines from standard input, or --file')
   if (isHex && files.length > 0)
-    throw new UsageError(
-      '--hex: --file sends bytes as they are; for a file of hex lines use "--hex - < FILE"',
-    )
+    throw new UsageError('--hex: --file sends raw bytes; for a file of hex lines, use "--hex - < FILE"')
   if (data.includes('-') && data.length + files.length > 1)
-    throw new UsageError('"-" (standard input) stands alone, without other messages')
+    throw new UsageError('"-" (standard input) cannot be combined with other messages')
   if (data[0] !== '-') {
     yield data.map((text, index) => dataOf(text, { isHex, place: `message ${index + 1}` }))
     for (const path of files)
@@ -51,7 +49,7 @@ export async function* arrivalsOf(
 
 function bytesOfFile(path: string): Uint8Array {
   const { size } = statSync(path)
-  if (size > lineBytesMax) throw new UsageError(`${path}: ${size} bytes are more than any message may have`)
+  if (size > lineBytesMax) throw new UsageError(`${path}: ${size} bytes exceeds the maximum message size`)
   return readFile(path)
 }
 
@@ -60,7 +58,7 @@ export function dataOf(text: string, { isHex, place }: { isHex: boolean; place: 
   if (!isHex) return new TextEncoder().encode(text)
   const digits = plainHex(text)
   if (digits.length % 2 !== 0 || !/^[0-9a-f]*$/.test(digits)) {
-    throw new UsageError(`${place}: pairs of hex digits are needed with --hex`)
+    throw new UsageError(`${place}: --hex expects pairs of hex digits`)
   }
   return new Uint8Array(Buffer.from(digits, 'hex'))
 }

@@ -18,7 +18,7 @@ export async function* signedGroups(
 ): AsyncGenerator<readonly OutgoingMessage[]> {
   // A node that could name the chain would get signatures for any other chain that knows the key.
   if (genesis === undefined)
-    throw new UsageError('--sign: --genesis is needed, because a signature is valid on one chain')
+    throw new UsageError('--sign requires --genesis, because a signature is valid on only one chain')
   if (timestamp !== undefined && chosen === undefined)
     throw new UsageError(
       '--timestamp: with --sign, add --expires-at, or repeating the command sends a second message',

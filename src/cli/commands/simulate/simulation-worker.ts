@@ -28,7 +28,7 @@ export class SimulationWorker {
     const worker = this.#process
     return new Promise((resolve, reject) => {
       const onEnd = (code: number | null, signal: string | null) => {
-        reject(new Error(`the worker of seed ${options.seed} ended with ${signal ?? code}`))
+        reject(new Error(`the worker for seed ${options.seed} exited with ${signal ?? code}`))
       }
       worker.once('exit', onEnd)
       worker.once('message', (answer: Answer) => {

@@ -20,7 +20,7 @@ export function differenceLines(
     `${from} to ${to}`,
   ])
   return [
-    `Request ${request.number} of "${chainId}" (genesis ${hash}), until ${formatTime(request.until)}:`,
+    `Change request ${request.number} for "${chainId}" (genesis ${hash}), valid until ${formatTime(request.until)}:`,
     ...[rows, limits].filter(({ length }) => length > 0).map(table),
     table([
       ['before', strengthText(before)],
@@ -30,6 +30,6 @@ export function differenceLines(
 }
 
 function strengthText({ memberCount, powerTotal, quorum, faultyMax }: Strength): string {
-  const who = `${plural(memberCount, 'validator')} with power ${powerTotal}`
-  return `${who}; power ${quorum} decides, and power ${faultyMax} may fail`
+  const who = `${plural(memberCount, 'validator')}, voting power ${powerTotal}`
+  return `${who}; quorum ${quorum}, tolerates ${faultyMax} faulty`
 }

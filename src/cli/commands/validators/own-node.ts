@@ -26,13 +26,15 @@ export async function askOwnNode(address: string): Promise<OwnNode> {
   const client = new Client({ nodes: [address], timeoutMs })
   const status = await client.status()
   if (!status.isReady) {
-    const message = `${address}: this node is not ready: ${status.reason ?? 'it starts'}`
+    const message = `${address}: this node is not ready: ${status.reason ?? 'starting'}`
     throw isConnectingOrSyncing(status) ? new NotYet(message) : new Failure(message)
   }
   const genesis = readGenesisText(JSON.stringify(await client.genesis()), address)
   const reply = await client.validators({ height: status.finalHeight + 2 })
   if (reply?.set === undefined)
-    throw new Failure(`${address}: this node cannot change the validators yet; install the current release`)
+    throw new Failure(
+      `${address}: this node does not support validator set changes; upgrade it to the latest release`,
+    )
   return { address, client, status, genesis, set: readCurrentSet(reply.set, genesis, address) }
 }
 
@@ -55,13 +57,13 @@ export function demandPossible(
     protocolNumber < protocol ? [protocolNumber, 'this release'] : [status.protocol ?? 1, address]
   if (known < protocol)
     throw new Failure(
-      `${path}: it is for protocol ${protocol}, and ${who} knows none after ${known}; install the current release first`,
+      `${path}: requires protocol ${protocol}, but ${who} supports only up to protocol ${known}; install the latest release first`,
     )
   const neededBytes = poolBytesFor(file.request.limits)
   const { maxBytes = neededBytes } = status.pool
   if (changedParameters(set, file.request).length > 0 && maxBytes < neededBytes)
     throw new Failure(
-      `${address}: the pool of this node has no room for such blocks; set poolMaxBytes to ${neededBytes} or more and start it again`,
+      `${address}: this node's pool is too small for such blocks; set poolMaxBytes to at least ${neededBytes} and restart it`,
     )
 }
 
@@ -70,6 +72,6 @@ export function ownPlaceOf(file: RequestFile, votingSeed: Uint8Array, home: stri
   const index = ownPlace(file, votingSeed)
   if (index !== undefined) return index
   throw new UsageError(
-    `${home}: the request does not name the voting key of this home; is it another node's?`,
+    `${home}: the request does not include this home's voting key; is it for another node?`,
   )
 }

@@ -39,7 +39,7 @@ export async function printReady(
     return readyWord(file, { own, votingSeed, index: ownPlaceOf(file, votingSeed, home) })
   })
   terminal.print(signatureToJson(word))
-  terminal.note('This word holds for an hour: submit the request within that time.')
+  terminal.note('This confirmation is valid for one hour; submit the request within that time.')
 }
 
 export async function submitRequest({
@@ -72,22 +72,20 @@ export async function submitRequest({
     formatText(file.request.validators[index]?.name || `validator ${index}`)
   if (power < needed) {
     const who = silent.map(nameOf).join(', ')
-    throw new Failure(
-      `${path}: validators with power ${power} have signed, and ${needed} is needed; ask ${who}`,
-    )
+    throw new Failure(`${path}: only ${power} of the required ${needed} voting power has signed; ask ${who}`)
   }
   demandForNewRules({ path, file, own, without, silent: silent.filter((index) => !isLeaver(file, index)) })
   if (unready.length > 0)
     throw new Failure(
-      `${path}: these newcomers have to send what "diseq validators ready" prints: ${unready.map(nameOf).join(', ')}`,
+      `${path}: missing the output of "diseq validators ready" from these incoming validators: ${unready.map(nameOf).join(', ')}`,
     )
   const endNotes = tellUnready([own.address], terminal)
   try {
     await untilNewcomersRun({ file, own, without, terminal })
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
-    terminal.note(`Block ${height} has taken the request, which is in force from height ${height + 2} on.`)
+    terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)
     await untilFinal(own, height + 1)
-    terminal.print(`The change is in force from height ${height + 2} on.`)
+    terminal.print(`The change is in effect from height ${height + 2}.`)
   } finally {
     endNotes()
   }
@@ -97,7 +95,7 @@ export async function submitRequest({
 async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNode> {
   const own = await askOwnNode(node)
   if (own.status.finalHeight > 0) return own
-  terminal.note('The chain has no block yet. Sends a message, which brings one.')
+  terminal.note('The chain has no blocks yet; sending a message to create one.')
   const data = new TextEncoder().encode('the first block')
   await own.client.send([{ data }], { isFinalAwaited: true, waitTimeoutMs: firstBlockMaxMs })
   return await askOwnNode(node)
@@ -111,7 +109,7 @@ function requireBlocksOfWords(
 ): void {
   for (const { source, file } of found)
     if (file.kind === 'ready' && file.requestHash === request.hash && file.ready.height > status.finalHeight)
-      throw new NotYet(`${source}: it names block ${file.ready.height}, which ${address} does not have yet`)
+      throw new NotYet(`${source}: refers to block ${file.ready.height}, which ${address} does not have yet`)
 }
 
 /** Newer rules stop each validator whose release does not know them, and nobody's approval says that it does. So all have to
@@ -136,7 +134,7 @@ function demandForNewRules({
   if (missing.length === 0) return
   const who = missing.map((index) => formatText(validators[index]?.name || `validator ${index}`)).join(', ')
   throw new Failure(
-    `${path}: it is for protocol ${protocol}, and ${who} have not signed: their nodes may not know it and would stop; ask them, or name them with --without`,
+    `${path}: requires protocol ${protocol}, but ${who} have not signed, so their nodes may not support it and would halt; ask them to sign, or list them in --without`,
   )
 }
 
@@ -167,7 +165,9 @@ function readyWord(
   const { peerId } = file.request.validators[index] ?? {}
   // Another node's state says nothing about whether the newcomer's has caught up.
   if (status.peerId !== peerId)
-    throw new Failure(`${address}: this is not the newcomer's node, ${peerId}; give its address with --node`)
+    throw new Failure(
+      `${address}: not the incoming validator's node (${peerId}); pass its address with --node`,
+    )
   // After each start a node asks its peers what its key has signed.
   if (signing?.obstacle !== undefined)
     throw new (signing.obstacleCode === 'awaits-others' ? NotYet : Failure)(`${address}: ${signing.obstacle}`)
@@ -206,7 +206,7 @@ async function untilNewcomersRun({
         `${address}: has no connection to the node of ${who}; start it, or name it with --without if you know that it runs${status.permissioned === true ? '. This node is permissioned: submit at a node that has every incoming validator on its allowlist' : ''}`,
       )
     if (!isTold && waitedMs > tellAfterMs) {
-      terminal.note(`Waits for the node of ${who}: it has to run before it counts.`)
+      terminal.note(`Waiting for the node of ${who}, which must be running before the change takes effect.`)
       isTold = true
     }
     await pause()
@@ -235,9 +235,13 @@ async function untilTaken(options: {
     demandPossible(path, file, await retryWhileLagging(own.address, terminal, () => askOwnNode(own.address)))
     const why = await whoIsMissing(file, own)
     if (performance.now() > deadline)
-      throw new Failure(`${path}: no block took it in ten minutes: ${why}; submit it again when they run`)
+      throw new Failure(
+        `${path}: not included in a block within ten minutes: ${why}; submit it again when they are online`,
+      )
     if (why !== told)
-      terminal.note(`The last block could not take the request yet: ${why}. Tries for ten minutes.`)
+      terminal.note(
+        `The request could not be included in the latest block: ${why}. Retrying for up to ten minutes.`,
+      )
     told = why
     timestamp += 1
     await pause()
@@ -252,8 +256,8 @@ async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<str
     .filter(({ signing }) => signing?.isSigning === false && signing.code !== 'unknown')
     .map(({ index, name }) => formatText(name || `validator ${index}`))
   return names.length === 0
-    ? 'too few of the new validators were heard in time'
-    : `the new validators are too few without ${names.join(', ')}`
+    ? 'too few of the new validators responded in time'
+    : `the new validators lack a quorum without ${names.join(', ')}`
 }
 
 /** @throws Failure after a while */
@@ -266,7 +270,7 @@ async function untilFinal({ client, address }: OwnNode, height: number): Promise
     }
   }
   throw new Failure(
-    `${address}: block ${height} did not come in ten minutes; the change is in force after it, and "diseq status" says who is missing`,
+    `${address}: block ${height} was not finalized within ten minutes; the change takes effect after it, and "diseq status" shows who is offline`,
   )
 }
 

@@ -23,7 +23,7 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       if (message.namespace !== undefined) rows.push(['namespace', formatText(message.namespace)])
       rows.push(...blockRows(block, trust))
       if (trie !== undefined)
-        rows.push(['trie', `its data is in it after block ${trie.block.header.stateHeight}`])
+        rows.push(['trie', `contains its data after block ${trie.block.header.stateHeight}`])
       rows.push(...senderRows(senderOf(trust, message, block.header.height)))
       return [table(rows)]
     }
@@ -65,7 +65,7 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
     }
     case 'headers': {
       const from = proven.headers[0]?.header.height ?? 0
-      const what = `blocks ${from} to ${proven.block.header.height} are final, each after the one before`
+      const what = `blocks ${from} to ${proven.block.header.height} are final and form a chain`
       return [table([['proven', what], ...blockRows(proven.block, trust)])]
     }
     case 'receipt': {
@@ -73,9 +73,9 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       const whose = validator === undefined ? '' : ` (of ${nameOf(validator, trust)})`
       return [
         table([
-          ['proven', `the node has taken in ${plural(ids.length, 'message')}; that says nothing of finality`],
+          ['proven', `the node accepted ${plural(ids.length, 'message')}; this does not prove finality`],
           ['node', `${node}${whose}`],
-          ['at', `${formatTime(time)}, by its clock, when block ${finalHeight} was final for it`],
+          ['at', `${formatTime(time)} by its clock, at final height ${finalHeight}`],
         ]),
         ...ids.slice(0, listedMax).map((id) => `  ${id}`),
       ]
@@ -84,9 +84,9 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       const { validator, height, conflict } = proven
       return [
         table([
-          ['proven', `${nameOf(validator, trust)} signed what no honest validator signs`],
+          ['proven', `${nameOf(validator, trust)} double-signed`],
           ['at height', String(height)],
-          ['what', `${conflict.replaceAll('-', ' ')} that contradict each other`],
+          ['what', `conflicting ${conflict.replaceAll('-', ' ')}`],
         ]),
       ]
     }
@@ -94,9 +94,9 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       const rows = proven.sets.map(({ from, set, powers, thresholds }): [string, string] => {
         const members = powers.flatMap((power, index) => (power > 0 ? [index] : []))
         const names = members.map((index) => nameOf(index, proven.trust, from)).join(', ')
-        return [`from ${from}`, `set ${set.number}: ${names}; a quorum is ${thresholds.quorum}`]
+        return [`from ${from}`, `set ${set.number}: ${names}; quorum ${thresholds.quorum}`]
       })
-      const what = `${plural(proven.sets.length, 'change')} of the validators, each final by those before it`
+      const what = `${plural(proven.sets.length, 'change')} to the validator set, each finalized by the previous set`
       return [table([['proven', what], ...rows])]
     }
     case 'fork': {
@@ -105,7 +105,7 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       const names = signersOfBoth.map((validator) => nameOf(validator, trust, height)).join(', ')
       return [
         table([
-          ['proven', `two blocks of height ${height} are final: the network is broken`],
+          ['proven', `fork: two blocks are final at height ${height}`],
           ['signed both', names === '' ? 'nobody' : names],
           ['first', `${first.id}, final in view ${first.finality.view}`],
           ['second', `${second.id}, final in view ${second.finality.view}`],
@@ -151,14 +151,14 @@ function blockRows({ id, header, time, finality }: FinalBlockHeader, trust: Trus
       : [
           [
             'rests on',
-            `delays of at most ${deltaMs} ms between honest validators; another final block of this height would convict validators of power ${liarsNeeded}`,
+            `delays of at most ${deltaMs} ms between honest validators; a conflicting final block would prove that voting power ${liarsNeeded} double-signed`,
           ],
         ]
   return [
     ['chain', `${genesis.chainId} (genesis ${genesis.hash})`],
     ['block', `${header.height}, ${id}`],
     ['time', `${formatTime(time)} (${time})`],
-    ['final by', `${names}: power ${finality.power} of ${powerTotal}, a quorum being ${quorum}`],
+    ['finalized by', `${names}: ${finality.power} of ${powerTotal} voting power (quorum ${quorum})`],
     ...rest,
   ]
 }
@@ -171,6 +171,6 @@ function nameOf(validator: number, trust: Trust, height = Number.POSITIVE_INFINI
 
 function knownAt({ sets }: Trust, height: number): Pick<Trust['sets'][number], 'set' | 'thresholds'> {
   const known = sets.findLast(({ from }) => from <= height)
-  if (known === undefined) throw new RangeError(`no validator set of height ${height} is trusted`)
+  if (known === undefined) throw new RangeError(`no trusted validator set for height ${height}`)
   return known
 }

@@ -37,8 +37,11 @@ test('a dump has answers of its own node alone, whoever has the port now', async
   }
   assert.deepEqual(await dump(own), { has: true, said: undefined })
   for (const [peerId, sentence] of [
-    ['12D3KooWother', /another node answers there, 12D3KooWother, and the node of this home is 12D3KooW/],
-    [undefined, /no node of DISEQ answers there/],
+    [
+      '12D3KooWother',
+      /a different node responds at this address: 12D3KooWother, but this home's node is 12D3KooW/,
+    ],
+    [undefined, /no DISEQ node responds at this address/],
   ]) {
     const { has, said } = await dump(peerId)
     assert.equal(has, false)
@@ -46,7 +49,7 @@ test('a dump has answers of its own node alone, whoever has the port now', async
   }
   server.close()
   await once(server, 'close')
-  assert.match((await dump('nobody')).said, /no node runs there; start it/)
+  assert.match((await dump('nobody')).said, /no node is running there; start it/)
 })
 
 test('a dump has the options of the environment, and no passphrase', async (t) => {
@@ -65,8 +68,8 @@ test('a dump has the options of the environment, and no passphrase', async (t) =
   const { files } = await makeDump({ home, folder, node, env, isHeapWanted: false, onProgress: () => {} })
   assert.deepEqual(JSON.parse(readFileSync(join(folder, 'environment.json'), 'utf8')), {
     DISEQ_LOG_LEVEL: 'debug',
-    DISEQ_PASSPHRASE: '(left out)',
-    DISEQ_PASSPHRSE: '(left out)',
+    DISEQ_PASSPHRASE: '(redacted)',
+    DISEQ_PASSPHRSE: '(redacted)',
   })
   for (const name of files) assert.doesNotMatch(readFileSync(join(folder, name), 'utf8'), /sesame/)
 })

@@ -20,7 +20,7 @@ test('hex is read in either case, with blanks around it and 0x or not, and nothi
     assert.deepEqual(read(text), Uint8Array.of(255, 0))
   assert.deepEqual(read(''), new Uint8Array())
   for (const text of ['f', '0x0', 'zz', '0 0'])
-    assert.throws(() => read(text), /^Error: here: pairs of hex digits/)
+    assert.throws(() => read(text), /^Error: here: --hex expects pairs of hex digits/)
 })
 
 test('groups end at their count and at their bytes; one that is too large goes alone', async () => {

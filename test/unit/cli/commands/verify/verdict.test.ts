@@ -18,8 +18,8 @@ function verdictOf(path: string, name: string): string {
 
 test('a finalization of the synchronous model names its delay and who would be convicted; others do not', () => {
   const bare = verdictOf(synchronousVectorsPath, 'a message final by a bare quorum')
-  assert.match(bare, /^rests on +delays of at most 1000 ms .* convict validators of power 1$/m)
+  assert.match(bare, /^rests on +delays of at most 1000 ms .* voting power 1 double-signed$/m)
   const whole = verdictOf(synchronousVectorsPath, 'a message final by everybody')
-  assert.match(whole, /convict validators of power 5$/m)
+  assert.match(whole, /voting power 5 double-signed$/m)
   assert.doesNotMatch(verdictOf(vectorsPath, 'message 0'), /rests on/)
 })
