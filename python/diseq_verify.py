@@ -824,7 +824,7 @@ def verify(trust, text):
         reason = refusal.args[0]
         if reason in ('other-chain', 'other-validators', 'bad-signature') and is_foreign(trust, first):
             reason = 'other-chain' if reason == 'other-validators' and 'set' in first else reason
-            raise Refused(reason, 'no validator of this genesis file signed it') from None
+            raise Refused(reason, 'no validator in this genesis file signed it') from None
         raise
 
 

@@ -41,7 +41,7 @@ export class DiseqTarget implements Target {
     if (reply.status === 202) return { kind: 'accepted' }
     if (reply.status === 503 || reply.status === 429)
       return { kind: 'refused', retryAfterMs: 1000 * (reply.retryAfterSeconds ?? 1) }
-    throw new Error(`answered ${reply.status}: ${reply.body.toString('utf8', 0, 300)}`)
+    throw new Error(`responded with ${reply.status}: ${reply.body.toString('utf8', 0, 300)}`)
   }
 
   follow(onFinal: (block: FinalMessages) => void, onLost: (error: Error) => void): Promise<() => void> {
@@ -52,7 +52,7 @@ export class DiseqTarget implements Target {
       }
       const request = get(`${this.#reader}/v1/stream`, { agent: false }, (reply) => {
         if (reply.statusCode !== 200) {
-          reject(new Error(`the stream of ${this.#reader} answered ${reply.statusCode}`))
+          reject(new Error(`the stream of ${this.#reader} responded with ${reply.statusCode}`))
           return
         }
         request.setTimeout(0)
@@ -66,7 +66,7 @@ export class DiseqTarget implements Target {
         })
       })
       request.setTimeout(openTimeoutMs, () =>
-        request.destroy(new Error(`${this.#reader} gave no answer within ${openTimeoutMs / 1000} s`)),
+        request.destroy(new Error(`${this.#reader} did not respond within ${openTimeoutMs / 1000} s`)),
       )
       request.on('error', (error) => {
         reject(error)
@@ -92,7 +92,7 @@ export class DiseqTarget implements Target {
 
   #poolOf(entrance: number): HttpPool {
     const pool = this.#pools[entrance]
-    if (pool === undefined) throw new RangeError(`no entrance ${entrance}`)
+    if (pool === undefined) throw new RangeError(`unknown entry point ${entrance}`)
     return pool
   }
 }

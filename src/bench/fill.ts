@@ -66,7 +66,7 @@ export async function fillChain(
       while (tally.finalCount < count) {
         if ((await look()) < stallMs) continue
         const reason = lastError === undefined ? '' : ` (${String(lastError)})`
-        throw new Error(`${target.name} made nothing final for ${stallMs / 1_000} s${reason}`)
+        throw new Error(`${target.name} finalized nothing for ${stallMs / 1_000} s${reason}`)
       }
     } finally {
       await offer.stop()

@@ -22,7 +22,7 @@ class HttpConnection {
 
   /** Rejects if the connection fails or no reply comes. The next request opens a new connection. */
   request(path: string, body: Buffer | undefined, contentType: string): Promise<HttpReply> {
-    if (this.#waiting !== undefined) throw new Error('a request is under way on this connection')
+    if (this.#waiting !== undefined) throw new Error('a request is already in progress on this connection')
     const { host } = this.#address
     const head =
       body === undefined
@@ -46,7 +46,7 @@ class HttpConnection {
     const { hostname, port } = this.#address
     const socket = connect({ host: hostname, port: Number(port || 80), noDelay: true })
     socket.setTimeout(replyTimeoutMs, () => {
-      if (this.#waiting !== undefined) socket.destroy(new Error('no reply in time'))
+      if (this.#waiting !== undefined) socket.destroy(new Error('request timed out'))
     })
     socket.on('data', (chunk) => {
       try {

@@ -54,7 +54,7 @@ function chunksFrom(bytes: Buffer, start: number): Body | undefined {
     const sizeEnd = bytes.indexOf(lineEnd, at)
     if (sizeEnd < 0) return undefined
     const size = Number.parseInt(bytes.toString('latin1', at, sizeEnd), 16)
-    if (!Number.isInteger(size)) throw new Error('a chunk of a reply has no size')
+    if (!Number.isInteger(size)) throw new Error('a response chunk has no size')
     const from = sizeEnd + lineEnd.length
     const end = from + size + lineEnd.length
     if (bytes.length < end) return undefined

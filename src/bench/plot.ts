@@ -37,8 +37,8 @@ export function plotOf(stages: readonly StageFigures[], title: string): string {
     `<text x="${margin.left}" y="18" font-size="14">${escaped(title)}</text>`,
     ...x.ticks.map((tick) => verticalTick(x.at(tick), tick)),
     ...y.ticks.map((tick) => horizontalTick(y.at(tick), tick)),
-    `<text x="${(margin.left + width - margin.right) / 2}" y="${height - 12}" text-anchor="middle">final messages a second</text>`,
-    `<text transform="translate(16 ${height / 2}) rotate(-90)" text-anchor="middle">from due to final, ms</text>`,
+    `<text x="${(margin.left + width - margin.right) / 2}" y="${height - 12}" text-anchor="middle">final messages/s</text>`,
+    `<text transform="translate(16 ${height / 2}) rotate(-90)" text-anchor="middle">time to finality, ms</text>`,
     ...curves.flatMap((curve, index) => drawn(curve, index, { x: x.at, y: y.at })),
     '</svg>',
   ]

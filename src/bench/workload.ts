@@ -20,7 +20,7 @@ const randomChunkBytes = 256 * 1024
 /** Messages of one size with random bytes, which cannot be compressed. @throws RangeError under 8 bytes. */
 export function randomWorkload(sizeBytes: number): Workload {
   if (!Number.isInteger(sizeBytes) || sizeBytes < headBytes)
-    throw new RangeError(`a message of a run has at least ${headBytes} bytes`)
+    throw new RangeError(`a benchmark message must be at least ${headBytes} bytes`)
   const chunk = Buffer.alloc(Math.max(sizeBytes, randomChunkBytes))
   let at = chunk.length
   return numbered(`${sizeBytes} random bytes each`, () => {
@@ -37,7 +37,7 @@ export function randomWorkload(sizeBytes: number): Workload {
  *  @throws RangeError if there are none, or one is under 8 bytes. */
 export function givenWorkload(messages: readonly Uint8Array[], name: string): Workload {
   if (messages.length === 0 || messages.some(({ length }) => length < headBytes))
-    throw new RangeError(`${name}: messages of at least ${headBytes} bytes are needed`)
+    throw new RangeError(`${name}: messages must be at least ${headBytes} bytes`)
   const meanBytes = messages.reduce((sum, { length }) => sum + length, 0) / messages.length
   let turn = 0
   return numbered(`${name}, ${Math.round(meanBytes)} bytes on average`, () => {

@@ -33,7 +33,7 @@ export function belowTail(height: Height, tail: Height): RpcError {
 
 /** Said wherever a client asks for shares or samples of a block. */
 export const noSampling =
-  'DISEQ does no data availability sampling: every node holds all data of every block, and blob.GetProof proves that a blob is final'
+  'DISEQ does not use data availability sampling: every node stores all block data, and blob.GetProof proves that a blob is final'
 
 export function wrongParams(sentence: string): RpcError {
   return new RpcError(sentence, rpcCodes.params)

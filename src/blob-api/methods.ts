@@ -60,7 +60,7 @@ export class Methods {
         'blob.SubscribeFromStartHeight',
         ({ params: [namespace, from], signal }) => {
           const start = this.#startOf(from)
-          if (start === undefined) throw wrongParams('startHeight: a height from 1 on is needed')
+          if (start === undefined) throw wrongParams('startHeight: expected a positive height')
           const tip = this.#ports.tipHeight()
           if (start > tip + 1) throw fromTheFuture(tip, start)
           return this.#blobs(namespaceOf(namespace, 'namespace'), start, signal)
@@ -93,7 +93,7 @@ export class Methods {
         rpcCodes.method,
       )
     const isAboutShares = /^(share|das|fraud)\./.test(call.method)
-    const reason = isAboutShares ? `: ${noSampling}` : '; DISEQ has blob.* and header.*'
+    const reason = isAboutShares ? `: ${noSampling}` : '; DISEQ supports blob.* and header.*'
     throw new RpcError(`method '${call.method}' not found${reason}`, rpcCodes.method)
   }
 
@@ -150,7 +150,7 @@ export class Methods {
   async #untilReady(signal: AbortSignal): Promise<null> {
     while (!this.#ports.readiness().isReady) {
       await pause(readinessPollMs, undefined, { signal }).catch(() => {
-        throw new RpcError('the wait ended before the node had all blocks')
+        throw new RpcError('timed out before the node had all blocks')
       })
     }
     return null

@@ -19,11 +19,12 @@ const names: Readonly<Record<string, readonly string[]>> = {
 export function byPlace(method: string, params: unknown): readonly unknown[] {
   if (params === undefined || params === null) return []
   if (Array.isArray(params)) return params
-  if (typeof params !== 'object') throw wrongParams('params: a list or an object is needed')
+  if (typeof params !== 'object') throw wrongParams('params: expected a list or an object')
   // Other methods take no parameters, or are answered by the reason why there is no such method.
   const known = Object.hasOwn(names, method) ? names[method] : undefined
   if (known === undefined) return []
   const other = Object.keys(params).find((name) => !known.includes(name))
-  if (other !== undefined) throw wrongParams(`params: ${method} has no "${other}", but ${known.join(', ')}`)
+  if (other !== undefined)
+    throw wrongParams(`params: ${method} has no parameter "${other}"; expected ${known.join(', ')}`)
   return known.map((name) => (params as Record<string, unknown>)[name])
 }

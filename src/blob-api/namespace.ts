@@ -9,9 +9,9 @@ import { bytesOf } from './params.ts'
 export function namespaceOf(value: unknown, at: string): Uint8Array {
   const bytes = bytesOf(value, at)
   if (bytes.length !== namespaceBytes)
-    throw wrongParams(`${at}: a namespace has ${namespaceBytes} bytes, not ${bytes.length}`)
+    throw wrongParams(`${at}: expected a namespace of ${namespaceBytes} bytes, got ${bytes.length}`)
   if (bytes[0] !== 0 || bytes.subarray(1, 19).some((byte) => byte !== 0))
-    throw wrongParams(`${at}: a namespace has version 0, and its id begins with 18 zero bytes`)
+    throw wrongParams(`${at}: a namespace must have version 0, and its id must start with 18 zero bytes`)
   // Celestia keeps these for itself, and its clients refuse them.
   if (bytes.subarray(19, 28).every((byte) => byte === 0))
     throw wrongParams(`${at}: invalid data namespace: ids up to 0xff are reserved`)

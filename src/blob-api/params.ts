@@ -5,7 +5,7 @@ import { wrongParams } from './errors.ts'
 export function bytesOf(value: unknown, at: string): Uint8Array {
   if (typeof value === 'string' && /^[A-Za-z0-9+/]*={0,2}$/.test(value) && value.length % 4 === 0)
     return new Uint8Array(Buffer.from(value, 'base64'))
-  throw wrongParams(`${at}: bytes in base64 are needed`)
+  throw wrongParams(`${at}: expected base64-encoded bytes`)
 }
 
 export function heightOf(value: unknown, at = 'height'): number {
@@ -14,24 +14,23 @@ export function heightOf(value: unknown, at = 'height'): number {
   // Clients of header.* write some heights as text.
   const height = typeof value === 'string' && /^\d{1,16}$/.test(value) ? Number(value) : value
   if (typeof height === 'number' && Number.isSafeInteger(height) && height >= 0) return height
-  throw wrongParams(`${at}: a whole number, at least 0, is needed`)
+  throw wrongParams(`${at}: expected a non-negative integer`)
 }
 
 export function listOf(value: unknown, at: string, maxCount: number): readonly unknown[] {
-  if (!Array.isArray(value)) throw wrongParams(`${at}: a list is needed`)
-  if (value.length > maxCount)
-    throw wrongParams(`${at}: at most ${maxCount} are allowed, not ${value.length}`)
+  if (!Array.isArray(value)) throw wrongParams(`${at}: expected a list`)
+  if (value.length > maxCount) throw wrongParams(`${at}: expected at most ${maxCount}, got ${value.length}`)
   return value
 }
 
 export function fieldsOf(value: unknown, at: string): Readonly<Record<string, unknown>> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value))
     return value as Readonly<Record<string, unknown>>
-  throw wrongParams(`${at}: an object is needed`)
+  throw wrongParams(`${at}: expected an object`)
 }
 
 /** The hash of a header, as clients write it: hex in capitals. */
 export function hashOf(value: unknown): BlockId {
   if (typeof value === 'string' && /^[0-9a-f]{64}$/i.test(value)) return value.toLowerCase() as BlockId
-  throw wrongParams('hash: 64 digits of hex are needed')
+  throw wrongParams('hash: expected 64 hex digits')
 }

@@ -62,7 +62,7 @@ export function requestOf(value: unknown): RpcRequest {
   const { id, method, params } = fieldsOf(value)
   const text = idText(id)
   if (typeof method !== 'string' || (text === undefined && id !== undefined))
-    throw new RpcError('this is no JSON-RPC request', rpcCodes.request)
+    throw new RpcError('not a JSON-RPC request', rpcCodes.request)
   return { id: text, method, params: byPlace(method, params) }
 }
 
@@ -88,7 +88,7 @@ export async function respondToAll(
   if (!isBatch(value))
     return errorText(
       noId,
-      new RpcError(`1 to ${maxBatchedRequests} requests are allowed at a time`, rpcCodes.request),
+      new RpcError(`a batch must contain 1 to ${maxBatchedRequests} requests`, rpcCodes.request),
     )
   return listText(await Promise.all(value.map((each) => respond(methods, each, context, onFailure))))
 }
@@ -139,8 +139,7 @@ export function resultText(id: RequestId | undefined, result: unknown): string |
 export function errorText(id: RequestId, error: unknown): string
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined {
-  const known =
-    error instanceof RpcError ? error : new RpcError('the node failed to answer; its log says why')
+  const known = error instanceof RpcError ? error : new RpcError("internal error; see the node's log")
   const { code, message } = known
   return id && `{"jsonrpc":"2.0","id":${id},"error":${JSON.stringify({ code, message })}}`
 }

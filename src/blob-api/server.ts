@@ -32,7 +32,7 @@ const closeGraceMs = 2_000
 /** Bodies in memory at a time, as a multiple of the largest. */
 const maxBodiesInFlight = 8
 
-const greeting = `This is the blob API of a DISEQ node. Point a rollup here that expects a Celestia node: it takes JSON-RPC (blob.* and header.*) by POST or WebSocket.\n${noSampling}.\n`
+const greeting = `This is the blob API of a DISEQ node. Point a rollup that expects a Celestia node at this address: it accepts JSON-RPC (blob.* and header.*) over POST or WebSocket.\n${noSampling}.\n`
 
 export class BlobServer {
   readonly #options: BlobServerOptions
@@ -88,7 +88,7 @@ export class BlobServer {
   async close(): Promise<void> {
     clearInterval(this.#pings)
     this.#closing.abort()
-    for (const client of this.#sockets.clients) client.close(1001, 'the node stops')
+    for (const client of this.#sockets.clients) client.close(1001, 'the node is shutting down')
     const cut = setTimeout(() => {
       for (const client of this.#sockets.clients) client.terminate()
       this.#server.closeAllConnections()
@@ -128,7 +128,7 @@ export class BlobServer {
     const send = (status: number, text: string, type = 'application/json') =>
       response.writeHead(status, { 'content-type': type }).end(text)
     if (!this.#isAllowed(request)) {
-      const reason = `pages of ${origin} may not call this node; its option corsOrigins lists those that may`
+      const reason = `origin ${origin} may not call this node; see its corsOrigins option`
       return void send(403, errorText(noId, new RpcError(reason, rpcCodes.request)))
     }
     if (origin !== undefined)
@@ -169,9 +169,9 @@ export class BlobServer {
       for await (const part of request as AsyncIterable<Buffer>) {
         sizeBytes += part.length
         if (sizeBytes > maxBodyBytes)
-          refusal = new RpcError(`${overSizeLimit}: a request has at most ${maxBodyBytes} bytes`)
+          refusal = new RpcError(`${overSizeLimit}: a request may be at most ${maxBodyBytes} bytes`)
         else if (this.#bodyBytes + part.length > maxBodiesInFlight * maxBodyBytes)
-          refusal ??= new RpcError('too many requests at a time; try again soon')
+          refusal ??= new RpcError('too many concurrent requests; retry shortly')
         if (refusal === undefined) {
           keptBytes += part.length
           this.#bodyBytes += part.length

@@ -56,7 +56,7 @@ export class ClientSocket {
     const bytes = Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data as Buffer)
     const { maxBodyBytes } = this.#options
     if (bytes.length > maxBodyBytes)
-      return this.#send(overSizeText(bytes, `a request has at most ${maxBodyBytes} bytes`))
+      return this.#send(overSizeText(bytes, `a request may be at most ${maxBodyBytes} bytes`))
     let value: unknown
     let request: RpcRequest | undefined
     try {
@@ -80,7 +80,7 @@ export class ClientSocket {
   async #run(value: unknown, request: RpcRequest | undefined): Promise<void> {
     const { maxCalls, methods, onFailure, address } = this.#options
     if (this.#running.size >= maxCalls) {
-      const reason = `at most ${maxCalls} calls run at a time on one connection`
+      const reason = `at most ${maxCalls} concurrent calls are allowed per connection`
       return this.#send(refusalText(value, new RpcError(reason, rpcCodes.request)))
     }
     const running = new AbortController()

@@ -72,7 +72,7 @@ export class BlobSubmissions {
     if (items.length === 0) throw new RpcError(noBlobs)
     const { maxBatchMessages } = this.#ports.limits()
     if (items.length > maxBatchMessages)
-      throw new RpcError(`${overSizeLimit}: a call has at most ${maxBatchMessages} blobs`)
+      throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
     const wait = { address, end: AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)]) }
     const cuts = wholes.map((whole) => this.#cut(whole))
@@ -151,14 +151,14 @@ export class BlobSubmissions {
     const fields = fieldsOf(value, at)
     const namespace = namespaceOf(fields.namespace, `${at}: namespace`)
     const data = bytesOf(fields.data, `${at}: data`)
-    if (data.length === 0) throw wrongParams(`${at}: data: at least one byte is needed`)
+    if (data.length === 0) throw wrongParams(`${at}: data: must not be empty`)
     if ((fields.share_version ?? 0) !== 0)
-      throw wrongParams(`${at}: share_version: only 0 is supported, as DISEQ knows no signers of blobs`)
+      throw wrongParams(`${at}: share_version: only 0 is supported, because DISEQ blobs have no signer`)
     const claimed = fields.commitment ?? ''
     if (claimed !== '') {
       const isRight =
         Buffer.compare(bytesOf(claimed, `${at}: commitment`), commitmentOf(namespace, data)) === 0
-      if (!isRight) throw wrongParams(`${at}: commitment: it is not that of the data`)
+      if (!isRight) throw wrongParams(`${at}: commitment: does not match the data`)
     }
     return { namespace: messageNamespaceOf(namespace), data }
   }

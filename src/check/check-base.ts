@@ -44,7 +44,7 @@ export async function rebuildBase({
     await join.run(scratch)
   } catch (error) {
     if (!(error instanceof SourceEnded)) throw error
-    onProblem(`the beginning of the chain, before block ${start}: ${error.message}`)
+    onProblem(`the start of the chain, before block ${start}: ${error.message}`)
     return 'halted'
   }
   return keptFrom(join.newestSet, start)

@@ -134,11 +134,11 @@ export class Replay {
     const { block } = final
     const { height, leader, view, previousBlockId } = block.header
     if (height !== this.height + 1) return `a block of height ${height}`
-    if (previousBlockId !== this.#head.state.blockId) return 'does not follow the block before it'
+    if (previousBlockId !== this.#head.state.blockId) return 'does not follow the previous block'
     const verified = this.#network.verifier.verifyFinalBlock(final)
     if (!verified.ok) return `${verified.rejected}: ${verified.detail}`
     const due = leaderOf(this.#head.context().leaders, view)
-    return leader === due ? undefined : `made by validator ${leader} in the turn of validator ${due}`
+    return leader === due ? undefined : `proposed by validator ${leader}, but the leader was validator ${due}`
   }
 
   /** Stored batches that are complete and signed, and the problems of the others. */
@@ -158,7 +158,7 @@ export class Replay {
     const result = await this.#execution.checkFinal(this.#head.state, block, batches)
     if (result.kind === 'executed') return result
     if (result.kind === 'missing') return `batches of the block are missing, such as ${result.batchIds[0]}`
-    return result.kind === 'invalid' ? result.reason : 'it does not follow the block before'
+    return result.kind === 'invalid' ? result.reason : 'it does not follow the previous block'
   }
 }
 

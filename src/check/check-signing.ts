@@ -44,7 +44,7 @@ export async function checkSigningRecord({
   }
   const problems = record.lines
     .filter((line) => !isSigned(network, votingKey, line))
-    .map(({ number }) => `signing record: signature ${number} is not by this home's voting key`)
+    .map(({ number }) => `signing record: signature ${number} was not made by this home's voting key`)
   problems.push(...contradictionsIn(record.lines, network.genesis.faultModel))
   const older = checkAgainstDatabase({ recordNumber: record.number, databaseNumber })
   return older === undefined ? problems : [...problems, `signing record: ${older.reason}`]
@@ -68,7 +68,7 @@ function contradictionsIn(lines: readonly RecordedSignature[], faultModel: Fault
       group
         .slice(0, at)
         .filter((earlier) => conflictOf(payloadOf(earlier), payloadOf(line), faultModel) !== undefined)
-        .map(({ number }) => `signing record: signatures ${number} and ${line.number} contradict each other`),
+        .map(({ number }) => `signing record: signatures ${number} and ${line.number} conflict`),
     ),
   )
   return [...new Set(problems)]

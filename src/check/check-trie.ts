@@ -27,7 +27,7 @@ export async function checkTrie({
         () => reader.triePages.get(id),
         () => {
           isDamaged = true
-          onProblem(`trie page (number ${id}): it is damaged`)
+          onProblem(`trie page (number ${id}): corrupted`)
           return undefined
         },
       ),
@@ -56,11 +56,11 @@ function compare(source: TriePageSource, checkpoint: Uint8Array, rebuilt: LocalS
       if (problems.length > 0) break
       for (const id of ids)
         if (id < firstId || id >= nextId)
-          onProblem(`trie page (number ${id}): it is not one of the checkpoint's`)
+          onProblem(`trie page (number ${id}): not part of the checkpoint`)
     }
   } catch (error) {
     if (!(error instanceof TrieError)) throw error
-    onProblem(error.code === 'bad-checkpoint' ? 'meta (trie-checkpoint): it cannot be read' : error.message)
+    onProblem(error.code === 'bad-checkpoint' ? 'meta (trie-checkpoint): unreadable' : error.message)
   }
   return problems
 }

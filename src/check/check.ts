@@ -126,7 +126,7 @@ class Problems {
 
   list(): string[] {
     const rest = this.#count - this.#problems.length
-    return rest === 0 ? this.#problems : [...this.#problems, `and ${rest} problems more`]
+    return rest === 0 ? this.#problems : [...this.#problems, `and ${rest} more problems`]
   }
 
   /** Turns damage that LevelDB itself finds into a problem, although nothing after it can be read. */
@@ -173,7 +173,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
     const halted = step.kind === 'halted' ? { haltedAt: height + 1 } : {}
     if (step.kind === 'halted') {
       for (const problem of step.problems) found.add(problem)
-      found.add(`the chain could be replayed up to block ${height}; what follows was not compared`)
+      found.add(`replay stopped at block ${height}; later blocks were not verified`)
     }
     const signatures = signaturesOf(network)
     const { context } = network

@@ -253,7 +253,7 @@ export class Client {
       const found = await this.#message(id, startAt++)
       if (found !== undefined && found.state !== 'pending') return found
       if (await watch([id as MessageId], found === undefined)) return undefined
-      throw new ClientError('refused', `${this.#http.nodes.join(', ')}: no message ${id} is known`, { node })
+      throw new ClientError('refused', `${this.#http.nodes.join(', ')}: message ${id} not found`, { node })
     })
     if (state !== undefined) return state
     throw new ClientError('timeout', `message ${id} is not final yet`, { node, ids: [id as MessageId] })

@@ -7,7 +7,7 @@ export const timerMaxMs = 2 ** 31 - 1
 export function demandDuration(name: string, ms: unknown): number {
   if (typeof ms === 'number' && ms >= 0) return ms
   throw new RangeError(
-    `${name}: milliseconds from 0 on are needed, or Infinity for no end, not ${String(ms)}`,
+    `${name}: expected non-negative milliseconds, or Infinity for no limit, got ${String(ms)}`,
   )
 }
 

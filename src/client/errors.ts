@@ -58,7 +58,7 @@ export function demandChain(node: string, own: string | undefined, wanted: strin
   if (own === undefined || wanted === undefined || own === wanted) return
   throw new ClientError(
     'other-chain',
-    `${node} has the chain with genesis ${own}, and the one followed has genesis ${wanted}: another network runs there`,
+    `${node} belongs to another network: it has genesis ${own}, but the chain being followed has genesis ${wanted}`,
     { node },
   )
 }

@@ -65,7 +65,7 @@ export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange)
   } catch (error) {
     if (error instanceof ClientError) throw error
     if (!(error instanceof Error) || error.name !== 'TimeoutError') throw unreachable(node, error)
-    throw new ClientError('timeout', `${node} gave no answer within ${timeoutMs / 1000} s`, {
+    throw new ClientError('timeout', `${node} did not respond within ${timeoutMs / 1000} s`, {
       node,
       cause: error,
     })
@@ -97,7 +97,7 @@ export function errorOfReply({
     const [route] = path.split('?')
     return new ClientError(
       'bad-reply',
-      `${node} has no ${route}: it is no node, or one of another version, or a proxy before it leads elsewhere`,
+      `${node} has no route ${route}: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy`,
       { node, status },
     )
   }
@@ -106,7 +106,7 @@ export function errorOfReply({
   if ((status === 503 && type !== `${problemPrefix}no-validator`) || status === 429)
     return new ClientError('busy', `${node} is busy: ${sentence}`, { node, status })
   const code = type === `${problemPrefix}other-chain` ? 'other-chain' : status >= 500 ? 'failed' : 'refused'
-  return new ClientError(code, `${node} answered: ${sentence}`, { node, status })
+  return new ClientError(code, `${node} responded: ${sentence}`, { node, status })
 }
 
 async function textOf(response: Response, node: string): Promise<string> {
@@ -124,7 +124,7 @@ async function textOf(response: Response, node: string): Promise<string> {
 
 /** Error for an answer without end. */
 export function tooLarge(node: string): ClientError {
-  return new ClientError('bad-reply', `${node} sent more than ${maxReplyBytes >> 20} MiB in one piece`, {
+  return new ClientError('bad-reply', `${node} sent a response larger than ${maxReplyBytes >> 20} MiB`, {
     node,
   })
 }
@@ -150,14 +150,14 @@ function parseBody(text: string, { ok, status, headers, url }: Response, node: s
   const isJson = /^application\/([a-z.-]+\+)?json\b/i.test(headers.get('content-type') ?? '')
   if (!isJson) {
     if (!ok) return text
-    const sentence = `${node} does not answer as a node does: no JSON from ${url}`
+    const sentence = `${node} does not respond like a DISEQ node: no JSON from ${url}`
     throw new ClientError('bad-reply', sentence, { node, status })
   }
   try {
     return JSON.parse(text)
   } catch (error) {
     if (!ok) return text
-    throw new ClientError('bad-reply', `${node} sent broken JSON`, { node, status, cause: error })
+    throw new ClientError('bad-reply', `${node} sent invalid JSON`, { node, status, cause: error })
   }
 }
 

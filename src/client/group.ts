@@ -33,11 +33,11 @@ export function verifyGroup({
     if (block.id !== first.block.id)
       return { ok: false, reason: 'other-block', detail: `message ${at} is in block ${block.header.height}` }
     if (index !== first.index + at)
-      return { ok: false, reason: 'not-in-sequence', detail: `message ${at} has place ${index}` }
+      return { ok: false, reason: 'not-in-sequence', detail: `message ${at} has index ${index}` }
     messages.push(verdict)
   }
   const [first] = messages
   if (first === undefined || proofs.length !== ids.length)
-    return { ok: false, reason: 'malformed', detail: 'one proof for each of at least one message is needed' }
+    return { ok: false, reason: 'malformed', detail: 'expected at least one message, and one proof for each' }
   return { ok: true, block: first.block, messages }
 }

@@ -36,9 +36,9 @@ export function httpOptionsOf(options: ClientOptions): HttpOptions {
   const { nodes, fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000 } = options
   // A list without addresses would be waited on for ever.
   if (!Array.isArray(nodes) || nodes.length === 0)
-    throw new TypeError('nodes: a list of at least one address is needed')
+    throw new TypeError('nodes: expected a list of at least one address')
   if (demandDuration('timeoutMs', timeoutMs) === 0)
-    throw new RangeError('timeoutMs: 0 leaves no time for an answer; Infinity sets no limit')
+    throw new RangeError('timeoutMs: must not be 0; use Infinity for no limit')
   return {
     nodes: nodes.map(baseAddress),
     fetch: fetch ?? ((input, init) => globalThis.fetch(input, init)),
@@ -129,6 +129,6 @@ function retryAfterMs(header: string | null): number {
 function baseAddress(node: string): string {
   const address = String(node).trim()
   const isAddress = /^https?:\/\//i.test(address) && URL.canParse(address)
-  if (!isAddress) throw new TypeError(`${address}: an address such as http://127.0.0.1:8080 is needed`)
+  if (!isAddress) throw new TypeError(`${address}: expected an address such as http://127.0.0.1:8080`)
   return address.replace(/\/+$/, '')
 }

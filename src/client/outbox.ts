@@ -52,7 +52,7 @@ export class Outbox {
   /** @throws RangeError for an invalid `fanout`. */
   constructor(http: HttpOptions, { isSpread, fanout = 1 }: ClientOptions) {
     if (!(fanout >= 1 && (Number.isInteger(fanout) || fanout === Infinity)))
-      throw new RangeError(`fanout: a number of nodes from 1 on is needed, not ${fanout}`)
+      throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
     this.isSpread = isSpread === true
     this.#http = http
     this.#lanes = [...new Set(http.nodes)].map((node) => laneOf(node, -Infinity))

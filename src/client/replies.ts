@@ -197,8 +197,8 @@ export function checkMessage({ data, timestamp, expiresAt }: OutgoingMessage): v
   demandBytes(data)
   // JSON has null for these, which means 0 to a node.
   if (typeof timestamp === 'number' && !Number.isFinite(timestamp))
-    throw new RangeError(`timestamp: a whole number below 2³² is needed, not ${timestamp}`)
-  if (Number.isNaN(expiresAt)) throw new RangeError('expiresAt: a height is needed, not NaN')
+    throw new RangeError(`timestamp: expected an integer below 2³², got ${timestamp}`)
+  if (Number.isNaN(expiresAt)) throw new RangeError('expiresAt: expected a height, got NaN')
 }
 
 /** A message in the API's form. @throws as `checkMessage`. */

@@ -134,7 +134,7 @@ export class NamespaceSequencer {
 const notABatch: Refused = {
   ok: false,
   reason: 'other-range',
-  detail: 'the last block of a batch holds messages, and only that one',
+  detail: 'only the last block of a batch may contain messages, and it must not be empty',
 }
 
 function contentOf({ messages }: NamespaceBlock): Pick<SequencedBatch, 'transactions' | 'ids'> {

@@ -38,9 +38,9 @@ export async function signMessage({
       'expiresAt: a signed message needs a height, such as that of VerifiedClient.expiry()',
     )
   if (unsigned.timestamp >>> 0 !== unsigned.timestamp)
-    throw new RangeError(`timestamp: a whole number below 2³² is needed, not ${unsigned.timestamp}`)
+    throw new RangeError(`timestamp: expected an integer below 2³², got ${unsigned.timestamp}`)
   if (!isHexOf(sender.publicKey, 32))
-    throw new TypeError('sender.publicKey: 64 lower-case hex digits are needed')
+    throw new TypeError('sender.publicKey: expected 64 lowercase hex digits')
   const publicKey = sender.publicKey as PublicKey
   const bytes = encodeSenderStatement(publicKey, unsigned, trust.sha256)
   const input = signingInput({ kind: 'message', genesisHash: trust.genesis.hash, bytes })

@@ -177,7 +177,7 @@ async function open(
   }
   const type = headers.get('content-type')
   if (type !== null && !/^text\/event-stream\b/i.test(type)) {
-    const sentence = `${node} does not answer as a node does: ${type} in place of a stream of events`
+    const sentence = `${node} does not respond like a DISEQ node: got ${type} instead of an event stream`
     throw new ClientError('bad-reply', sentence, { node, status })
   }
   return response
@@ -196,13 +196,13 @@ function blockOf(data: string, node: string): FollowedBlock {
     const block = followedFromJson(data)
     if (Number.isSafeInteger(block.height) && block.height >= 0) return block
   } catch (error) {
-    throw unreadableEvent(node, 'its data are no block', error)
+    throw unreadableEvent(node, 'its data is not a block', error)
   }
   throw unreadableEvent(node, 'its block has no height')
 }
 
 function unreadableEvent(node: string, why: string, cause?: unknown): ClientError {
-  return new ClientError('bad-reply', `${node} sent an event that cannot be read: ${why}`, { node, cause })
+  return new ClientError('bad-reply', `${node} sent a malformed event: ${why}`, { node, cause })
 }
 
 /** Calls `end` after a time without `heard`. */

@@ -4,24 +4,23 @@ import { ClientError } from './errors.ts'
 
 const sentences: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
-  ECONNRESET: 'the connection broke',
-  EPIPE: 'the connection broke',
-  UND_ERR_SOCKET: 'the connection broke',
+  ECONNRESET: 'connection reset',
+  EPIPE: 'connection reset',
+  UND_ERR_SOCKET: 'connection reset',
   ENOTFOUND: 'no such host',
-  EAI_AGAIN: 'the name of the host cannot be looked up now',
-  EHOSTUNREACH: 'no way to the host',
-  ENETUNREACH: 'no way to the host',
-  ETIMEDOUT: 'no connection in time',
-  UND_ERR_CONNECT_TIMEOUT: 'no connection in time',
-  UND_ERR_HEADERS_TIMEOUT: 'no reply in time',
-  UND_ERR_BODY_TIMEOUT: 'the reply stopped halfway',
+  EAI_AGAIN: 'temporary DNS failure',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'no route to host',
+  ETIMEDOUT: 'connection timed out',
+  UND_ERR_CONNECT_TIMEOUT: 'connection timed out',
+  UND_ERR_HEADERS_TIMEOUT: 'response timed out',
+  UND_ERR_BODY_TIMEOUT: 'response interrupted',
   CERT_HAS_EXPIRED: 'TLS: its certificate has expired',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'TLS: its certificate is signed by itself',
-  SELF_SIGNED_CERT_IN_CHAIN: 'TLS: its certificate is signed by an authority that is not trusted here',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'TLS: its certificate is signed by an authority that is not trusted here',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    'TLS: its certificate is signed by an authority that is not trusted here',
-  ERR_TLS_CERT_ALTNAME_INVALID: 'TLS: its certificate is for another name',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'TLS: its certificate is self-signed',
+  SELF_SIGNED_CERT_IN_CHAIN: 'TLS: its certificate is signed by an untrusted authority',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'TLS: its certificate is signed by an untrusted authority',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'TLS: its certificate is signed by an untrusted authority',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'TLS: its certificate is for another host name',
   ERR_SSL_WRONG_VERSION_NUMBER: 'TLS: it speaks plain HTTP; use http://',
   ERR_SSL_PACKET_LENGTH_TOO_LONG: 'TLS: it speaks plain HTTP; use http://',
 }
@@ -48,18 +47,18 @@ export function unreachable(node: string, error: unknown): ClientError {
   // Browsers hide everything about another origin that does not admit the page, even that it answered.
   const isOtherOrigin = page !== undefined && new URL(node).origin !== page
   const why = isOtherOrigin
-    ? `does not answer, or the browser blocks it: ${conditionOf(node, page)}`
-    : `does not answer (${reasonOf(error)})`
+    ? `is unreachable, or blocked by the browser: ${conditionOf(node, page)}`
+    : `is unreachable (${reasonOf(error)})`
   return new ClientError('unreachable', `${node} ${why}`, { node, cause: error })
 }
 
 /** Condition on which browsers let a page call a node of another origin. */
 function conditionOf(node: string, page: string): string {
   if (page.startsWith('https:') && node.startsWith('http:'))
-    return 'a page loaded by https: may call https: addresses only'
+    return 'a page loaded over https: may only call https: addresses'
   // Files and sandboxed frames have no origin to list.
   const origin = page.startsWith('http') ? page : '*'
-  return `this page may call the node only if the node's option corsOrigins lists "${origin}" (CORS)`
+  return `this page may call the node only if its corsOrigins option lists "${origin}" (CORS)`
 }
 
 /** Undefined outside browsers. */

@@ -99,7 +99,7 @@ export class VerifiedClient {
     return this.#ask<ProvenMessage>({ path: messageProofPath(id, options) }, (proof) => {
       const verdict = verifyFinality({ trust: this.trust, proof, id })
       if (!verdict.ok || height === undefined || verdict.block.header.height === height) return verdict
-      return { ok: false, reason: 'other-block', detail: `it is of block ${verdict.block.header.height}` }
+      return { ok: false, reason: 'other-block', detail: `it is for block ${verdict.block.header.height}` }
     })
   }
 
@@ -124,7 +124,7 @@ export class VerifiedClient {
       proofs.push(block.header.height === oldest ? proof : ((await this.#proofAt(id, oldest)) ?? proof))
     const verdict = verifyGroup({ trust: this.trust, proofs, ids })
     if (verdict.ok) return verdict
-    throw new ClientError('bad-proof', `these messages do not stand together: ${verdict.detail}`, {
+    throw new ClientError('bad-proof', `these messages are not adjacent: ${verdict.detail}`, {
       node: this.nodes[0] ?? '',
     })
   }
@@ -193,7 +193,7 @@ export class VerifiedClient {
         demandChain(node, genesisHash, this.trust.genesis.hash)
         const proven = from > 0 ? await this.headers({ from, node }) : undefined
         if (proven === undefined && from !== 0)
-          throw new ClientError('bad-proof', `${node} does not prove the final height that it reports`, {
+          throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, {
             node,
           })
         heights.push(proven?.block.header.height ?? 0)
@@ -235,7 +235,7 @@ export class VerifiedClient {
   #demandOwn(trusted: TrustedBlock | undefined): void {
     const { hash } = this.trust.genesis
     if (trusted?.genesisHash === undefined || trusted.genesisHash === hash) return
-    const sentence = `block ${trusted.height} to go on from is of the chain with genesis ${trusted.genesisHash}, and the genesis file of the one with ${hash}`
+    const sentence = `trusted block ${trusted.height} belongs to the chain with genesis ${trusted.genesisHash}, but the genesis file has hash ${hash}`
     throw new ClientError('other-chain', sentence, { node: this.nodes[0] ?? '' })
   }
 
@@ -250,7 +250,7 @@ export class VerifiedClient {
     const verdict = isBare(receipt) ? verifyReceipt({ trust: this.trust, receipt }) : notBare
     if (!verdict.ok) throw refused(node, `${verdict.reason} ${verdict.detail}`)
     const isOfThese = verdict.ids.length === ids.length && verdict.ids.every((id, at) => id === ids[at])
-    if (!isOfThese) throw refused(node, 'it is about other messages')
+    if (!isOfThese) throw refused(node, 'it is for other messages')
     const answer = { ...verdict, servedBy: node, proof: receipt }
     const places = duplicatesOf(verdict.ids, isRepeated || !Array.isArray(duplicates) ? [] : duplicates)
     return places.size === 0 ? answer : { ...answer, duplicates: [...places].sort((a, b) => a - b) }
@@ -282,7 +282,7 @@ export class VerifiedClient {
           return { ...verdict, servedBy: node, proof: this.#withSets ? this.#sets.attachTo(body) : body }
         failure = new ClientError(
           'bad-proof',
-          `${node} sent a proof that is none: ${verdict.reason} ${verdict.detail}`,
+          `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}`,
           {
             node,
           },
@@ -326,7 +326,7 @@ function limitOf({ from, to, limit }: VerifiedRange): { readonly limit?: number 
   if (to === undefined) return limit === undefined ? {} : { limit }
   const count = to - from + 1
   if (count >= 1 && count <= rangeMax) return { limit: count }
-  throw new RangeError(`to: one of the ${rangeMax} blocks from ${from} on is needed, not ${to}`)
+  throw new RangeError(`to: expected one of the ${rangeMax} blocks starting at ${from}, got ${to}`)
 }
 
 /** @throws TypeError, RangeError for a message that has no id. */
@@ -334,10 +334,10 @@ function idOf(message: OutgoingMessage, sha256: Trust['sha256']): MessageId {
   checkMessage(message)
   const timestamp = message.timestamp ?? 0
   if (timestamp >>> 0 !== timestamp)
-    throw new RangeError(`timestamp: a 32-bit nonce is needed (a whole number below 2³²), not ${timestamp}`)
+    throw new RangeError(`timestamp: expected a 32-bit nonce (an integer below 2³²), got ${timestamp}`)
   return messageIdOf({ ...message, timestamp }, sha256)
 }
 
 function refused(node: string, why: string): ClientError {
-  return new ClientError('bad-proof', `${node} sent a receipt that is none: ${why}`, { node })
+  return new ClientError('bad-proof', `${node} sent an invalid receipt: ${why}`, { node })
 }

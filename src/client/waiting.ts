@@ -149,7 +149,7 @@ export async function statesOf(
     const states = (body as { messages?: KnownState[] } | null)?.messages
     if (Array.isArray(states) && states.every((state) => typeof state?.state === 'string'))
       return { node, states }
-    throw new ClientError('bad-reply', `${node} does not answer as a node does`, { node, status })
+    throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
   } catch (error) {
     // Nodes that are too old for this route answer a GET of one message there.
     if (!(error instanceof ClientError) || (error.status !== 405 && error.status !== 404)) throw error

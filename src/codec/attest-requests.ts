@@ -147,7 +147,7 @@ function readCopy(reader: ByteReader, sizeBytes: number): Uint8Array {
 function readCard(reader: ByteReader, validator: ValidatorIndex): Card {
   const address = readCopy(reader, ethereumAddressBytes)
   // Contracts refuse a list that has it, so one such card would stop all changes.
-  if (address.every((byte) => byte === 0)) throw new DecodeError('the address 0 speaks for nobody')
+  if (address.every((byte) => byte === 0)) throw new DecodeError('the zero address is not allowed')
   return { validator, address, card: readCopy(reader, signatureBytes) }
 }
 
@@ -193,6 +193,6 @@ function readHeight(reader: ByteReader): Height {
 
 function readFlag(reader: ByteReader): boolean {
   const flag = reader.u8()
-  if (flag > 1) throw new DecodeError('neither yes nor no')
+  if (flag > 1) throw new DecodeError('invalid boolean')
   return flag === 1
 }

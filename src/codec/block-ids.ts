@@ -62,7 +62,7 @@ export function decodeIdsRequest(bytes: Uint8Array): Decoded<IdsRequest> {
   return decodeAll(bytes, (reader) => {
     const request = { from: reader.u64(), count: reader.u16() }
     if (request.count < 1 || request.count > maxRequestedIds)
-      throw new DecodeError('asks for no or too many blocks')
+      throw new DecodeError('requests zero or too many blocks')
     return request
   })
 }

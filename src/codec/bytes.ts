@@ -9,5 +9,5 @@ export function isBytes(value: unknown): value is Uint8Array {
 /** The same bytes. @throws TypeError for anything else. */
 export function demandBytes(bytes: Uint8Array): Uint8Array {
   if (isBytes(bytes)) return bytes
-  throw new TypeError(`data: bytes in a Uint8Array are needed, not ${Object.prototype.toString.call(bytes)}`)
+  throw new TypeError(`data: expected a Uint8Array, got ${Object.prototype.toString.call(bytes)}`)
 }

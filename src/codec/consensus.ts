@@ -215,11 +215,11 @@ export function decodeProposal(
     const leader = reader.u16()
     const signature = reader.raw(signatureBytes)
     const hasBlock = reader.u8()
-    if (hasBlock > 1) throw new DecodeError('neither with nor without a block')
+    if (hasBlock > 1) throw new DecodeError('invalid block presence flag')
     const block =
       hasBlock === 0 ? undefined : unwrap(decodeBlock(reader.bytes(maxConfigurableBytes), context))
     if (block !== undefined && block.id !== body.blockId)
-      throw new DecodeError('carries another block than it proposes')
+      throw new DecodeError('carries a different block than it proposes')
     const limits = { count: reader.u16(), maxCount: maxJustification, itemBytes: 19 }
     const justification = reader.list(limits, () =>
       unwrap(decodeCertificate(reader.bytes(64 + 66 * maxValidators))),
@@ -278,13 +278,13 @@ export function readSignedPayload(reader: ByteReader): SignedPayload {
   const kind = signedKinds[reader.u8() - 1]
   if (kind === undefined) throw new DecodeError('unknown kind of signed payload')
   const bytes = reader.bytes(maxConfigurableBytes)
-  if (bytes[0] !== bodyTags[kind]) throw new DecodeError('payload is not of its kind')
+  if (bytes[0] !== bodyTags[kind]) throw new DecodeError('payload does not match its kind')
   return { kind, bytes, signature: reader.raw(signatureBytes) }
 }
 
 /** Every signed body starts with its tag and its height. */
 export function heightOfBody(bytes: Uint8Array): Height {
-  if (bytes.length < 9) throw new DecodeError('cut short')
+  if (bytes.length < 9) throw new DecodeError('truncated')
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   return view.getUint32(1) * 0x1_0000_0000 + view.getUint32(5)
 }

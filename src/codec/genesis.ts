@@ -151,7 +151,7 @@ function readRules(
 
 function readValidators(value: unknown, keys: KeyRules): Validator[] {
   if (!Array.isArray(value) || value.length < 1 || value.length > maxValidators) {
-    throw new DecodeError(`validators: a list of 1 to ${maxValidators} is needed`)
+    throw new DecodeError(`validators: expected a list of 1 to ${maxValidators}`)
   }
   const validators = value.map((item, index) => readValidator(item, `validators[${index}]`, keys))
   demandDistinctKeys(validators)
@@ -171,16 +171,16 @@ function readValidator(value: unknown, at: string, keys: KeyRules): Validator {
   const fields = objectOf(value, at, ['name', 'votingKey', 'vrfKey', 'peerId', 'nodeKey', 'power'])
   const key = (name: 'votingKey' | 'vrfKey' | 'nodeKey', isValid: (bytes: Uint8Array) => boolean) => {
     const text = fields[name]
-    if (!isHexOf(text, 32)) throw new DecodeError(`${at}.${name}: 64 lower-case hex digits are needed`)
+    if (!isHexOf(text, 32)) throw new DecodeError(`${at}.${name}: expected 64 lowercase hex digits`)
     if (!isValid(hexToBytes(text))) throw new DecodeError(`${at}.${name}: not a valid key`)
     return text
   }
   const { name, peerId } = fields
   if (typeof name !== 'string' || !name.isWellFormed() || new TextEncoder().encode(name).length > 64) {
-    throw new DecodeError(`${at}.name: a text of at most 64 bytes is needed`)
+    throw new DecodeError(`${at}.name: expected a string of at most 64 bytes`)
   }
   const nodeKey = key('nodeKey', keys.isValidPublicKey) as PublicKey
-  if (peerId !== peerIdOf(nodeKey)) throw new DecodeError(`${at}.peerId: not the peer id of its nodeKey`)
+  if (peerId !== peerIdOf(nodeKey)) throw new DecodeError(`${at}.peerId: does not match its nodeKey`)
   return {
     name,
     votingKey: key('votingKey', keys.isValidPublicKey) as PublicKey,
@@ -202,29 +202,31 @@ export function readLimits(value: unknown, isSynchronous = false): ProtocolLimit
   }
   if (limits.maxMessageBytes + batchOverheadBytes > limits.maxBatchBytes) {
     throw new DecodeError(
-      `limits.maxBatchBytes: a message always fits a batch: at least maxMessageBytes + ${batchOverheadBytes}`,
+      `limits.maxBatchBytes: must be at least maxMessageBytes + ${batchOverheadBytes}, so that any message fits in a batch`,
     )
   }
   if (limits.maxBatchBytes > limits.maxBlockBytes) {
-    throw new DecodeError('limits.maxBlockBytes: a batch always fits a block: at least maxBatchBytes')
+    throw new DecodeError(
+      'limits.maxBlockBytes: must be at least maxBatchBytes, so that any batch fits in a block',
+    )
   }
   return limits
 }
 
 function readChainId(value: unknown): string {
   if (typeof value === 'string' && value.length <= maxChainIdBytes && /^[a-z0-9-]+$/.test(value)) return value
-  throw new DecodeError(`chainId: 1 to ${maxChainIdBytes} of a-z, 0-9 and - are needed`)
+  throw new DecodeError(`chainId: expected 1 to ${maxChainIdBytes} characters from a-z, 0-9 and -`)
 }
 
 function readFaultModel(value: unknown): FaultModel {
   const model = faultModels.find((known) => known === value)
-  if (model === undefined) throw new DecodeError('faultModel: byzantine, crash or synchronous is needed')
+  if (model === undefined) throw new DecodeError('faultModel: expected byzantine, crash or synchronous')
   return model
 }
 
 function readInteger(value: unknown, at: string, min: number, max: number): number {
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value
-  throw new DecodeError(`${at}: an integer from ${min} to ${max} is needed`)
+  throw new DecodeError(`${at}: expected an integer from ${min} to ${max}`)
 }
 
 function objectOf<K extends string>(
@@ -234,7 +236,7 @@ function objectOf<K extends string>(
   optional: readonly K[] = [],
 ): Record<K, unknown> {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new DecodeError(`${at}: an object is needed`)
+    throw new DecodeError(`${at}: expected an object`)
   for (const name of Object.keys(value)) {
     if (!([...names, ...optional] as string[]).includes(name))
       throw new DecodeError(`${at}.${name}: unknown field`)

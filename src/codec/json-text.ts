@@ -14,11 +14,11 @@ export function parseStrictJson(text: string | Uint8Array): Decoded<unknown> {
     const json = (typeof text === 'string' ? text : new TextDecoder().decode(text)).replace(/^\ufeff/, '')
     const value: unknown = JSON.parse(json)
     // A duplicate field has two colons in the text, but one in the value that was read.
-    if (colonsIn(json) !== colonsIn(JSON.stringify(value))) throw new Error('a field stands twice')
+    if (colonsIn(json) !== colonsIn(JSON.stringify(value))) throw new Error('duplicate field')
     return { ok: true, value }
   } catch (error) {
     // The text is not JSON, or nested deeper than the stack allows.
-    return { ok: false, reason: `not JSON: ${(error as Error).message}` }
+    return { ok: false, reason: `invalid JSON: ${(error as Error).message}` }
   }
 }
 
@@ -43,7 +43,7 @@ function colonsIn(json: string): number {
 
 function demandExact(number: string): void {
   if (number.length > maxNumberLength || digitsOf(number) !== digitsOf(`${+number}`))
-    throw new Error('too exact a number')
+    throw new Error('a number has too much precision')
 }
 
 /** The significant digits: 12 for -0.0120e5. */

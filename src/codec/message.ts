@@ -59,7 +59,8 @@ function sizeInBatch(message: Message): number {
 export function decodeMessage(bytes: Uint8Array, limits: ProtocolLimits): Decoded<Message> {
   return decodeAll(bytes, (reader) => {
     const message = readMessage(reader, limits)
-    if (message.lastHeight !== undefined) throw new DecodeError('only a message in a batch has a last height')
+    if (message.lastHeight !== undefined)
+      throw new DecodeError('only a message in a batch has an expiry height')
     return message
   })
 }
@@ -205,7 +206,7 @@ function readMessage(reader: ByteReader, limits: ProtocolLimits): Message {
   const message = { ...namespace, data, timestamp, ...expiresAt, ...lastHeight }
   // Its validity does not depend on its batch.
   if ('lastHeight' in message && isReserved(message))
-    throw new DecodeError('a reserved message with a last height')
+    throw new DecodeError('a reserved message with an expiry height')
   return withinLimit(reader, start, limits, message)
 }
 

@@ -104,7 +104,7 @@ export class ByteReader {
   list<T>(limits: { count: number; maxCount: number; itemBytes: number }, read: (index: number) => T): T[] {
     const { count, maxCount, itemBytes } = limits
     if (count > maxCount) throw new DecodeError(`${count} items where at most ${maxCount} are allowed`)
-    if (count * itemBytes > this.#bytes.length - this.#at) throw new DecodeError('cut short')
+    if (count * itemBytes > this.#bytes.length - this.#at) throw new DecodeError('truncated')
     const items: T[] = []
     for (let index = 0; index < count; index++) items.push(read(index))
     return items
@@ -112,12 +112,12 @@ export class ByteReader {
 
   end(): void {
     if (this.#at !== this.#bytes.length)
-      throw new DecodeError(`${this.#bytes.length - this.#at} bytes too many`)
+      throw new DecodeError(`${this.#bytes.length - this.#at} trailing bytes`)
   }
 
   #take(sizeBytes: number): number {
     const at = this.#at
-    if (sizeBytes > this.#bytes.length - at) throw new DecodeError('cut short')
+    if (sizeBytes > this.#bytes.length - at) throw new DecodeError('truncated')
     this.#at += sizeBytes
     return at
   }

@@ -118,7 +118,7 @@ export function decodeBlocksRequest(bytes: Uint8Array): Decoded<BlocksRequest> {
   return decodeAll(bytes, (reader) => {
     const request = { from: reader.u64(), count: reader.u16() }
     if (request.count < 1 || request.count > maxRequestedBlocks)
-      throw new DecodeError('asks for no or too many blocks')
+      throw new DecodeError('requests zero or too many blocks')
     return request
   })
 }
@@ -198,6 +198,6 @@ function readFrames(reader: ByteReader, maxCount = maxFramesPerReply): Uint8Arra
 
 function readFlag(reader: ByteReader): boolean {
   const flag = reader.u8()
-  if (flag > 1) throw new DecodeError('neither yes nor no')
+  if (flag > 1) throw new DecodeError('invalid boolean')
   return flag === 1
 }

@@ -147,7 +147,7 @@ function readAscending<T>(
   return reader.list({ count: reader.u16(), maxCount: maxValidators, itemBytes }, () => {
     const validator = reader.u16()
     if (validator <= previous || validator >= rollCount)
-      throw new DecodeError('signatures are not of ascending places of the roll')
+      throw new DecodeError('signatures are not in ascending validator order')
     previous = validator
     return read(validator)
   })

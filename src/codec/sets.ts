@@ -75,7 +75,7 @@ export function decodeAnySet(bytes: Uint8Array, sha256: Sha256): Decoded<Validat
     const convicted = reader.list(size, (): ValidatorIndex => {
       const index = reader.u16()
       if (index <= previous || index >= plan.validators.length)
-        throw new DecodeError('convicted validators are not ascending places of the roll')
+        throw new DecodeError('convicted validators are not ascending validator indexes')
       previous = index
       return index
     })
@@ -101,7 +101,7 @@ export function readPlan(reader: ByteReader): Omit<SetPlan, 'protocol'> {
   demandDistinctKeys(validators)
   const memberCount = validators.filter(({ power }) => power > 0).length
   if (memberCount < 1 || memberCount > maxValidators)
-    throw new DecodeError(`${memberCount} validators with power, not 1 to ${maxValidators}`)
+    throw new DecodeError(`${memberCount} validators with voting power; expected 1 to ${maxValidators}`)
   return { eraBlocks, limits: readLimits(limits), validators }
 }
 

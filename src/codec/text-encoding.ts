@@ -26,10 +26,10 @@ const marks: readonly (readonly [TextEncoding, readonly number[]])[] = [
 /** First bytes of file formats that people mistake for text files. */
 const otherFormats: readonly (readonly [string, readonly number[]])[] = [
   ['text in GB18030', [0x84, 0x31, 0x95, 0x33]],
-  ['a ZIP archive, as spreadsheets and documents are', [0x50, 0x4b, 0x03, 0x04]],
+  ['a ZIP archive, such as a spreadsheet or document', [0x50, 0x4b, 0x03, 0x04]],
   ['an old Office document', [0xd0, 0xcf, 0x11, 0xe0]],
-  ['compressed by gzip', [0x1f, 0x8b]],
-  ['compressed by zstd', [0x28, 0xb5, 0x2f, 0xfd]],
+  ['gzip-compressed data', [0x1f, 0x8b]],
+  ['zstd-compressed data', [0x28, 0xb5, 0x2f, 0xfd]],
   ['a PDF', [0x25, 0x50, 0x44, 0x46, 0x2d]],
 ]
 
@@ -62,7 +62,7 @@ export function decodeAs(bytes: Uint8Array, encoding: TextEncoding, firstLine = 
   const other = otherFormats.find(([, first]) => beginsWith(bytes, first))
   if (other !== undefined && firstLine === 1) return { ok: false, reason: `not text but ${other[0]}` }
   if (encoding === 'UTF-8') return { ok: false, reason: reasonOf(bytes, firstLine) }
-  return { ok: false, reason: `not valid ${encoding}, which it begins as; save it as UTF-8` }
+  return { ok: false, reason: `starts as ${encoding} but is not valid in that encoding; save it as UTF-8` }
 }
 
 /** Converts a text to UTF-8 without a mark, for readers of bytes. Returns the same bytes if they already are, or if
@@ -161,12 +161,12 @@ function reasonOf(bytes: Uint8Array, firstLine: number): string {
 function guessOf(line: Uint8Array): string {
   const convert = (name: string) => `save it as UTF-8, or convert it: iconv -f ${name} -t UTF-8`
   const rest = new TextDecoder('utf-8').decode(line).trim()
-  if (/[^\0-\x7f\ufffd]/.test(rest)) return ` throughout: "${shortened(rest)}"; mend the places marked \ufffd`
+  if (/[^\0-\x7f\ufffd]/.test(rest)) return ` throughout: "${shortened(rest)}"; fix the characters marked �`
   const text = new TextDecoder('windows-1252').decode(line).trim()
   const others = text.match(/[^\0-\x7f]/g)?.length ?? 0
   // Text with mostly accents is not Western: Cyrillic, Greek, Chinese and others use the same bytes for their letters.
   if (!cleanText.test(text) || 2 * others > text.length)
-    return ` but in an older encoding such as Windows-1251, Shift_JIS or GB18030; ${convert('ENCODING')}`
+    return ` but in a legacy encoding such as Windows-1251, Shift_JIS or GB18030; ${convert('ENCODING')}`
   return `; it is "${shortened(text)}" if it was saved as Windows-1252 (Latin-1); ${convert('WINDOWS-1252')}`
 }
 

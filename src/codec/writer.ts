@@ -112,7 +112,7 @@ function newScratch(capacityBytes: number): Scratch {
 }
 
 function alreadyFinished(): RangeError {
-  return new RangeError('the bytes of this writer were taken already')
+  return new RangeError('this writer has already been finished')
 }
 
 /** Stands for the buffer of a finished writer. */

@@ -59,7 +59,8 @@ export function vrfInput({
   /** Beacon of the block below. */
   readonly beacon: Hash
 }): Uint8Array {
-  if (!Number.isSafeInteger(height) || height < 0) throw new RangeError('a height is an integer from 0 on')
+  if (!Number.isSafeInteger(height) || height < 0)
+    throw new RangeError('a height must be a non-negative integer')
   const input = new Uint8Array(hashBytes + 8 + hashBytes)
   input.set(bytesOfHash(genesisHash))
   new DataView(input.buffer).setBigUint64(hashBytes, BigInt(height))

@@ -9,7 +9,7 @@ export class RecentMap<Key, Value extends object> {
   /** @param capacity an integer from 1 on; anything else throws RangeError. */
   constructor(capacity: number) {
     if (!Number.isSafeInteger(capacity) || capacity < 1)
-      throw new RangeError('capacity must be an integer from 1 on')
+      throw new RangeError('capacity must be a positive integer')
     this.#capacity = capacity
   }
 

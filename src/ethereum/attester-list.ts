@@ -57,7 +57,7 @@ export async function attesterList({
   CheckedList | undefined
 > {
   const refused = (why: string) =>
-    new ClientError('bad-proof', `no list of this chain's attesters: ${why}`, {
+    new ClientError('bad-proof', `not a valid attester list for this chain: ${why}`, {
       node: options.nodes[0] ?? '',
     })
   const kept = await keptLists(new Client(options))
@@ -74,9 +74,9 @@ export async function attesterList({
   if (set === undefined) throw refused(`the validators of block ${height + 2} are not known`)
   const attesters = attestersOf(decoded.value, { trust, set, kept })
   if (attesters === undefined)
-    throw refused(`its addresses, powers or threshold are not those of the validators of block ${height + 2}`)
+    throw refused(`its addresses, powers or threshold do not match the validators of block ${height + 2}`)
   const power = powerOfAttesters(attesters)
-  if (power < threshold) throw refused(`it has power ${power} of the ${threshold} needed`)
+  if (power < threshold) throw refused(`it has only ${power} of the required ${threshold} voting power`)
   const listed = new Set(attesters.map(({ validator }) => validator))
   return {
     ...{ list, height, threshold, power },

@@ -16,9 +16,9 @@ export function inboxConstructorData({
   readonly from: Height
 }): Uint8Array {
   const name = new TextEncoder().encode(namespace)
-  if (!/^0x[0-9a-f]{40}$/i.test(lightClient)) throw new RangeError('an address is 0x and 40 hex digits')
+  if (!/^0x[0-9a-f]{40}$/i.test(lightClient)) throw new RangeError('an address must be 0x and 40 hex digits')
   if (name.length === 0 || name.length > maxNamespaceBytes)
-    throw new RangeError(`a namespace has 1 to ${maxNamespaceBytes} bytes of UTF-8`)
+    throw new RangeError(`a namespace must be 1 to ${maxNamespaceBytes} bytes of UTF-8`)
   return encodeValues(
     { word: hexToBytes(toPlainHex(lightClient).padStart(64, '0')) },
     name,

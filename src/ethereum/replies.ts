@@ -46,7 +46,7 @@ export function fewestOf<T extends Signed>(list: List, signed: readonly T[]): (T
 /** A list that the caller gives. @throws RangeError if it is none. */
 export function givenList(bytes: BytesLike): List {
   const decoded = decodeAttesters(bytes)
-  if (!decoded.ok) throw new RangeError(`no list of attesters: ${decoded.reason}`)
+  if (!decoded.ok) throw new RangeError(`an invalid attester list: ${decoded.reason}`)
   return decoded.value
 }
 
@@ -75,5 +75,5 @@ export function badReply({ nodes }: ClientOptions, what: string): ClientError {
 /** @throws ClientError `bad-reply` */
 export function sentValue<T>(options: ClientOptions, name: string, decoded: Decoded<T>): T {
   if (decoded.ok) return decoded.value
-  throw badReply(options, `a ${name} that is none: ${decoded.reason}`)
+  throw badReply(options, `an invalid ${name}: ${decoded.reason}`)
 }

@@ -41,7 +41,7 @@ export class ForkError extends Error {
   readonly evidence: ForkJson
 
   constructor(height: number, evidence: ForkJson) {
-    super(`two blocks of height ${height} are final; the evidence shows who signed both`)
+    super(`fork: two blocks are final at height ${height}; the evidence shows who signed both`)
     this.evidence = evidence
   }
 }
@@ -259,7 +259,7 @@ function lastOf(proof: unknown): FinalHeaderJson {
 /** A whole number of blocks, at most as many as nodes give at one time. */
 function pageBlocksOf(count: number): number {
   if (typeof count === 'number' && count >= 0) return Math.max(1, Math.floor(Math.min(count, pageBlocksMax)))
-  throw new RangeError(`pageBlocks: a number of blocks is needed, not ${String(count)}`)
+  throw new RangeError(`pageBlocks: expected a number of blocks, got ${String(count)}`)
 }
 
 function isAborted(signal: AbortSignal | undefined): boolean {

@@ -52,12 +52,12 @@ function describe(failure: NetworkFailure): string {
     case 'not-connected':
       return `not connected to ${failure.peer}`
     case 'timeout':
-      return `${failure.peer} did not answer within ${failure.timeoutMs} ms`
+      return `${failure.peer} did not respond within ${failure.timeoutMs} ms`
     case 'broken':
       return `the stream to ${failure.peer} broke or was refused`
     case 'bad-reply':
-      return `${failure.peer} answered wrongly: ${failure.reason}`
+      return `${failure.peer} sent an invalid response: ${failure.reason}`
     case 'too-large':
-      return `a request of ${failure.sizeBytes} bytes where at most ${failure.maxBytes} are allowed`
+      return `a request of ${failure.sizeBytes} bytes exceeds the limit of ${failure.maxBytes}`
   }
 }

@@ -411,7 +411,7 @@ export class Network {
       answers,
       pay: (from, timeMs) => this.#time.pay(from, timeMs),
       onPushed: (frames, from) => handler.onPushed(frames, from),
-      onFailed: (error) => handler.log.error({ error: messageOf(error) }, 'cannot answer a peer'),
+      onFailed: (error) => handler.log.error({ error: messageOf(error) }, 'cannot respond to a peer'),
     })
     for (const protocol of protocolsOf(this.#rules.kinds))
       await requests.serve(protocol, (bytes, from) => answer(protocol.name, bytes, from))
@@ -441,7 +441,7 @@ export class Network {
 
   #cutOff(peer: PeerId, reason: string): void {
     this.#counters.add('peers_cut_off')
-    this.#options.handler.log.warn({ peer, reason }, 'peer cut off')
+    this.#options.handler.log.warn({ peer, reason }, 'disconnecting a misbehaving peer')
     // Later, because a connection must not be closed inside its own read.
     setImmediate(() => this.#running?.peers.disconnect(peer, 'cut off'))
   }

@@ -84,7 +84,7 @@ export interface RangeClaim {
 
 export function demandRange(headers: readonly ProvenHeader[], { from, to, trusted }: RangeClaim): void {
   const first = headers[0]?.header.height
-  demand(from === undefined || from === first, 'other-range', `it begins with ${first}`)
+  demand(from === undefined || from === first, 'other-range', `it starts with ${first}`)
   const last = headers.at(-1)?.header.height
   demand(to === undefined || to === last, 'other-range', `it ends with ${last}`)
   if (trusted !== undefined && headers[0] !== undefined) demandAfter(trusted, headers[0])

@@ -58,7 +58,7 @@ export function readFinalityProof(trust: Trust, value: unknown): ProvenMessage {
   const place = { kind: 'finality', id, message, index, block } as const
   if (!withTrie) return place
   const trie = readTrieProof(trust, (value as { trie: unknown }).trie)
-  demand(trie.key === dataKey(message.data), 'other-key', 'the trie proof is of other data than the message')
+  demand(trie.key === dataKey(message.data), 'other-key', 'the trie proof is for other data')
   demand(trie.data !== undefined, 'not-in-trie', "the message's data is absent from it")
   return { ...place, trie }
 }

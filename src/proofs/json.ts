@@ -20,7 +20,7 @@ export type Fields<K extends string> = { readonly [name in K]: unknown }
 
 /** The fields of an object that has exactly these fields. */
 export function fieldsOf<K extends string>(value: unknown, names: readonly K[], at: string): Fields<K> {
-  demand(isObject(value), 'malformed', `${at} is no object`)
+  demand(isObject(value), 'malformed', `${at} is not an object`)
   for (const name of names) demand(Object.hasOwn(value, name), 'malformed', `${at} lacks ${name}`)
   const extra = Object.keys(value).find((name) => !(names as readonly string[]).includes(name))
   demand(extra === undefined, 'malformed', `${at} has an unknown field`)
@@ -32,14 +32,14 @@ export function hasField(value: unknown, name: string): boolean {
 }
 
 export function listOf(value: unknown, maxLength: number, at: string): readonly unknown[] {
-  demand(Array.isArray(value), 'malformed', `${at} is no list`)
+  demand(Array.isArray(value), 'malformed', `${at} is not a list`)
   demand(value.length <= maxLength, 'malformed', `${at} has more than ${maxLength} entries`)
   return value
 }
 
 export function integerOf(value: unknown, max: number, at: string): number {
   const isInteger = typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max
-  demand(isInteger, 'malformed', `${at} is no integer from 0 to ${max}`)
+  demand(isInteger, 'malformed', `${at} is not an integer from 0 to ${max}`)
   // Turns minus zero into zero.
   return value + 0
 }
@@ -56,10 +56,10 @@ export function hexOf<T extends string>(value: unknown, sizeBytes: number, at: s
 
 /** The bytes of padded base64. Each value has only one accepted text. */
 export function base64Of(value: unknown, maxBytes: number, at: string): Uint8Array {
-  demand(typeof value === 'string', 'malformed', `${at} is no text`)
+  demand(typeof value === 'string', 'malformed', `${at} is not a string`)
   demand(value.length <= 4 * Math.ceil(maxBytes / 3), 'malformed', `${at} has more than ${maxBytes} bytes`)
   const bytes = fromBase64(value)
-  demand(bytes !== undefined, 'malformed', `${at} is no base64`)
+  demand(bytes !== undefined, 'malformed', `${at} is not base64`)
   return bytes
 }
 

@@ -66,7 +66,7 @@ export function readNamespaceProof(trust: Trust, value: unknown): ProvenNamespac
   const namespace = namespaceOf(fields.namespace, 'namespace')
   const headers = readHeaders(trust, fields.headers)
   const contents = listOf(fields.blocks, headers.length, 'blocks')
-  demand(contents.length === headers.length, 'malformed', 'blocks are not as many as headers')
+  demand(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
   const blocks = headers.map((proven, index) => {
     const at = `blocks[${index}]`
     const place = { trust, header: proven.header, namespace, at }

@@ -47,7 +47,7 @@ export function verifyReceipt({
 }): Verdict<ProvenReceipt> {
   return verdictOn(trust, receipt, (known, value) => {
     const proven = readReceipt(known, value)
-    demand(node === undefined || node === proven.node, 'bad-node-key', 'it is of another node')
+    demand(node === undefined || node === proven.node, 'bad-node-key', 'it is from another node')
     return proven
   })
 }

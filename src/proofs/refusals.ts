@@ -70,7 +70,7 @@ export type Refusal =
   | 'two-heights'
 
 /** Ends the detail of a refusal whose likely cause is the genesis file of another network. */
-export const otherGenesisHint = 'no validator of this genesis file signed it'
+export const otherGenesisHint = 'no validator in this genesis file signed it'
 
 export interface Refused {
   readonly ok: false

@@ -54,7 +54,7 @@ export function followLinks(trust: Trust, links: readonly unknown[], from: numbe
     demand(
       setAt(known, height) === newestOf(known) && height >= (trust.checkpoint?.height ?? 0),
       'other-validators',
-      `links[${index}] is of an earlier set`,
+      `links[${index}] is for an earlier set`,
     )
     demand(validatorsHash !== nextValidatorsHash, 'other-set', `links[${index}] changes nothing`)
     const next = readSet(known, set, nextValidatorsHash)

@@ -127,7 +127,7 @@ function readKeyProof(
   const reading = readProofValue(fields.proof)
   demand(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
   const data = dataOfLeaf(reading.proof)
-  demand(data !== undefined, 'not-in-trie', 'its last node is no leaf with data')
+  demand(data !== undefined, 'not-in-trie', 'its last node is not a leaf with data')
   const verdict = checkInclusion({ ...walk, data, proof: reading.proof })
   demand(verdict.ok, 'not-in-trie', verdict.ok ? undefined : verdict.reason)
   return { key, data, block: final(), tries: verdict.tries }

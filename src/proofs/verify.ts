@@ -52,7 +52,7 @@ export function verifyProof({
     demand(hasField(value, 'type'), 'malformed', 'the proof has no type')
     const { type } = value as { readonly type: unknown }
     const kind = kinds.find((known) => proofTypes[known] === type)
-    if (kind === undefined) throw new ProofRefused('other-type', 'one that this verifier does not know')
+    if (kind === undefined) throw new ProofRefused('other-type', 'unknown to this verifier')
     return readers[kind](known, value)
   })
 }

@@ -38,7 +38,7 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { store, trieSettings, log, openTrie = openStateTrie } = options
     const trie = await openTrie({ store, ...trieSettings }, () =>
-      log.warn({}, 'pages of the trie are missing; it is made of all blocks again, which takes a while'),
+      log.warn({}, 'trie pages are missing; rebuilding the trie from all blocks, which may take a while'),
     )
     try {
       return new Replica(options, trie, await loadChain({ ...options, trie }))
@@ -167,7 +167,7 @@ export class Replica {
     await restorePool({ ...this.#parts, store, pooled, commitments: listed })
     this.#parts.renewal.renewIfDue()
     evidence.restore(await store.loadEvidence())
-    log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'took up the chain')
+    log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'loaded the chain')
     if (synchrony?.fork !== undefined || this.sets.isOutdated) return this.#halt()
     poolWork.tell()
     driver.start(this.#sendable(restored))

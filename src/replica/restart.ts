@@ -53,7 +53,8 @@ export async function loadChain(options: {
   const blocks = []
   for (let at = Math.max(1, height - restoreWindowBlocks + 1); at <= height; at++) {
     const outline = await store.readOutline(at)
-    if (outline === undefined) throw corrupted(`block ${at}`, `it is missing, and the last one is ${height}`)
+    if (outline === undefined)
+      throw corrupted(`block ${at}`, `it is missing, although the latest block is ${height}`)
     blocks.push(outline)
   }
   const last = blocks.at(-1)?.block
@@ -65,7 +66,7 @@ export async function loadChain(options: {
   const [set, nextSet] = [known.at(height + 1)?.set, known.at(height + 2)?.set]
   assert(set !== undefined && nextSet !== undefined, 'the next heights have no validators')
   if (set.hash !== last.header.nextValidatorsHash)
-    throw corrupted(`validator set of height ${height + 1}`, 'it is not the one that the last block names')
+    throw corrupted(`validator set of height ${height + 1}`, 'it does not match the latest block')
   return restoreState({
     genesis,
     sha256,
@@ -82,16 +83,16 @@ export async function loadChain(options: {
 async function catchUpTrie(genesis: Genesis, store: ChainStore, trie: StateTrie): Promise<void> {
   const { tip } = store
   if (trie.height > tip.height)
-    throw corrupted('trie', `it is of block ${trie.height}, and the last one is ${tip.height}`)
+    throw corrupted('trie', `it is for block ${trie.height}, but the latest block is ${tip.height}`)
   const rulesAt = await storedRules(genesis, store)
   for (let height = trie.height + 1; height <= tip.height; height++) {
     const [messages, block] = [await store.readMessages(height), await store.readHeader(height)]
     if (messages === undefined || block === undefined)
-      throw corrupted(`block ${height}`, `it is missing, and the last one is ${tip.height}`)
+      throw corrupted(`block ${height}`, `it is missing, although the latest block is ${tip.height}`)
     const data = messages.map(({ message }) => message.data)
     const executed = await trie.execute(height - 1, data, trieRulesAt(rulesAt(height).set, height))
     if (executed?.stateRoot !== block.header.stateRoot)
-      throw corrupted(`block ${height}`, "its messages give another trie than its header's")
+      throw corrupted(`block ${height}`, 'its messages do not produce the state root in its header')
     const writes = await trie.append(executed)
     assert(writes !== undefined, 'the trie forgot what it just executed')
     await store.saveTrie(writes)

@@ -18,12 +18,12 @@ export function checkParameters(
 ): string | undefined {
   const { protocol, limits } = wanted
   if (protocol < set.protocol)
-    return `the request goes back to protocol ${protocol}, and ${set.protocol} is in force`
+    return `the request downgrades to protocol ${protocol}, but protocol ${set.protocol} is in effect`
   // A batch that waits would fit no block any more, and stand first in line for ever. K has no such batches.
   const lowered = limitNames.find(
     (name) => name !== 'maxCommitmentEntries' && limits[name] < set.limits[name],
   )
-  if (lowered !== undefined) return `the request lowers ${lowered}, which can only rise`
+  if (lowered !== undefined) return `the request lowers ${lowered}, which can only increase`
   return wanted.eraBlocks === set.eraBlocks ? undefined : checkEras(wanted, set, fewestBlocks)
 }
 
@@ -32,8 +32,8 @@ function checkEras(
   set: Pick<ValidatorSet, 'eraBlocks'>,
   fewestBlocks: number,
 ): string | undefined {
-  if (set.eraBlocks !== 0) return `the request changes the length of eras, which is ${set.eraBlocks} for good`
-  if (protocol < protocolOfEras) return `the request asks for eras, which need protocol ${protocolOfEras}`
+  if (set.eraBlocks !== 0) return `the request changes the era length, which is permanently ${set.eraBlocks}`
+  if (protocol < protocolOfEras) return `the request enables eras, which require protocol ${protocolOfEras}`
   if (eraBlocks >= fewestBlocks && eraBlocks <= longestEra) return undefined
-  return `the request asks for eras of ${eraBlocks} blocks, and ${fewestBlocks} to ${longestEra} are possible`
+  return `the request sets eras of ${eraBlocks} blocks, but the allowed range is ${fewestBlocks} to ${longestEra}`
 }

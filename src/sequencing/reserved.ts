@@ -29,7 +29,7 @@ export function messageOfEvidence(evidence: Evidence): Message {
 export function evidenceOfMessage(message: Message): Decoded<Evidence> {
   if (message.namespace !== evidenceNamespace)
     return { ok: false, reason: `namespace is not ${evidenceNamespace}` }
-  if (message.timestamp !== 0) return { ok: false, reason: 'evidence has the timestamp 0' }
+  if (message.timestamp !== 0) return { ok: false, reason: 'evidence must have timestamp 0' }
   if (message.expiresAt !== undefined) return { ok: false, reason: 'evidence does not expire' }
   return decodeEvidence(message.data)
 }
@@ -82,7 +82,7 @@ export function checkReservedMessage({
   const evidence = evidenceOfMessage(message)
   if (!evidence.ok) return evidence.reason
   const { validator } = evidence.value
-  if (isConvicted(validator)) return `evidence against validator ${validator} is in the chain already`
+  if (isConvicted(validator)) return `evidence against validator ${validator} is already in the chain`
   const checked = checkEvidence({ evidence: evidence.value, genesis, verify })
   return checked.ok ? undefined : `evidence against validator ${validator}: ${checked.rejected}`
 }

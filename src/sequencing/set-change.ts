@@ -84,8 +84,8 @@ function checkTurn(
   { set, time }: Pick<ChangePlace, 'set' | 'time'>,
 ): string | undefined {
   if (number !== set.number + 1)
-    return `the request makes set ${number}, and the next one is ${set.number + 1}`
-  return time > until ? 'the request was valid until an earlier time' : undefined
+    return `the request creates set ${number}, but the next set is ${set.number + 1}`
+  return time > until ? 'the request has expired' : undefined
 }
 
 /** Rule (b), but for the keys of new places. */
@@ -95,7 +95,7 @@ function checkPlan(
 ): string | undefined {
   const unfit = checkParameters(request, set, fewestEraBlocks)
   if (unfit !== undefined) return unfit
-  if (request.validators.length < set.validators.length) return 'the request leaves out places of the roll'
+  if (request.validators.length < set.validators.length) return 'the request omits existing validator indexes'
   const changed = set.validators.findIndex((known, index) => {
     const wanted = request.validators[index]
     return (['name', 'votingKey', 'vrfKey', 'nodeKey'] as const).some(
@@ -103,7 +103,7 @@ function checkPlan(
     )
   })
   if (changed === -1) return undefined
-  return `the request changes the name or a key of validator ${changed}, which stay for ever`
+  return `the request changes the name or a key of validator ${changed}, which are permanent`
 }
 
 function checkNewKeys({ validators }: SetRequest, { set }: Pick<ChangePlace, 'set'>): string | undefined {
@@ -114,7 +114,7 @@ function checkNewKeys({ validators }: SetRequest, { set }: Pick<ChangePlace, 'se
       ({ votingKey, vrfKey, nodeKey }) =>
         !isValidPublicKey(votingKey) || !isValidVrfKey(vrfKey) || !isValidPublicKey(nodeKey),
     )
-  return bad === -1 ? undefined : `validator ${first + bad} has a key that is not valid`
+  return bad === -1 ? undefined : `validator ${first + bad} has an invalid key`
 }
 
 /** Rules (a) and (c): a quorum of the set in force wants it. Costs no more than the first signature that is wrong. */
@@ -131,7 +131,7 @@ function checkWanted(
   const signers = approvals.map(({ validator }) => validator)
   const power = powerOf(powers, signers)
   if (!isQuorum(thresholds, power))
-    return `validators of power ${power} approved, and ${thresholds.quorum} is needed`
+    return `only ${power} of the required ${thresholds.quorum} voting power approved`
   return checkApprovals({ requestBytes, approvals: approvals.filter(isKnownTo(set)) }, set, verify)
 }
 
@@ -145,15 +145,15 @@ function checkReady(
   for (const word of ready) {
     const isRecent = word.height < height && word.height >= height - window && word.height >= 1
     if (!isRecent || Math.abs(word.time - time) > readyWindowMs)
-      return `validator ${word.validator} was ready too long ago, or not yet`
+      return `the ready confirmation of validator ${word.validator} is too old, or from a future block`
     if (blockIdAt(word.height) !== word.blockId)
-      return `validator ${word.validator} is ready with a block that this chain does not have`
+      return `the ready confirmation of validator ${word.validator} refers to a block that is not in this chain`
   }
   const said = new Set(ready.map(({ validator }) => validator))
   const missing = request.validators.findIndex(
     ({ power }, index) => power > 0 && (set.validators[index]?.power ?? 0) === 0 && !said.has(index),
   )
-  return missing === -1 ? undefined : `validator ${missing} is new and has not said that it is ready`
+  return missing === -1 ? undefined : `incoming validator ${missing} has not confirmed that it is ready`
 }
 
 /** Rule (e): a quorum of the new set is alive. */
@@ -165,7 +165,7 @@ function checkAlive({ request, ready, approvals }: SetChange, place: ChangePlace
   const { powers, thresholds } = rulesOf({ ...request, faultModel: place.faultModel })
   const power = powerOf(powers, [...ready.map(({ validator }) => validator), ...others])
   if (isQuorum(thresholds, power)) return undefined
-  return `validators of power ${power} of the new set are alive, and ${thresholds.quorum} is needed`
+  return `only ${power} of the required ${thresholds.quorum} voting power of the new set is online`
 }
 
 /** The signatures that `checkWanted` left: those of new places, whose keys are in the request alone. */
@@ -183,7 +183,7 @@ function checkOtherSignatures(
     const bytes = encodeReadyBody(requestHash, word)
     return key === undefined || !verify({ kind: 'set-ready', bytes, signature: word.signature, key })
   })
-  return bad === undefined ? undefined : `the set-ready signature of validator ${bad.validator} is wrong`
+  return bad === undefined ? undefined : `the set-ready signature of validator ${bad.validator} is invalid`
 }
 
 function checkApprovals(
@@ -195,7 +195,7 @@ function checkApprovals(
     const key = validators[validator]?.votingKey
     return key === undefined || !verify({ kind: 'set-approval', bytes: requestBytes, signature, key })
   })
-  return bad === undefined ? undefined : `the set-approval signature of validator ${bad.validator} is wrong`
+  return bad === undefined ? undefined : `the set-approval signature of validator ${bad.validator} is invalid`
 }
 
 function isKnownTo({ validators }: Pick<ValidatorSet, 'validators'>) {

@@ -53,7 +53,7 @@ export class SignerClient {
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
   #warnedAt = Number.NEGATIVE_INFINITY
-  #awayReason: string | undefined = 'it was not reached yet'
+  #awayReason: string | undefined = 'not connected yet'
   readonly #met = Promise.withResolvers<Introduction>()
 
   constructor(options: SignerClientOptions) {
@@ -71,7 +71,7 @@ export class SignerClient {
 
   /** The signer's last state. @throws Error before it was reached. */
   get state(): SignerState {
-    if (this.#state === undefined) throw new Error('the signer was not reached yet')
+    if (this.#state === undefined) throw new Error('the signer is not connected yet')
     return this.#state
   }
 
@@ -147,7 +147,7 @@ export class SignerClient {
     this.#send(++this.#lastId, { ask: 'hello', ...hello })
     const beat = () => {
       if (++unanswered > this.#times.unansweredMax) {
-        stream.destroy(new Error('it does not answer'))
+        stream.destroy(new Error('it is not responding'))
         return
       }
       if (this.#isGreeted) this.#send(++this.#lastId, { ask: 'state' })
@@ -161,13 +161,13 @@ export class SignerClient {
     const known = this.#introduction
     if (known !== undefined && known.votingKey !== introduction.votingKey)
       throw new Error(
-        `it has another voting key now, ${introduction.votingKey}; start this node anew if that is right`,
+        `its voting key has changed to ${introduction.votingKey}; restart this node if that is intended`,
       )
     this.#introduction = introduction
     this.#isGreeted = true
     this.#awayReason = undefined
     this.#warnedAt = Number.NEGATIVE_INFINITY
-    log.info({ votingKey: introduction.votingKey }, 'connected with the signer')
+    log.info({ votingKey: introduction.votingKey }, 'connected to the signer')
     this.#met.resolve(introduction)
     for (const [id, { question }] of this.#asked) this.#send(id, question)
   }
@@ -181,7 +181,7 @@ export class SignerClient {
     const now = performance.now()
     if (now - this.#warnedAt >= this.#times.warnEveryMs) {
       this.#warnedAt = now
-      this.#options.log.warn({ reason }, 'the signer cannot be reached: nothing is signed until it is back')
+      this.#options.log.warn({ reason }, 'the signer is unreachable; signing is paused until it returns')
     }
     this.#timer = setTimeout(() => this.#connect(), this.#times.retryMs)
   }
@@ -196,7 +196,7 @@ export class SignerClient {
       const [oldest] = this.#asked
       if (this.#asked.size > askedMax && oldest !== undefined) {
         this.#asked.delete(oldest[0])
-        oldest[1].reject(new Error('too many requests wait for the signer'))
+        oldest[1].reject(new Error('too many requests are waiting for the signer'))
       }
       if (this.#isGreeted) this.#send(id, question)
     })

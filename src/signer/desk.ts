@@ -103,7 +103,7 @@ export class SignerDesk {
 
   get #attestingKey(): NonNullable<SignerDeskOptions['attestingKey']> {
     const { attestingKey } = this.#options
-    if (attestingKey === undefined) throw new Error('the signer runs without --attest')
+    if (attestingKey === undefined) throw new Error('the signer is running without --attest')
     return attestingKey
   }
 
@@ -111,22 +111,20 @@ export class SignerDesk {
     const { record, genesisHash, votingKey, vrfKey, log } = this.#options
     if (hello.protocol !== signerProtocol)
       throw new Error(
-        `the signer speaks version ${signerProtocol} of its protocol, and this node ${hello.protocol}`,
+        `the signer uses signer protocol version ${signerProtocol}, but this node uses ${hello.protocol}`,
       )
     if (hello.genesis !== genesisHash)
-      throw new Error(
-        `the signer signs for the network with genesis hash ${genesisHash}, which is not this node's`,
-      )
+      throw new Error(`the signer belongs to another network, with genesis hash ${genesisHash}`)
     await record.coverInGap(hello.databaseNumber)
     if (hello.databaseNumber > record.number && !this.#isRecordOld) {
       this.#isRecordOld = true
       const about = { node: client.name, record: record.number, database: hello.databaseNumber }
       log.error(
         about,
-        'a node knows of later signatures than the signing record, which is missing or an old copy. Nothing is signed. Stop the signer, run "diseq signing resume" with its home, and start it',
+        'the signing record is missing or stale: a node knows of later signatures. Signing is disabled. Stop the signer, run "diseq signing resume" on its home, and restart it',
       )
     }
-    if (!client.isKnown) log.info({ node: client.name }, 'a node is connected')
+    if (!client.isKnown) log.info({ node: client.name }, 'node connected')
     client.isKnown = true
     return { votingKey, vrfKey, entries: record.entries().map(payloadOf) }
   }
@@ -153,7 +151,7 @@ export class SignerDesk {
     }
     log.warn(
       about,
-      'withdraws a pool commitment whose batches are lost, and may sign another one of this height',
+      'withdrawing a pool commitment whose batches are lost; another may be signed at this height',
     )
     await record.strike(signature)
   }
@@ -174,7 +172,7 @@ export class SignerDesk {
     const isThere = await this.#turns.turnOf(client, () => requests.some((request) => record.isOpen(request)))
     if (!isThere) return []
     if (this.#turns.isFirst(client) && this.#lastServed !== client.name) {
-      log.info({ node: client.name }, 'signs for this node first')
+      log.info({ node: client.name }, 'active node changed')
       this.#lastServed = client.name
     }
     const answers = await this.#signEach(requests)
@@ -210,7 +208,7 @@ export class SignerDesk {
     if (!isForeign || signed.length === 0 || !signed.every(isOwn)) return
     log.error(
       {},
-      'another process signs with this validator\'s key, so nothing is signed any more. See that this signer alone has the key, then stop it, run "diseq signing resume" with its home, and start it',
+      'another process is signing with this validator\'s key, so signing has stopped. Make sure that only this signer has the key, then stop it, run "diseq signing resume" on its home, and restart it',
     )
     await record.halt('used-elsewhere')
   }

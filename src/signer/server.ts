@@ -29,7 +29,7 @@ export class SignerServer {
     const client: Client = { name, isKnown: false }
     let silentLooks = 0
     const looks = setInterval(() => {
-      if (++silentLooks > silentLooksMax) stream.destroy(new Error('it was silent for too long'))
+      if (++silentLooks > silentLooksMax) stream.destroy(new Error('idle timeout'))
     }, lookEveryMs).unref()
     let reason = 'it closed the connection'
     stream.on('error', (error) => {
@@ -38,12 +38,12 @@ export class SignerServer {
     stream.on('close', () => {
       clearInterval(looks)
       this.#desk.leave(client)
-      if (client.isKnown) log.info({ node: name, reason }, 'a node is gone')
+      if (client.isKnown) log.info({ node: name, reason }, 'node disconnected')
     })
     readLines(stream, (value) => {
       silentLooks = 0
       const { id, question } = readQuestion(value)
-      if (!client.isKnown && question.ask !== 'hello') throw new Error('it did not introduce itself')
+      if (!client.isKnown && question.ask !== 'hello') throw new Error('it did not send a hello')
       this.#desk.answer(question, client).then(
         (answer) => {
           if (question.ask === 'hello') this.#desk.arrive(client)

@@ -52,7 +52,7 @@ export function connectTls(options: {
     if (found !== signerKey)
       socket.destroy(
         new Error(
-          `another signer answers there, with key ${found ?? 'none'}; correct the address or the key`,
+          `a different signer responds at this address, with key ${found ?? 'none'}; correct the address or the key`,
         ),
       )
   })

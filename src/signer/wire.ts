@@ -75,7 +75,7 @@ export function readReply(value: unknown): Reply {
 }
 
 function wrong(name: string): TypeError {
-  return new TypeError(`the other end sent something that is not ${name} of this protocol`)
+  return new TypeError(`the other end sent something that is not ${name} in this protocol`)
 }
 
 /** A Buffer has turned itself into an object by then, so this looks at the original. */

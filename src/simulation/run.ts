@@ -133,7 +133,7 @@ class Run {
         nodes,
         isWanted: (node) => this.#changes.isWanted(node.number),
         switchOff: (node) => {
-          this.#trace(`node ${node.number} has left, and is switched off`)
+          this.#trace(`node ${node.number} has left, and is shut down`)
           this.#faults.switchOff(node)
         },
       })
@@ -200,8 +200,7 @@ class Run {
       }).run()
     if (this.#fork !== undefined && this.#checks.agreement.isForked)
       this.#violate('agreement', 'the chain forked again after the operators chose a side')
-    if (scheduler.eventCount > most)
-      this.#violate('bounds', `more than ${most} events: something runs in circles`)
+    if (scheduler.eventCount > most) this.#violate('bounds', `more than ${most} events: probable livelock`)
     for (const { node, lies: names } of scenario.liars)
       if (names.includes(copiedHomeLie)) this.#checkCopiedHome(node)
     if (this.#violation === undefined && scenario.isOverdue !== true)
@@ -265,7 +264,7 @@ class Run {
         },
         onStarted: () => {
           const { height, blockId } = node.replica?.head.state ?? { height: 0, blockId: undefined }
-          this.#trace(`node ${number} is up at height ${height}${node.isMute ? ', and signs nothing' : ''}`)
+          this.#trace(`node ${number} is up at height ${height}${node.isMute ? ', not signing' : ''}`)
           if (!node.isLiar && blockId !== undefined)
             this.#checks.onStarted(number, { height, blockId, wasPutBack: this.#faults.wasPutBack(node) })
         },
@@ -315,7 +314,7 @@ class Run {
       })
       const all = liar.lies.map((name) => {
         const make = lies[name]
-        if (make === undefined) throw new RangeError(`there is no way of lying called ${name}`)
+        if (make === undefined) throw new RangeError(`unknown Byzantine behavior ${name}`)
         return make(tools)
       })
       each.behaviours = new Behaviours(all)

@@ -78,7 +78,7 @@ class Shrinker {
     if (isSame) this.#report = report
     const { faults, liars, submissions } = scenario
     this.#onStep?.(
-      `${faults.length} faults, ${liars.length} liars, ${submissions.length} submissions: ${isSame ? 'still fails' : 'passes'}`,
+      `${faults.length} faults, ${liars.length} Byzantine validators, ${submissions.length} submissions: ${isSame ? 'still fails' : 'passes'}`,
     )
     return isSame
   }

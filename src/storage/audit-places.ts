@@ -41,5 +41,5 @@ export async function auditPlaces({
     const { height } = decodeMessagePlace(place)
     if (height >= blocks.from && height <= blocks.to) found += 1
   }
-  if (found > wanted) onProblem(`message places: ${found - wanted} are of no message of the chain`)
+  if (found > wanted) onProblem(`message places: ${found - wanted} do not belong to any message in the chain`)
 }

@@ -91,7 +91,7 @@ class Audit {
     const { key, stored } = entry
     switch (kind) {
       case undefined:
-        return 'this version of diseq writes no such key'
+        return 'unknown key for this version of diseq'
       case 'poolBatch':
       case 'frame':
       case 'evidence':
@@ -128,7 +128,7 @@ class Audit {
     if (!this.#isKept(kind, compared) || !this.#isComparable(kind, compared)) return undefined
     if (stored === undefined) return 'missing'
     if (rebuilt === undefined) return 'not of this chain'
-    if (whole === 'damaged') return 'its checksum is wrong'
+    if (whole === 'damaged') return 'checksum mismatch'
     // Older releases kept the newest place of a message alone.
     const isNewest = kind === 'messagePlace' && stored.length === messagePlaceBytes
     const due = isNewest ? rebuilt.subarray(0, messagePlaceBytes) : rebuilt
@@ -249,7 +249,7 @@ class Audit {
     const { stored } = this.#options
     const number = numberOfRefusalOrderKey(key)
     if (this.#lastRefusal !== undefined && number !== this.#lastRefusal + 1)
-      return `follows number ${this.#lastRefusal}: what was between is missing`
+      return `follows number ${this.#lastRefusal}: the entries in between are missing`
     const id = readRefusalOrder(stored, number)
     const refusal = id === undefined ? undefined : unlessDamaged(() => readRefusal(stored, id), asDamaged)
     if (refusal === 'damaged') return undefined
@@ -292,11 +292,11 @@ function faultOfFormat(stored: Uint8Array | undefined): string | undefined {
   const version = stored.length === 4 ? decodeVersion(stored) : 0
   return version >= oldestFormat && version <= formatVersion
     ? undefined
-    : 'no format of this version of diseq'
+    : 'unknown format for this version of diseq'
 }
 
 function faultOfKey(key: Uint8Array, due: Uint8Array): string | undefined {
-  return isEqual(key, due) ? undefined : `what it holds belongs to ${describeKey(due)}`
+  return isEqual(key, due) ? undefined : `its value belongs to ${describeKey(due)}`
 }
 
 /** A damaged value is reported under its own key, and not again under the entries that refer to it. */
@@ -304,8 +304,8 @@ const asDamaged = () => 'damaged' as const
 
 function describeChange(stored: Uint8Array, rebuilt: Uint8Array): string {
   if (stored.length !== rebuilt.length)
-    return `changed: it has ${stored.length} bytes where ${rebuilt.length} are due`
-  return `changed: byte ${stored.findIndex((byte, at) => byte !== rebuilt[at])} of ${stored.length}`
+    return `modified: it has ${stored.length} bytes instead of ${rebuilt.length}`
+  return `modified: byte ${stored.findIndex((byte, at) => byte !== rebuilt[at])} of ${stored.length}`
 }
 
 /** The u64 at the beginning of a key's fields or a value; 0 if they are too short. */

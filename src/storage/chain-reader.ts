@@ -99,7 +99,7 @@ export class ChainReader {
       // A changed byte may leave a form that decodes, but never the same ids.
       const places = await this.batchHeights(final.batches.map(({ id }) => id))
       if (this.heightOfBlock(final.block.id) !== height || places.some((place) => isNotOf(place, height)))
-        throw corrupted(`block ${height}`, 'it is not the one that was stored')
+        throw corrupted(`block ${height}`, 'it does not match its stored hash')
       const skipped = this.store.get(heightKey('skipped', height))
       return { ...final, skipped: skipped === undefined ? [] : decodeSkipped(skipped) }
     })
@@ -167,7 +167,7 @@ export class ChainReader {
     const keys = Array.from({ length: batchCountOf(head) }, (_, position) => blockBatchKey(height, position))
     const pieces = [head]
     for (const batch of await this.store.getMany(keys)) {
-      if (batch === undefined) throw corrupted(`block ${height}`, 'a batch of it is missing')
+      if (batch === undefined) throw corrupted(`block ${height}`, 'one of its batches is missing')
       pieces.push(batch)
     }
     return new Uint8Array(Buffer.concat(pieces))
@@ -187,12 +187,12 @@ export class ChainReader {
     const block = this.#openHead(height, head).block()
     const keys = Array.from({ length: batchCountOf(head) }, (_, position) => blockBatchKey(height, position))
     const batchIds = (await this.store.getMany(keys)).map((stored) => {
-      if (stored === undefined) throw corrupted(`block ${height}`, 'a batch of it is missing')
+      if (stored === undefined) throw corrupted(`block ${height}`, 'one of its batches is missing')
       return sha256Hex(openStoredBatch(stored).bytes) as string as BatchId
     })
     const places = await this.batchHeights(batchIds)
     if (places.some((place) => isNotOf(place, height)))
-      throw corrupted(`block ${height}`, 'a batch of it is not the one that was stored')
+      throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
     return { block, batchIds }
   }
 
@@ -332,7 +332,7 @@ export class ChainReader {
           readBytes += batch.bytes.length
           const [stored] = await this.batchHeights([sha256Hex(batch.bytes) as string as BatchId])
           if (isNotOf(stored, height))
-            throw corrupted(`block ${height}`, 'a batch of it is not the one that was stored')
+            throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
         }
         messages.push(this.#messageIn(batch.bytes, span))
       }
@@ -342,7 +342,7 @@ export class ChainReader {
 
   #batchAt(height: Height, position: number): Uint8Array {
     const stored = this.store.get(blockBatchKey(height, position))
-    if (stored === undefined) throw corrupted(`block ${height}`, 'a batch of it is missing')
+    if (stored === undefined) throw corrupted(`block ${height}`, 'one of its batches is missing')
     return openStoredBatch(stored).bytes
   }
 
@@ -391,7 +391,7 @@ export class ChainReader {
       const stored = this.store.get(blockBatchKey(height, position))
       const batch = stored === undefined ? undefined : this.openBatch(stored)
       if (batch?.id === id) return batch
-      throw corrupted(`block ${height}`, 'a batch of it is not the one that was stored')
+      throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
     })
   }
 }
@@ -405,7 +405,7 @@ function isNotOf(place: Height | undefined, height: Height): boolean {
 function finalizationOf(height: Height, bytes: Uint8Array): Finalization {
   const certificate = expect(`finalization of block ${height}`, decodeCertificate(bytes))
   if (certificate.kind === 'finalization') return certificate
-  throw corrupted(`block ${height}`, 'what it has for a finalization is none')
+  throw corrupted(`block ${height}`, 'not a valid finalization')
 }
 
 function expect<T>(what: string, decoded: Decoded<T>): T {

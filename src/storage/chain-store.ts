@@ -266,7 +266,7 @@ export class ChainStore extends ChainReader {
     const height = heightOfBlockKey(key)
     // A node with `history: eras` has only headers and ids of older blocks.
     if (height === undefined || height < this.firstHeight) {
-      this.onLost?.(corrupted(describeKey(key), 'its checksum is wrong'))
+      this.onLost?.(corrupted(describeKey(key), 'checksum mismatch'))
       return
     }
     if (this.isMending(height)) return

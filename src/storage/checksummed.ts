@@ -42,9 +42,9 @@ export function checksumFault(
   checksum: Checksum = checksumOf,
 ): string | undefined {
   const end = sealed.length - checksumBytes
-  if (end < 0) return 'it is cut short'
+  if (end < 0) return 'truncated'
   const stored = new DataView(sealed.buffer, sealed.byteOffset, sealed.byteLength).getUint32(end)
-  return stored === checksum(key, sealed.subarray(0, end)) ? undefined : 'its checksum is wrong'
+  return stored === checksum(key, sealed.subarray(0, end)) ? undefined : 'checksum mismatch'
 }
 
 /** The operation that stores a value sealed. */

@@ -88,7 +88,7 @@ export class EraBase {
     const { height } = final.block.header
     const ids = readBlockIds(this.#store, height)
     const skipped = ids === undefined ? undefined : skippedOf(final, { sequence: ids.messageIds, isDue })
-    if (skipped === undefined) throw corrupted(`block ${height}`, 'its ids are not those of its messages')
+    if (skipped === undefined) throw corrupted(`block ${height}`, 'its ids do not match its messages')
     const noIndex = { operationsFor: function* () {} }
     await this.#store.write(putBlock({ final, skipped, keepsIds: true }, noIndex), { sync: false })
   }

@@ -38,16 +38,17 @@ export class StorageError extends Error {
 export function likelyCause(error: unknown): string {
   const text = `${(error as { code?: string }).code} ${(error as Error).message} ${((error as Error).cause as Error)?.message}`
   if (/EMFILE|ENFILE|too many open files/i.test(text)) {
-    return 'the process has too many files and connections open; allow it more (ulimit -n, or LimitNOFILE of systemd)'
+    return 'too many open files and connections; raise the limit (ulimit -n, or LimitNOFILE in systemd)'
   }
-  if (/EACCES|EPERM|permission|not permitted/i.test(text)) return 'may the user of this process write there?'
+  if (/EACCES|EPERM|permission|not permitted/i.test(text))
+    return "does this process's user have write permission?"
   if (/EROFS|read-only/i.test(text)) return 'the disk is mounted read-only'
   return 'is the disk full?'
 }
 
 /** Error for a stored value that does not decode. */
 export function corrupted(what: string, reason: string): StorageError {
-  return new StorageError('corrupted', `the database holds a damaged ${what}: ${reason}`)
+  return new StorageError('corrupted', `the database contains a corrupted ${what}: ${reason}`)
 }
 
 /** Whether a read failed because the stored data is not what was written. */

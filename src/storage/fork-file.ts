@@ -42,7 +42,7 @@ export class ForkFile {
     try {
       return (JSON.parse(text) as StoredFork[]).map(forkOf)
     } catch (error) {
-      const message = `${this.#path} is damaged, which says at which block the chain forked; restore it or remove it, and compare this node's last blocks with those of other operators`
+      const message = `${this.#path} is corrupted; it records the block at which the chain forked. Restore or remove it, and compare this node's latest blocks with those of other operators`
       throw new StorageError('corrupted', message, { cause: error })
     }
   }
@@ -61,9 +61,9 @@ function forkOf({ finalizations: [first, second], followed }: StoredFork): Fork 
   const both = [finalizationOf(first), finalizationOf(second)] as const
   const { height } = both[0]
   const ids: readonly unknown[] = both.map(({ blockId }) => blockId)
-  if (both[1].height !== height || ids[0] === ids[1]) throw new Error('these two are no fork')
+  if (both[1].height !== height || ids[0] === ids[1]) throw new Error('these two blocks are not a fork')
   if (followed === null) return { height, finalizations: both }
-  if (!ids.includes(followed)) throw new Error('a block that is none of the two')
+  if (!ids.includes(followed)) throw new Error('the followed block is neither of the two')
   return { height, finalizations: both, followed: followed as BlockId }
 }
 

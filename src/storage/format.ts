@@ -33,7 +33,7 @@ export function checkGenesis(store: KeyValueStore, genesis: Genesis): void {
   if (bytes === undefined) throw corrupted('genesis hash', 'it is missing')
   const stored = decodeHash(bytes, 'genesis hash')
   if (stored === genesis.hash) return
-  const message = `this home belongs to the network with genesis hash ${stored}, and its genesis.json has ${genesis.hash}; put the genesis file of that network back, or use another home`
+  const message = `this home belongs to the network with genesis hash ${stored}, but its genesis.json has hash ${genesis.hash}; restore that network's genesis file, or use another home`
   throw new StorageError('other-genesis', message)
 }
 
@@ -45,12 +45,12 @@ const laterFormatsMax = 100
 export function checkFormat(store: KeyValueStore, migrations = knownMigrations): void {
   const version = readFormat(store) ?? formatVersion
   if (version > formatVersion && version <= laterFormatsMax) {
-    const message = `the database has format ${version}, this version of diseq reads up to ${formatVersion}; use a newer diseq`
+    const message = `the database has format ${version}, but this version of diseq supports only up to ${formatVersion}; upgrade diseq`
     throw new StorageError('format-too-new', message)
   }
   if (version >= oldestFormat) return
   const message = migrations.some(({ from }) => from === version)
-    ? `the database has format ${version}: start the node once, which brings it to ${oldestFormat}`
+    ? `the database has format ${version}; start the node once to migrate it to ${oldestFormat}`
     : noLongerRead(version)
   throw new StorageError('format-too-old', message)
 }

@@ -10,6 +10,6 @@ const lockedCode = 'LEVEL_LOCKED'
 /** The error to show if `cause` means that the home is open elsewhere; undefined for other failures. */
 export function lockFailure(cause: unknown, directory: string): StorageError | undefined {
   if (!(cause instanceof Error) || !('code' in cause) || cause.code !== lockedCode) return undefined
-  const message = `${directory} is in use by another diseq process; stop that one first`
+  const message = `${directory} is in use by another diseq process; stop it first`
   return new StorageError('home-locked', message, { cause })
 }

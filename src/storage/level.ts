@@ -183,9 +183,9 @@ async function prepareDirectory(directory: string): Promise<void> {
   }
   // A database gets its first log after CURRENT, so a crash while it was made leaves neither.
   const hasData = names.some((name) => name.endsWith('.log') || name.endsWith('.ldb'))
-  if (current === undefined && hasData) throw damaged(directory, 'its file CURRENT is missing')
+  if (current === undefined && hasData) throw damaged(directory, 'its CURRENT file is missing')
   if (current !== undefined && !names.includes(current)) {
-    throw damaged(directory, 'its file CURRENT names a file that is not there')
+    throw damaged(directory, 'its CURRENT file refers to a missing file')
   }
 }
 
@@ -209,7 +209,7 @@ function openFailure(error: unknown, directory: string): StorageError {
 }
 
 function damaged(directory: string, reason: string, cause?: unknown): StorageError {
-  const message = `the database in ${directory} is damaged: ${reason}`
+  const message = `the database in ${directory} is corrupted: ${reason}`
   return new StorageError('corrupted', message, cause === undefined ? {} : { cause })
 }
 

@@ -45,7 +45,7 @@ export class IdFilter {
   constructor(partMessages: number, bytes?: Uint8Array) {
     const size = filterBytes(partMessages)
     if (bytes !== undefined && bytes.length !== size)
-      throw corrupted('message filter', `it has ${bytes.length} bytes where ${size} are due`)
+      throw corrupted('message filter', `it has ${bytes.length} bytes instead of ${size}`)
     this.bytes = bytes ?? new Uint8Array(size)
   }
 

@@ -63,7 +63,7 @@ export class OldDatabase extends ChainReader {
       // Peers have the blocks.
       if (isDamage(error)) return undefined
       if (error instanceof StorageError) throw error
-      const message = `${directory} cannot be read, so the database is not repaired: ${(error as Error).message}; ${likelyCause(error)}`
+      const message = `${directory} cannot be read, so the database cannot be repaired: ${(error as Error).message}; ${likelyCause(error)}`
       throw new StorageError('open-failed', message, { cause: error })
     }
   }

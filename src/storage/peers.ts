@@ -40,7 +40,10 @@ export class PeerFile {
     }
     const peers = decodePeers(bytes)
     if (peers !== undefined) return peers
-    throw new StorageError('corrupted', `${this.#path} is damaged; the next list of peers replaces it`)
+    throw new StorageError(
+      'corrupted',
+      `${this.#path} is corrupted; it will be overwritten when peers are next saved`,
+    )
   }
 
   /** @throws the system's error; the list before it is still there then. */
@@ -55,7 +58,7 @@ export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
   const sealed = store.get(metaKeys.peers)
   if (sealed === undefined) return undefined
   const peers = decodePeers(unseal('peers list', metaKeys.peers, sealed))
-  if (peers === undefined) throw corrupted('peers list', 'it is no list of peers')
+  if (peers === undefined) throw corrupted('peers list', 'not a peer list')
   return peers
 }
 

@@ -42,7 +42,8 @@ export async function operationsToBegin(
   })) {
     const from = heightOfKey(key)
     const proof = readLinkProof(store, from)
-    if (proof === undefined) throw corrupted(`block ${from - 1}`, 'it proves a validator set, and is missing')
+    if (proof === undefined)
+      throw corrupted(`block ${from - 1}`, 'it is missing, but is needed to prove a validator set')
     operations.push(putLinkProof(from, proof))
   }
   operations.push({ type: 'put', key: metaKeys.firstHeight, value: encodeNumber(whole) })

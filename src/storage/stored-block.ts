@@ -67,13 +67,13 @@ function wholeValue(store: KeyValueStore, key: Uint8Array, stored: Uint8Array): 
   try {
     return { ok: true, value: checked(store).valueOf(key, stored) }
   } catch (error) {
-    if (error instanceof StorageError) return { ok: false, reason: 'its checksum is wrong' }
+    if (error instanceof StorageError) return { ok: false, reason: 'checksum mismatch' }
     throw error
   }
 }
 
 function readHead(stored: Uint8Array, context: FrameContext): Decoded<FinalBlock> {
-  if (stored.length < countBytes) return { ok: false, reason: 'cut short' }
+  if (stored.length < countBytes) return { ok: false, reason: 'truncated' }
   return decodeFinalBlock(stored.slice().fill(0, stored.length - countBytes), context)
 }
 
@@ -81,5 +81,5 @@ function readHead(stored: Uint8Array, context: FrameContext): Decoded<FinalBlock
 export function readStoredBatch(stored: Uint8Array, context: FrameContext): Decoded<Batch> {
   const opened = openStoredBatch(stored)
   const isWhole = Buffer.compare(encodeStoredBatch(opened), stored) === 0
-  return isWhole ? decodeBatch(opened, context) : { ok: false, reason: 'not as long as it says' }
+  return isWhole ? decodeBatch(opened, context) : { ok: false, reason: 'length mismatch' }
 }

@@ -202,7 +202,7 @@ export class BlockSync {
     try {
       for await (const received of this.#ports.downloadBlocks(source.peer, { from, count: end - from })) {
         if (received.block.header.height !== next || next === end) {
-          this.#ports.reportPeer(source.peer, 'sent blocks that were not asked for')
+          this.#ports.reportPeer(source.peer, 'sent blocks that were not requested')
           break
         }
         // Another peer has the range now, or the tip has passed it.

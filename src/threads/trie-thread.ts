@@ -66,7 +66,7 @@ export async function openTrieThread(
   } catch (error) {
     // The store failed, not the thread: opening it in this thread would fail too.
     if (error instanceof StorageError || error instanceof TrieError) throw error
-    log.warn({ error }, 'the thread of the trie cannot be started; the main thread does its work')
+    log.warn({ error }, 'cannot start the trie thread; falling back to the main thread')
     return openStateTrie(options, onMissing)
   }
 }
@@ -100,7 +100,7 @@ export class TrieThread implements StateTrie {
     worker.on('message', (answer: Answer) => this.#settle(answer))
     worker.on('error', (error) => this.#fail(error))
     worker.on('messageerror', (error) => this.#fail(error))
-    worker.on('exit', () => this.#fail(new Error('it ended')))
+    worker.on('exit', () => this.#fail(new Error('it exited')))
   }
 
   /** Opens the trie of a store whose pages are files in `directory`, as `prepareTrie` leaves it.
@@ -203,7 +203,7 @@ export class TrieThread implements StateTrie {
 
   #fail(cause: Error): void {
     if (this.#end !== undefined) return
-    const error = new Error(`the thread of the trie failed: ${cause.message}`, { cause })
+    const error = new Error(`the trie thread failed: ${cause.message}`, { cause })
     this.#endWith(error)
     this.#onFailed(error)
   }
@@ -221,7 +221,7 @@ function workerFile(): URL {
 
 function firstMessageOf(worker: Worker): Promise<Opened> {
   const { promise, resolve, reject } = Promise.withResolvers<Opened>()
-  const onExit = () => reject(new Error('the thread of the trie ended as it began'))
+  const onExit = () => reject(new Error('the trie thread exited during startup'))
   worker.once('message', resolve).once('error', reject).once('exit', onExit)
   return promise.finally(() => {
     worker.off('error', reject).off('exit', onExit)

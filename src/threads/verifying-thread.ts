@@ -113,14 +113,14 @@ export class VerifyingThread {
     worker.on('messageerror', (error) => this.#failed(error))
     worker.on('exit', () => {
       // A newer thread has its own calls, which must not fail with this one.
-      if (this.#worker === worker) this.#failed(new Error('it ended'))
+      if (this.#worker === worker) this.#failed(new Error('it exited'))
     })
     return worker
   }
 
   #failed(error: unknown): void {
     if (!this.#isOver)
-      this.#log.warn({ error }, 'the thread that verifies signatures failed; the main thread does its work')
+      this.#log.warn({ error }, 'the signature verification thread failed; falling back to the main thread')
     void this.stop()
   }
 

@@ -49,7 +49,7 @@ export function auditTrie({
         break
       }
       if (!isSame(next.value, due)) {
-        report(`a leaf is another than message ${due.index} of block ${due.height} made`)
+        report(`a leaf does not match message ${due.index} of block ${due.height}`)
         break
       }
       if (stored.closed !== undefined && !passesFilter(stored.closed, due.key, stored.pages)) {
@@ -57,7 +57,7 @@ export function auditTrie({
         return ids
       }
     }
-    if (found.next().done !== true) report('it has leaves that no message made')
+    if (found.next().done !== true) report('it has leaves that belong to no message')
   } catch (error) {
     if (!(error instanceof TrieError)) throw error
     const { failure } = error
@@ -111,16 +111,16 @@ function faultOf(above: Entry, page: Page, pages: TriePages): string | undefined
   builder.hash()
   if (made === undefined) return 'it is empty'
   const [due, is] = [sideOf(above), sideOf(made)]
-  if (!equalBytes(due.hash, is.hash)) return 'its hash is not the one that the page above names'
+  if (!equalBytes(due.hash, is.hash)) return 'its hash does not match its parent page'
   if (due.bit !== is.bit || due.newest !== is.newest || !equalBytes(due.key, is.key))
-    return 'it does not fit the page above'
+    return 'it does not fit its parent page'
   const again = made.below?.page
   for (let at = 1; at < page.count; at += 1) {
-    if (page.gap(at) !== again?.gap(at)) return 'its branches are at other bits than its keys say'
-    if (!equalBytes(page.branchHash(at), again.branchHash(at))) return 'a branch has another hash'
+    if (page.gap(at) !== again?.gap(at)) return 'its branch positions do not match its keys'
+    if (!equalBytes(page.branchHash(at), again.branchHash(at))) return 'a branch has the wrong hash'
   }
   const isAscending = entries.every((entry, at) => at === 0 || compare(entries[at - 1], entry) < 0)
-  return isAscending ? undefined : 'its keys do not ascend'
+  return isAscending ? undefined : 'its keys are not in ascending order'
 }
 
 function compare(a: Entry | undefined, b: Entry): number {

@@ -29,6 +29,6 @@ function sentenceOf(failure: TrieFailure): string {
     case 'bad-checkpoint':
       return "the trie's checkpoint cannot be read"
     case 'missing-data':
-      return `the store lacks message ${failure.reference.index} of block ${failure.reference.height}, which the trie holds`
+      return `message ${failure.reference.index} of block ${failure.reference.height} is in the trie but missing from the store`
   }
 }

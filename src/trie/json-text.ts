@@ -21,7 +21,7 @@ export function readJsonText(text: string): JsonReading {
   const reader = new TextReader(text)
   const value = reader.value(1)
   if (value !== undefined && reader.isAtEnd()) return { ok: true, value }
-  return { ok: false, reason: `not the JSON of a proof at character ${reader.position}` }
+  return { ok: false, reason: `invalid proof JSON at character ${reader.position}` }
 }
 
 /** Reads forward only. A method returns undefined if the text at `position` does not fit. */

@@ -43,7 +43,7 @@ export class TriePages {
   constructor(options: TriePagesOptions) {
     const { source, hash, cachedBytesMax = DEFAULT_CACHED_BYTES_MAX } = options
     if (!Number.isInteger(cachedBytesMax) || cachedBytesMax < 1) {
-      throw new RangeError(`cachedBytesMax has to be a whole number from 1 on, not ${cachedBytesMax}`)
+      throw new RangeError(`cachedBytesMax must be a positive integer, got ${cachedBytesMax}`)
     }
     this.#options = options
     this.#source = source

@@ -41,7 +41,7 @@ export function readAbsenceProofValue(value: unknown): Reading<AbsenceProof> {
   return readingOf(() => {
     const names = isObject(value) && Object.hasOwn(value, 'earlier') ? ['earlier'] : []
     const { absent, key, nodes, earlier } = fieldsOf(value, ['absent', 'key', 'nodes', ...names], 'the proof')
-    demand(absent === true, 'absent has to be true')
+    demand(absent === true, 'absent must be true')
     const proof: AbsenceProof = { absent, key: readBytes(key, 'the key'), nodes: readSteps(nodes) }
     if (names.length === 0) return proof
     const isList = Array.isArray(earlier) && earlier.length > 0 && earlier.length < PROOF_TRIES_MAX
@@ -73,13 +73,13 @@ function readingOf<T>(read: () => T): Reading<T> {
 }
 
 function readSteps(value: unknown): ProofStep[] {
-  demand(Array.isArray(value), 'nodes have to be a list')
+  demand(Array.isArray(value), 'nodes must be a list')
   demand(value.length <= PROOF_NODES_MAX, `more than ${PROOF_NODES_MAX} nodes`)
   return Array.from(value, (pair: unknown, index) => {
     const where = `node ${index}`
-    demand(Array.isArray(pair) && pair.length === 2, `${where} is no pair`)
+    demand(Array.isArray(pair) && pair.length === 2, `${where} is not a pair`)
     const [isRight, node]: unknown[] = pair
-    demand(typeof isRight === 'boolean', `the first of ${where} is neither true nor false`)
+    demand(typeof isRight === 'boolean', `the first item of ${where} is not a boolean`)
     return [isRight, readNode(node, where)]
   })
 }
@@ -111,7 +111,7 @@ type Fields = Readonly<Record<string, unknown>>
 
 /** The value, if it is an object with exactly these fields. */
 function fieldsOf(value: unknown, names: readonly string[], where: string): Fields {
-  demand(isObject(value), `${where} is no object`)
+  demand(isObject(value), `${where} is not an object`)
   for (const name of names) demand(Object.hasOwn(value, name), `${where} lacks ${name}`)
   demand(Object.keys(value).length === names.length, `${where} has more fields than ${names.join(', ')}`)
   return value
@@ -123,7 +123,7 @@ function isObject(value: unknown): value is Fields {
 
 function readBytes(value: unknown, where: string): JsonBytes {
   // `every` skips the holes of a sparse array.
-  demand(Array.isArray(value) && [...value].every(isByte), `${where} is no list of bytes`)
+  demand(Array.isArray(value) && [...value].every(isByte), `${where} is not a list of bytes`)
   return value
 }
 

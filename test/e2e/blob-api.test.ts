@@ -97,7 +97,7 @@ test('a request that is too large is refused under its id, in the words that cli
     `{"jsonrpc":"2.0","id":7,"method":"blob.Submit","params":${params}}`,
     `{"params":${params},"method":"blob.Submit","jsonrpc":"2.0","id" : 7}`,
   ]
-  const error = { code: 1, message: 'blob: over size limit: a request has at most 10000 bytes' }
+  const error = { code: 1, message: 'blob: over size limit: a request may be at most 10000 bytes' }
   const socket = await FrameSocket.open(address)
   t.after(() => socket.close())
   for (const body of requests) {
@@ -163,7 +163,7 @@ test('a subscription can begin with an earlier block, or a later one', async (t)
   assert.deepEqual(await heights('blob.SubscribeFromStartHeight', 2, 3), [2, 3, 4])
   assert.equal(await heights('blob.Subscribe', 1, 0), 'requested header (1) is below Tail (2)')
   assert.match(String(await heights('blob.SubscribeFromStartHeight', 9, 0)), /from the future/)
-  assert.match(String(await heights('blob.SubscribeFromStartHeight', 0, 0)), /from 1 on/)
+  assert.match(String(await heights('blob.SubscribeFromStartHeight', 0, 0)), /expected a positive height/)
   const later = heights('blob.Subscribe', 6, 1)
   for (let height = 5; height <= 6; height += 1) node.finalise()
   assert.deepEqual(await later, [6])
@@ -179,7 +179,7 @@ test('text that is no JSON-RPC is refused, and the address says what it is', asy
   )) as { error?: { code: number } }[]
   assert.equal(second?.error?.code, -32_601)
   const greeting = await (await fetch(address)).text()
-  assert.match(greeting, /no data availability sampling: every node holds all data/)
+  assert.match(greeting, /not use data availability sampling: every node stores all/)
 })
 
 /** Asks by HTTP and by WebSocket, and returns the answer that both give. */
@@ -210,8 +210,8 @@ test('odd parameters get the error of their method, under the id of the request'
   for (const [method, params, expected] of [
     ['nothing', '{"height":1}', /^-32601 /],
     ['constructor', '{"height":1}', /^-32601 /],
-    ['share.GetRange', '{"height":1}', /no data availability sampling/],
-    ['blob.GetCommitmentProof', '{"height":1}', /no data availability sampling/],
+    ['share.GetRange', '{"height":1}', /not use data availability sampling/],
+    ['blob.GetCommitmentProof', '{"height":1}', /not use data availability sampling/],
     ['blob.Get', '"text"', /^-32602 /],
     ['blob.GetAll', `[18446744073709551615,["${rollup}"]]`, /from the future/],
     ['header.GetByHeight', '[18446744073709551616]', /^-32602 /],
@@ -247,6 +247,6 @@ test('calls beyond the limit of a connection are refused under their ids, if the
   const notification = '{"jsonrpc":"2.0","method":"header.LocalHead"}'
   socket.send(notification)
   socket.send(`[${notification},${requestOf('header.LocalHead', [], 101)}]`)
-  const error = { code: -32_600, message: 'at most 100 calls run at a time on one connection' }
+  const error = { code: -32_600, message: 'at most 100 concurrent calls are allowed per connection' }
   assert.deepEqual(await socket.next(), [{ jsonrpc: '2.0', id: 101, error }])
 })

@@ -80,7 +80,7 @@ test('pool shows what waits; debug dump gathers all but keys; inspect looks at a
 
   const running = await run('inspect', '--home', home)
   assert.equal(running.code, 1)
-  assert.match(running.err.join('\n'), /^diseq: .* is in use by another diseq process; stop that one first$/)
+  assert.match(running.err.join('\n'), /^diseq: .* is in use by another diseq process; stop it first$/)
   await stop(0)
   const seen = JSON.parse((await run('inspect', '--home', home, '--json')).out[0] ?? '')
   assert.equal(seen.tip.height, 1)

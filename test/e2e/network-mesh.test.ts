@@ -196,10 +196,7 @@ test('a node that cannot listen says so, and can be started later', async () => 
   const [taken] = nodeAt(0).network.addresses()
   assert.ok(taken)
   const late = aNode(aChain({ count: 5 }), 4, { listen: [taken.replace(/\/p2p\/.*/, '')] })
-  await assert.rejects(
-    late.network.start(),
-    /cannot listen for peers on \/ip4.*another program has this port/,
-  )
+  await assert.rejects(late.network.start(), /cannot listen for peers on \/ip4.*address already in use/)
   assert.deepEqual(late.network.addresses(), [])
   await nodeAt(0).network.stop()
   await late.network.start()
@@ -239,7 +236,11 @@ test('the operator reads once why a bootstrap address leads nowhere', async () =
   await late.network.start()
   try {
     await waitFor('all three are told', () => lines().length >= 3)
-    for (const reason of [`another peer is there: ${other.peerId}`, 'connection refused', 'does not resolve'])
+    for (const reason of [
+      `peer id mismatch: found ${other.peerId}`,
+      'connection refused',
+      'does not resolve',
+    ])
       assert.equal(lines().filter((line) => line.includes(reason)).length, 1, reason)
   } finally {
     await late.network.stop()

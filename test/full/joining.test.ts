@@ -75,6 +75,8 @@ test('a node joins by the checkpoint of another operator, and stops at a block t
   await waitFor('it stops by itself', () => !stopping.isRunning)
   assert.match(
     stopping.log.join('\n'),
-    new RegExp(`names block ${wrong.id} at height ${height}, and block ${id}`),
+    new RegExp(
+      `has block ${wrong.id} at height ${height}, but the validators known to this node finalized block ${id}`,
+    ),
   )
 })

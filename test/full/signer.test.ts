@@ -55,7 +55,7 @@ test('a node signs through a signer on another machine, which may freeze, die an
   )
   await assert.rejects(
     new SignerProcess(t, owner.home).start(['--socket', `${owner.home}/other`], secret),
-    /another diseq process signs with/,
+    /is in use by another diseq process \(a signer/,
   )
 })
 

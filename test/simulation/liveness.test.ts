@@ -39,7 +39,7 @@ test('the only validator stays until its successor, which is cut off, has its la
     settleMs: 30_000,
   })
   assert.equal(setChanges, 1)
-  assert.match(trace.join('\n'), /node 0 has left, and is switched off/)
+  assert.match(trace.join('\n'), /node 0 has left, and is shut down/)
 })
 
 test('an honest message becomes final while a Byzantine validator lists only its own flood (K2)', () =>

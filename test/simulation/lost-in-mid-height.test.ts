@@ -9,7 +9,7 @@ async function goesOn(validators: number, faults: Fault[], changes: Script = {})
   const last = validators + (changes.observers ?? 0) - 1
   const submissions = [sent(1_000, last), sent(3_000, 0), sent(8_000, last)]
   const { trace } = await passes({ powers: Array(validators).fill(1), faults, submissions, ...changes })
-  assert.doesNotMatch(trace.join('\n'), /contradict each other/)
+  assert.doesNotMatch(trace.join('\n'), /double-signed/)
 }
 
 const cutOff = (atMs: number, forMs: number): Fault => ({ kind: 'partition', groups: [[], [0]], atMs, forMs })

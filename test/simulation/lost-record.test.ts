@@ -20,7 +20,7 @@ async function goesOn(powers: readonly number[], changes: Script): Promise<numbe
     operators: { mayDecide: powers.length === 1 },
     ...changes,
   })
-  return Number.parseFloat(trace.find((line) => line.includes('signs from this height on')) ?? '')
+  return Number.parseFloat(trace.find((line) => line.includes('signing resumes at this height')) ?? '')
 }
 
 const signerCuts: Record<string, Fault> = {

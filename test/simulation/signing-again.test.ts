@@ -71,8 +71,8 @@ test('an operator ends the wait for a height that nobody reaches, because anothe
     operators: { mayDecide: true },
   } as const
   // A first run shows when the wait begins.
-  const waits = (await passes(waiting)).trace.find((line) => line.includes('signs from this height on'))
+  const waits = (await passes(waiting)).trace.find((line) => line.includes('signing resumes at this height'))
   const gone: Fault = { kind: 'gone', node: 1, atMs: 1 + Number.parseFloat(waits ?? assert.fail()) }
   const { trace } = await passes({ ...waiting, faults: [loses(0), gone] })
-  assert.match(trace.join('\n'), /signs from this height on.*resume --now/s)
+  assert.match(trace.join('\n'), /signing resumes at this height.*resume --now/s)
 })

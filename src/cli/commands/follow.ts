@@ -100,9 +100,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
     const { genesis, checkpoint, evidence } = options
     if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
     if (options.senders !== undefined && namespace === undefined)
-      throw new UsageError(
-        '--senders with --light requires --namespace; without it only blocks are printed',
-      )
+      throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
     const { from, to } = await rangeOf(options, client, terminal)
     const endNotes = tellUnready(nodes, terminal)
     try {

@@ -36,8 +36,8 @@ export class BootstrapLog {
     const { self, log } = this.#options
     const parsed = parseAddress(text)
     if (parsed === undefined) {
-      const reason = 'it is no host with a TCP port, such as /ip4/192.0.2.1/tcp/9080/p2p/12D3KooW…'
-      log.warn({ address: text, reason }, 'bootstrap address is not usable')
+      const reason = 'expected a host and TCP port, such as /ip4/192.0.2.1/tcp/9080/p2p/12D3KooW…'
+      log.warn({ address: text, reason }, 'invalid bootstrap address')
       return undefined
     }
     if (parsed.peer === self) {
@@ -52,7 +52,7 @@ export class BootstrapLog {
 
   /** Call when an address led back to this node, which is normal if all nodes share one list. */
   isOwn(address: string): void {
-    this.#options.log.info({ address }, 'bootstrap address is of this node itself; it is left out')
+    this.#options.log.info({ address }, 'ignoring a bootstrap address that points to this node')
   }
 
   /** Call when a peer answered a dial. */
@@ -94,7 +94,7 @@ export class BootstrapLog {
     for (const known of this.#configured) {
       if (known.peer !== peer) continue
       if (known.told.size > 0)
-        this.#options.log.info({ address: known.address, peer }, 'bootstrap peer is connected')
+        this.#options.log.info({ address: known.address, peer }, 'connected to bootstrap peer')
       known.failingSince = undefined
       known.told.clear()
     }
@@ -110,7 +110,7 @@ export class BootstrapLog {
     if (told.has(reason)) return
     told.add(reason)
     const who = peer === undefined ? {} : { peer }
-    this.#options.log.warn({ address, ...who, reason }, 'bootstrap peer cannot be joined')
+    this.#options.log.warn({ address, ...who, reason }, 'cannot connect to bootstrap peer')
   }
 }
 
@@ -119,11 +119,11 @@ export function dialFailure(error: unknown): string {
   const { code, message = '' } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   const other = /identity key (\w+) does not match|connected to (\w+)/.exec(message)
   if (other !== null)
-    return `another peer is there: ${other[1] ?? other[2]}; correct the address or its peer id`
-  if (/timeout|timed out|aborted/i.test(message)) return 'no answer; check the address, and firewalls between'
+    return `peer id mismatch: found ${other[1] ?? other[2]}; correct the address or its peer id`
+  if (/timeout|timed out|aborted/i.test(message)) return 'no response; check the address and any firewalls'
   switch (code) {
     case 'ECONNREFUSED':
-      return 'connection refused; check that the node there runs and that this is its p2p port'
+      return 'connection refused; check that the node is running and that this is its p2p port'
     case 'ENOTFOUND':
     case 'ENODATA':
     case 'EAI_AGAIN':
@@ -131,9 +131,9 @@ export function dialFailure(error: unknown): string {
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
     case 'EADDRNOTAVAIL':
-      return 'this machine has no route to it'
+      return 'no route to host'
     case 'ETIMEDOUT':
-      return 'no answer; check the address, and firewalls between'
+      return 'no response; check the address and any firewalls'
     case 'ECONNRESET':
       return notJoined
     default:
@@ -141,4 +141,4 @@ export function dialFailure(error: unknown): string {
   }
 }
 
-const notJoined = 'another program answers there, or a node that accepts no connection now'
+const notJoined = 'another program responds at this address, or the node is not accepting connections'

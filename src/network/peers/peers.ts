@@ -150,9 +150,12 @@ export class Peers {
     const { genesisHash, conduct, handler, bootstrapLog, counters } = this.#options
     if (status.genesisHash !== genesisHash) {
       if (conduct.isBanned(peer)) return false
-      const reason = `it belongs to a network of another genesis, ${status.genesisHash}`
+      const reason = `it belongs to another network, with genesis ${status.genesisHash}`
       if (!bootstrapLog.refused(peer, reason))
-        handler.log.warn({ peer, theirs: status.genesisHash, ours: genesisHash }, 'peer of another genesis')
+        handler.log.warn(
+          { peer, theirs: status.genesisHash, ours: genesisHash },
+          'peer has a different genesis',
+        )
       counters.add('disconnected_other_genesis')
       conduct.ban(peer, strangerRestMs)
       setTimeout(() => this.disconnect(peer, 'another genesis'), farewellMs).unref()
@@ -354,14 +357,14 @@ export class Peers {
     const { book, bootstrapLog, counters, handler, settings } = this.#options
     const { peer, isGreeted } = session
     if (networkErrorCode(error) === undefined) throw error
-    handler.log.debug({ peer, error: messageOf(error) }, 'peer did not tell its status')
+    handler.log.debug({ peer, error: messageOf(error) }, 'peer did not report its status')
     session.statusFailures += 1
     if (isGreeted || session.statusFailures < greetFailuresMax) return
     counters.add('disconnected_no_greeting')
     const isSilent = networkErrorCode(error) === 'timeout'
     const reason = isSilent
-      ? 'it is connected, and does not answer in time; it may be overloaded'
-      : 'it does not speak the protocols of this chain; it may be of another network'
+      ? 'it is connected but not responding in time; it may be overloaded'
+      : "it does not support this chain's protocols; it may belong to another network"
     bootstrapLog.refused(peer, reason)
     this.disconnect(peer, reason)
     book.rest(peer, isSilent ? settings.redialMaxMs : strangerRestMs)
@@ -387,7 +390,7 @@ export class Peers {
     const { protocols, handler } = this.#options
     protocols()
       .sendVoucher(peer, this.#voucher)
-      .catch((error: unknown) => handler.log.debug({ peer, error: messageOf(error) }, 'took no voucher'))
+      .catch((error: unknown) => handler.log.debug({ peer, error: messageOf(error) }, 'voucher not accepted'))
   }
 
   async #askForPeers(session: Session): Promise<void> {
@@ -405,7 +408,7 @@ export class Peers {
       }
     } catch (error) {
       if (networkErrorCode(error) === undefined) throw error
-      handler.log.debug({ peer, error: messageOf(error) }, 'peer did not tell of others')
+      handler.log.debug({ peer, error: messageOf(error) }, 'peer exchange failed')
     }
   }
 
@@ -429,7 +432,7 @@ export class Peers {
     }
     session.gossipBrokenSince ??= now()
     if (now() - session.gossipBrokenSince < gossipGraceMs) return
-    handler.log.info({ peer }, 'gossip with this peer broke; connecting anew')
+    handler.log.info({ peer }, 'gossip with this peer failed; reconnecting')
     counters.add('connections_renewed')
     this.disconnect(peer, 'gossip broke')
   }

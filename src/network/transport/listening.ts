@@ -77,15 +77,15 @@ function reasonOf(error: unknown): string {
   const code = codeOf(error)
   switch (code) {
     case 'EADDRINUSE':
-      return 'another program has this port; choose another, or stop that program'
+      return 'address already in use; choose another port, or stop the program that is using it'
     case 'EACCES':
-      return 'this user may not use this port; choose one above 1023'
+      return 'permission denied; choose a port above 1023'
     case 'EADDRNOTAVAIL':
     case 'EAFNOSUPPORT':
-      return 'this machine has no such address; name one of its own, or /ip4/0.0.0.0 for all'
+      return 'address not available on this machine; use a local one, or /ip4/0.0.0.0 for all'
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return 'this name does not resolve; name an address of this machine'
+      return 'this name does not resolve; use an address of this machine'
     default:
       return code ?? (error instanceof Error ? error.message : String(error))
   }

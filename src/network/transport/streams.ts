@@ -17,7 +17,7 @@ export class StreamTimeout extends Error {
   readonly timeoutMs: number
 
   constructor(timeoutMs: number) {
-    super(`nothing came for ${timeoutMs} ms`)
+    super(`nothing received for ${timeoutMs} ms`)
     this.timeoutMs = timeoutMs
   }
 }

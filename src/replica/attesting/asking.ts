@@ -34,7 +34,7 @@ export async function askToAttest(
     return (await (isForAll ? reply : within(clock, ownAnswerMs, reply))) ?? noAnswer
   } catch (error) {
     // Earlier releases do not know the question.
-    log.debug({ peer, error }, 'a peer did not say whether it attests')
+    log.debug({ peer, error }, 'a peer did not respond to an attestation request')
     return noAnswer
   }
 }

@@ -192,7 +192,9 @@ export class ListKeeper {
     for (let skip = 0; clock.elapsedMs() < untilMs && !this.#rounds.isStopped; skip += listsPerReply) {
       const reply = await transport
         .ask(peerId, 'attesters', { from, skip, cards: skip === 0 ? this.cards.all() : [] })
-        .catch((error: unknown) => void log.debug({ peer: peerId, error }, 'a peer told no attesters'))
+        .catch(
+          (error: unknown) => void log.debug({ peer: peerId, error }, 'a peer did not report its attesters'),
+        )
       if (reply === undefined) return
       this.cards.learn(reply.cards, peerId)
       // One peer after another: most of them bring the same lists, which are checked once.
@@ -217,7 +219,7 @@ export class ListKeeper {
       const statement = statementOfList(list)
       for (const each of attestations) {
         if (await this.#signatures.holds(statement, each)) continue
-        transport.reportPeer(peer, 'a list of attesters with a false signature')
+        transport.reportPeer(peer, 'an attester list with an invalid signature')
         return false
       }
       this.#keep({ ...list, attestations })
@@ -247,7 +249,7 @@ export class ListKeeper {
     const { height, threshold, attesters } = list
     this.#options.log.info(
       { height, threshold, power: powerOfAttesters(attesters) },
-      'keeps a list of attesters',
+      'stored an attester list',
     )
   }
 

@@ -61,7 +61,7 @@ export class Rounds {
     if (this.isStopped) return
     this.#earliestMs = clock.elapsedMs() + retryMinMs
     const isDone = await this.#round().catch((error: unknown) => {
-      if (!this.isStopped) log.warn({ error }, 'the lists of attesters could not be brought up to date')
+      if (!this.isStopped) log.warn({ error }, 'could not update the attester lists')
       return false
     })
     this.#plan(isDone ? retryMaxMs : this.#retryMs)

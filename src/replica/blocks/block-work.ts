@@ -147,7 +147,10 @@ export class BlockWork {
       mark('a leader left out a list of batches that nobody sent')
       commitments = fewer
     }
-    log.warn({ height, view }, 'gave up this view as its leader: batches that commitments list cannot be had')
+    log.warn(
+      { height, view },
+      'abandoned this view as leader: batches listed in pool commitments are unavailable',
+    )
     return undefined
   }
 
@@ -156,9 +159,7 @@ export class BlockWork {
     const executed = await this.execute(block)
     if (executed === undefined) return
     if (executed === 'invalid') {
-      throw new InvariantBroken(
-        `block ${block.id} of height ${block.header.height} is final but not what the chain allows`,
-      )
+      throw new InvariantBroken(`block ${block.id} at height ${block.header.height} is final but invalid`)
     }
     await this.#append({ block, finalization, batches: executed.content.batches }, executed)
   }
@@ -230,7 +231,7 @@ export class BlockWork {
         if (head.state.height + 1 !== height) return undefined
         log.warn(
           { height, leader: block.header.leader, reason: result.reason },
-          'a block is not what its commitments allow',
+          'a block does not match its pool commitments',
         )
         return 'invalid'
       }

@@ -9,7 +9,7 @@ export class OtherHistory extends Error {
 
   constructor({ height, blockId }: Checkpoint, found: string) {
     super(
-      `the checkpoint names block ${blockId} at height ${height}, and ${found}; compare it with somebody you know: if it is right, remove the folder "database" of this home, and start again with other addresses in "bootstrap"`,
+      `the checkpoint has block ${blockId} at height ${height}, but ${found}; confirm it with a trusted operator: if it is correct, remove this home's "database" directory, and restart with different "bootstrap" peers`,
     )
     this.name = 'OtherHistory'
   }
@@ -23,7 +23,7 @@ export function demandTrusted(
 ): void {
   if (checkpoint?.blockId === id) mark('a node reached the block of its checkpoint')
   if (checkpoint?.height === height && checkpoint.blockId !== id)
-    throw new OtherHistory(checkpoint, `block ${id} is final there by the validators that this node knows`)
+    throw new OtherHistory(checkpoint, `the validators known to this node finalized block ${id} there`)
 }
 
 /** Call with the next block before it is verified, because validators of another history would refuse it.
@@ -35,5 +35,5 @@ export function demandSameHistory(
 ): void {
   const isNext = header.height === tip.height + 1
   if (checkpoint?.blockId === id && isNext && header.previousBlockId !== tip.blockId)
-    throw new OtherHistory(checkpoint, `that block does not follow block ${tip.height} of this node`)
+    throw new OtherHistory(checkpoint, `that block does not follow this node's block ${tip.height}`)
 }

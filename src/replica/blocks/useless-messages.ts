@@ -64,7 +64,7 @@ function evidenceAgainst(message: Message, convicted: readonly ValidatorIndex[])
   if (message.namespace !== evidenceNamespace) return undefined
   const evidence = evidenceOfMessage(message)
   if (!evidence.ok || !convicted.includes(evidence.value.validator)) return undefined
-  return `evidence against validator ${evidence.value.validator} is in the chain already`
+  return `evidence against validator ${evidence.value.validator} is already in the chain`
 }
 
 /** Undefined for messages that are no request, or one that a later block may still take. */
@@ -74,11 +74,11 @@ function outdatedRequest(message: Message, { number }: ValidatorSet, time: TimeM
   const head = change.ok ? decodeRequestHead(change.value.requestBytes) : change
   if (!head.ok) return undefined
   if (head.value.number > number) return time > head.value.until ? 'the request has expired' : undefined
-  return `the chain has validator set ${number} by now, so all have to sign a new request`
+  return `the chain has moved on to validator set ${number}; propose and sign a new request`
 }
 
 function skippedReason({ namespace }: Message): string {
   return namespace === validatorsNamespace
-    ? 'the block could not take this request; send it again with another timestamp'
+    ? 'the block could not include this request; resend it with another timestamp'
     : 'not valid in its reserved namespace'
 }

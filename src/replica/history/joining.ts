@@ -90,7 +90,7 @@ export class Joining {
    *  @returns undefined if peers have pruned the needed blocks. The caller then starts over. */
   async #collect(base: Height | undefined): Promise<Height | undefined> {
     const { openStore, replica, transport, old, log } = this.#options
-    const onFault = (fault: string) => log.warn({ fault }, 'the damaged database lacks this')
+    const onFault = (fault: string) => log.warn({ fault }, 'missing from the corrupted database')
     const store = await openStore()
     try {
       this.#join = new EraJoin({
@@ -102,8 +102,7 @@ export class Joining {
     } catch (error) {
       if (!(error instanceof SourceEnded)) throw error
       mark('a node began to join anew, because nobody had the rest any more')
-      if (!this.#pauses.isStopped)
-        log.warn({ reason: error.message }, 'could not join the newest era; tries again')
+      if (!this.#pauses.isStopped) log.warn({ reason: error.message }, 'state sync failed; retrying')
       return undefined
     } finally {
       await store.close()

@@ -58,11 +58,11 @@ export class Pruning {
   async #run(kept: NonNullable<ReturnType<typeof keptAt>>): Promise<void> {
     const { store, log, pauseMs = 20 } = this.#options
     const isNew = kept.whole > store.firstHeight
-    if (isNew) log.info({ before: kept.whole }, 'lets go of blocks of former eras')
+    if (isNew) log.info({ before: kept.whole }, 'pruning blocks of old eras')
     for await (const _ of store.prune(kept)) {
       if (this.#pauses.isStopped) return
       await this.#pauses.pause(pauseMs)
     }
-    if (isNew) log.info({ firstHeight: kept.whole }, 'former eras are gone')
+    if (isNew) log.info({ firstHeight: kept.whole }, 'pruned old eras')
   }
 }

@@ -54,10 +54,10 @@ class BlockMender {
       })
       if (final === undefined) continue
       if (!(await store.restoreBlock(final))) return false
-      log.warn({ height, peer }, 'a damaged block was fetched again')
+      log.warn({ height, peer }, 'refetched a corrupted block')
       return true
     }
-    log.error({ height }, 'a block on the disk is damaged, and no peer sent it')
+    log.error({ height }, 'a stored block is corrupted, and no peer has sent a replacement')
     return false
   }
 }

@@ -78,7 +78,7 @@ export class EraJoin {
     const kept = keptFrom(this.#newest.set, start)
     log.info(
       { height: start - 1, ids: kept.ids },
-      'joins at the newest era; fetches the ids of messages before it, so that none is taken again',
+      'state sync: joining at the latest era; fetching earlier message ids to prevent duplicates',
     )
     const target = await EraBase.begin(store, {
       genesis,

@@ -89,7 +89,7 @@ export class Exchange {
     const holding = { ...holdingOf(core), commitments: [], views: [] }
     const asked = this.#peersToAsk().map(async (peer) => {
       const reply = transport.ask(peer.peerId, 'view', { holding, pushed: [] })
-      const frames = await this.#answerOf(peer, { what: 'a peer did not answer', reply })
+      const frames = await this.#answerOf(peer, { what: 'a peer did not respond', reply })
       for (const frame of frames ?? []) onFrame(frame, peer)
     })
     await Promise.all(asked)
@@ -183,7 +183,7 @@ export class Exchange {
     this.#asking.add(peer.peerId)
     try {
       const request = { holding: holdingOf(core), pushed: ownFrames(core) }
-      const what = 'a peer did not answer'
+      const what = 'a peer did not respond'
       const frames = await this.#answerOf(peer, { what, reply: transport.ask(peer.peerId, 'view', request) })
       if (frames === undefined) return
       for (const frame of frames) onFrame(frame, peer)
@@ -216,7 +216,7 @@ export class Exchange {
     const { transport, answers, onFatal } = this.#options
     for (const peer of transport.peers().slice(0, 64)) {
       const reply = transport.ask(peer.peerId, 'status', answers.status())
-      this.#answerOf(peer, { what: 'a peer did not tell its status', reply })
+      this.#answerOf(peer, { what: 'a peer did not report its status', reply })
         .then((status) => {
           if (status !== undefined) this.takeStatus(peer.peerId, status)
         })

@@ -98,7 +98,7 @@ export class SetLinks {
     this.#isTold = true
     log.warn(
       { firstBlock },
-      `no connected peer has block ${next} any more; connect to one that keeps all, or set "history: eras" to begin at the newest era`,
+      `all connected peers have pruned block ${next}; connect to one that keeps all blocks, or set "history: eras" to use state sync`,
     )
   }
 
@@ -116,7 +116,7 @@ export class SetLinks {
       mark('a node that was behind learned of later validators by their proofs')
       sets.prove(read.from, read.set, read.time)
       this.#finalization = read.finalization
-      log.info({ from: read.from, number: read.set.number }, 'heard of a later validator set')
+      log.info({ from: read.from, number: read.set.number }, 'learned of a later validator set')
     }
     return undefined
   }

@@ -153,7 +153,7 @@ export class Witnesses {
     }
     if (!standing.hasAsked && hasAsked(this.#situation)) {
       standing.hasAsked = true
-      log.info({}, 'others told what this validator signed before')
+      log.info({}, "peers reported this validator's previous signatures")
       if (gap === undefined) onChange()
     }
     if (gap !== undefined) this.#close(gap)
@@ -187,7 +187,7 @@ export class Witnesses {
       const toldFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
       this.#told.set(validator, { askedMs, final, isComplete: final < height, isWitness, toldFrom })
     } catch (error) {
-      log.debug({ peer: peerId, error }, 'a validator did not tell what it has of this one')
+      log.debug({ peer: peerId, error }, "a validator did not report this validator's previous signatures")
     } finally {
       this.#asking.delete(peerId)
     }
@@ -228,7 +228,10 @@ export class Witnesses {
         ? 'a gap in a record was closed by a quorum of others'
         : 'a gap in a record was closed by the signatures that others had',
     )
-    log.info({ height: end.from }, 'others told what this validator signed before: signs from this height on')
+    log.info(
+      { height: end.from },
+      "peers reported this validator's previous signatures; signing resumes at this height",
+    )
     const closed = end.isSure
       ? signing.closeGap({ name, ...end })
       : store.loadFrames(end.from).then((saved) => signing.closeGap({ name, ...end, saved }))

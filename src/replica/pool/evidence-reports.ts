@@ -63,7 +63,7 @@ export class EvidenceReports {
     this.#evidence.set(validator, evidence)
     log.warn(
       { validator, height: evidence.height, kinds: [evidence.first.kind, evidence.second.kind] },
-      'a validator signed two things that contradict each other',
+      'a validator double-signed',
     )
     store.saveStep({ evidence: [evidence] }).catch(onFatal)
     this.offer()

@@ -54,7 +54,7 @@ export function prepare(messages: readonly Message[], options: CheckOptions): Pe
     const bytes = encodeMessage(message)
     const sizeBytes = bytes.length + (message.lastHeight === undefined ? 0 : 8)
     if (sizeBytes > maxMessageBytes)
-      return refused('too-large', `a message has at most ${maxMessageBytes} bytes as encoded`, index)
+      return refused('too-large', `a message may be at most ${maxMessageBytes} bytes when encoded`, index)
     const id = sha256Hex(bytes) as string as MessageId
     prepared.push({ id, message, sizeBytes })
   }
@@ -64,14 +64,14 @@ export function prepare(messages: readonly Message[], options: CheckOptions): Pe
 function refusalOf(message: Message, index: number, options: CheckOptions): SubmitRefusal | undefined {
   const { head, verifySigned } = options
   if (!hasGoodNamespace(message)) {
-    return refused('invalid-namespace', 'a namespace is 1 to 64 bytes of UTF-8', index)
+    return refused('invalid-namespace', 'a namespace must be 1 to 64 bytes of UTF-8', index)
   }
   const { set, height } = head.state
   if (!isInItsTime(set, message, height + 1)) {
     const { expiresAt = 0 } = message
     const reason =
       expiresAt > height
-        ? `expiresAt ${expiresAt} is too far: the next height is ${height + 1}, and messages live for less than ${set.eraBlocks} blocks`
+        ? `expiresAt ${expiresAt} is too far ahead: the next height is ${height + 1}, and messages must expire in less than ${set.eraBlocks} blocks`
         : `expiresAt ${expiresAt} has passed: the next height is ${height + 1}`
     return refused('expired', reason, index)
   }
@@ -101,17 +101,18 @@ export function fitsBatch(items: readonly Pending[], limits: ProtocolLimits, pre
 export function groupRefusal(items: readonly Pending[], limits: ProtocolLimits): SubmitRefusal | undefined {
   const { maxBatchBytes, maxBatchMessages } = limits
   if (!fitsBatch(items, limits)) {
-    const most = `${maxBatchMessages} messages and ${maxBatchBytes} bytes as encoded`
-    return refused('too-large', `a group has at most ${most}`)
+    const most = `${maxBatchMessages} messages and ${maxBatchBytes} bytes when encoded`
+    return refused('too-large', `a group may have at most ${most}`)
   }
   const seen = new Set<MessageId>()
   for (const [index, { id, message }] of items.entries()) {
-    if (seen.has(id)) return refused('not-a-group', 'an equal message stands earlier in the group', index)
+    if (seen.has(id))
+      return refused('not-a-group', 'an identical message appears earlier in the group', index)
     seen.add(id)
     if (isReserved(message))
       return refused('not-a-group', 'messages in reserved namespaces cannot be in a group', index)
     if (message.expiresAt !== items[0]?.message.expiresAt)
-      return refused('not-a-group', 'messages of a group need the same expiresAt', index)
+      return refused('not-a-group', 'all messages in a group must have the same expiresAt', index)
   }
   return undefined
 }
@@ -129,19 +130,19 @@ export function accepted(ids: readonly MessageId[], known: ReadonlySet<MessageId
 export const poolFull: SubmitRefusal = {
   kind: 'refused',
   code: 'pool-full',
-  reason: 'the pool is full; try again soon',
+  reason: 'the pool is full; retry shortly',
   retryAfterSeconds: 1,
 }
 
 export const outdated: SubmitRefusal = {
   kind: 'refused',
   code: 'not-ready',
-  reason: 'the chain has newer rules than this node knows; send messages to another one',
+  reason: 'the chain uses a newer protocol than this node supports; send messages to another node',
 }
 
 export const behind: SubmitRefusal = {
   ...poolFull,
-  reason: 'what was accepted before is more than blocks take in good time; try again soon',
+  reason: 'the backlog of pending messages is too large; retry shortly',
 }
 
 export function refused(code: SubmitRefusal['code'], reason: string, index?: number): SubmitRefusal {

@@ -132,7 +132,7 @@ export class Submissions {
         places[at] !== undefined || this.#waiters.has(id) || (!isPendingAsGroup && mempool.hasMessage(id)),
     )
     if (elsewhere >= 0) {
-      const reason = 'this message was sent before, outside of this group; give it another timestamp'
+      const reason = 'this message was already sent outside this group; give it another timestamp'
       return refused('not-a-group', reason, elsewhere)
     }
     const refusal = this.#roomRefusal(prepared, 'client')

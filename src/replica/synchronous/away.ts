@@ -32,10 +32,11 @@ export interface AwayOptions {
 }
 
 const texts: Record<Exclude<AwayReason, 'started'>, string> = {
-  paused: 'this node did not run for a while, so it asks the others before it votes again',
-  'late-timer': 'a timer of this node ended late, so it asks the others before it votes again',
-  'far-behind': 'this node heard of many blocks at once, so it asks the others before it votes again',
-  'cut-off': 'this node reaches too few validators, so it does not vote before it does',
+  paused: 'this node was paused; checking with the other validators before voting again',
+  'late-timer': 'a timer fired late; checking with the other validators before voting again',
+  'far-behind':
+    'this node learned of many blocks at once; checking with the other validators before voting again',
+  'cut-off': 'too few validators are reachable; voting is paused',
 }
 
 export class Away {
@@ -156,7 +157,7 @@ export class Away {
     this.#isReturning = false
     this.#lookAtClocks()
     if (turn !== this.#turn) return
-    if (this.#isLogged) log.info({ after: this.#reason }, 'this node takes part again')
+    if (this.#isLogged) log.info({ after: this.#reason }, 'voting resumed')
     this.#reason = undefined
     this.#isLogged = false
     inputs.add({ kind: 'back' })

@@ -54,7 +54,7 @@ export class Forks {
     const signedBoth = signersOfBoth(first, second)
     log.error(
       { height, blocks: [first.blockId, second.blockId], signedBoth },
-      'two blocks of one height are final, so this node signs and follows nothing more. Run "diseq fork" with its home',
+      'fork detected: two blocks are final at one height, so this node has stopped signing and following the chain. Run "diseq fork" on its home',
     )
     onFork()
     store.save(this.#forks).catch(onFatal)

@@ -132,7 +132,7 @@ export class Synchrony {
     }))
     this.#log.error(
       { height, seen },
-      'a block is final, and another one was notarized where it cannot be: messages took longer than the delay in genesis, or too many validators lie',
+      'a block is final, but a conflicting one was notarized: the delay bound was exceeded, or too many validators are Byzantine',
     )
   }
 }

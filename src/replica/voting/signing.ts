@@ -67,11 +67,11 @@ const notYet: readonly RefusalCode[] = ['gap', 'forgotten', 'halted']
 
 /** Text for the operator's log and all other places that give the reason. */
 export const usedElsewhere =
-  'another process signs with this validator\'s key, so this node has stopped signing. See that one process alone has the key, then stop this node, run "diseq signing resume" with its home, and start it'
+  'another process is signing with this validator\'s key, so this node has stopped signing. Make sure that only one process has the key, then stop this node, run "diseq signing resume" on its home, and restart it'
 
 /** D3s: no fault of this validator. Its vote could make a second block of the height final. */
 const secondFinalized =
-  'this validator has voted to make another block of this height final, so it cannot help this one: messages took longer than the delay in genesis. If the height stands still, compare with the other operators'
+  'this validator has voted to finalize another block at this height and cannot vote for this one: the delay bound was exceeded. If the chain stalls, coordinate with the other operators'
 
 export class Signing {
   readonly #record: SigningRecord
@@ -202,7 +202,7 @@ export class Signing {
     this.#log.error(about, usedElsewhere)
     this.#record.halt('used-elsewhere').catch((error: unknown) => {
       // This process signs nothing more, but the next start may not know of it.
-      this.#log.error({ error }, 'cannot write to the signing record that this node stopped signing')
+      this.#log.error({ error }, 'cannot write the signing halt to the signing record')
     })
   }
 
@@ -214,7 +214,7 @@ export class Signing {
       if (requests.length === 1) {
         const about = { code: error.code, asked: error.asked, signed: error.signed }
         if (notYet.includes(error.code)) {
-          this.#log.debug(about, 'does not sign yet')
+          this.#log.debug(about, 'not signing yet')
           return [undefined]
         }
         if (error.code === 'second-finalized') {

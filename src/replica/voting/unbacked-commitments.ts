@@ -64,7 +64,10 @@ export class UnbackedCommitments {
     this.#height = height
     for (const [validator, commitment] of core.commitments) {
       if (!this.has(commitment)) continue
-      log.warn({ height, validator }, 'nobody sends batches that a validator lists; waits for another list')
+      log.warn(
+        { height, validator },
+        'batches listed by a validator are unavailable; waiting for another pool commitment',
+      )
       inputs.add({ kind: 'commitment-unbacked', height, validator })
       if (validator === core.context.voters.self) lost?.isLost(commitment)
     }

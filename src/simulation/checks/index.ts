@@ -110,7 +110,7 @@ export class Checks {
     const power = sets.powersAt(1).reduce((sum, each, index) => sum + (isHonest(index) ? 0 : each), 0)
     const { faulty } = sets.thresholdsAt(1)
     if (power > faulty)
-      report('scenario', `power ${power} lies or fails, and the fault model allows ${faulty}`)
+      report('scenario', `voting power ${power} is faulty, but the fault model tolerates ${faulty}`)
   }
 
   /** Call with every request of a client. @returns the function to call when an honest node accepts it. */

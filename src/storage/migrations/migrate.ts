@@ -38,7 +38,7 @@ export async function migrate({
   onMigration,
 }: MigrationPlan): Promise<string[]> {
   if (stored > wanted) {
-    const message = `the database has format ${stored}, this version of diseq reads up to ${wanted}; use a newer diseq`
+    const message = `the database has format ${stored}, but this version of diseq supports only up to ${wanted}; upgrade diseq`
     throw new StorageError('format-too-new', message)
   }
   const ran: string[] = []
@@ -60,7 +60,7 @@ export async function migrate({
 
 /** The message for a version without a migration. */
 export function noLongerRead(version: number): string {
-  return `the database has format ${version}, which this version of diseq no longer reads; start with an empty home`
+  return `the database has format ${version}, which this version of diseq no longer supports; start with an empty home`
 }
 
 /** Value of `metaKeys.format`: u32, big-endian, in every version. */
@@ -72,6 +72,6 @@ export function encodeVersion(version: number): Uint8Array {
 
 /** @throws StorageError `corrupted` unless the bytes are a version. */
 export function decodeVersion(bytes: Uint8Array): number {
-  if (bytes.length !== 4) throw new StorageError('corrupted', 'the format version of the database is damaged')
+  if (bytes.length !== 4) throw new StorageError('corrupted', "the database's format version is corrupted")
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)
 }

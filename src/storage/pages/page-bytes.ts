@@ -74,7 +74,7 @@ function pagesIn(chunk: Buffer, id: number): StoredPage[] {
 }
 
 function cutShort(id: number): StorageError {
-  return corrupted(`trie page ${id}`, 'it is cut short')
+  return corrupted(`trie page ${id}`, 'truncated')
 }
 
 /** Bytes of the page at an offset of a chunk, as a view; undefined if the chunk ends within it.
@@ -86,7 +86,7 @@ function pageIn(chunk: Buffer, at: number, id: number): Uint8Array | undefined {
   if (end + CHECKSUM_BYTES > chunk.length) return undefined
   const page = new Uint8Array(chunk.buffer, chunk.byteOffset + start, end - start)
   if (chunk.readUInt32BE(end) === checksumOf(page, id)) return page
-  throw corrupted(`trie page ${id}`, 'its checksum is wrong')
+  throw corrupted(`trie page ${id}`, 'checksum mismatch')
 }
 
 export function setChecksums({ firstId, bytes }: PagePiece): void {

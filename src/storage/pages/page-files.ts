@@ -180,7 +180,7 @@ export class PageFiles extends PageSource implements PageLog {
   }
 
   #assertOpen(): void {
-    if (this.#isClosed) throw new StorageError('closed', 'the log of pages is closed')
+    if (this.#isClosed) throw new StorageError('closed', 'the page log is closed')
   }
 
   async #begin(first: number): Promise<PageFile> {

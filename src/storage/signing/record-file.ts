@@ -105,7 +105,7 @@ export class NodeRecordFile implements RecordFile {
     const there = statSync(this.#path, { throwIfNoEntry: false })
     const isSameFile = this.#inode === undefined || there?.ino === this.#inode
     if (isSameFile && (there?.size ?? 0) === this.#sizeBytes) return
-    const message = `${this.#path} was changed while this process signed with it; stop every other diseq process that uses this home, then start again`
+    const message = `${this.#path} was modified while this process was signing with it; stop every other diseq process that uses this home, then restart`
     throw new StorageError('home-locked', message)
   }
 

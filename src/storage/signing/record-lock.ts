@@ -15,7 +15,7 @@ export async function lockRecord(path: string): Promise<() => Promise<void>> {
   if (!existsSync(dirname(path)))
     throw new StorageError(
       'open-failed',
-      `${path}: the folder of this signing record is not there; mount its disk`,
+      `${path}: the signing record's directory does not exist; mount its disk`,
     )
   const directory = `${path}.lock`
   const lock = new Level(directory)
@@ -27,7 +27,7 @@ export async function lockRecord(path: string): Promise<() => Promise<void>> {
       throw new StorageError('open-failed', `${directory} cannot be opened: ${(cause as Error).message}`, {
         cause,
       })
-    const message = `another diseq process signs with ${path}: a node that has no signer, or a signer; stop that one first, or start the node with --signer`
+    const message = `${path} is in use by another diseq process (a signer, or a node without one); stop it first, or start the node with --signer`
     throw new StorageError('home-locked', message, { cause })
   }
   return () => lock.close()

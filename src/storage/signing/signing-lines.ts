@@ -89,14 +89,14 @@ export function decodeRecord(
   const fields = lines.map((line, at) => parseLine(line, at + 1))
   const head = readHead(fields[0], owner, (reason) => damaged(1, reason))
   const entries = fields.slice(1).map((value, at) => readEntry(value, (reason) => damaged(at + 2, reason)))
-  if (entries.length < head.kept) throw damaged(lines.length + 1, 'it ends too early')
+  if (entries.length < head.kept) throw damaged(lines.length + 1, 'truncated')
 
   const { state, gap, halted } = contentOf(owner, head, entries.slice(0, head.kept))
   let { number } = head
   for (const [at, entry] of entries.slice(head.kept).entries()) {
     const line = head.kept + at + 2
     number += 1
-    if (entry.number !== number) throw damaged(line, `number ${entry.number} where ${number} is due`)
+    if (entry.number !== number) throw damaged(line, `number ${entry.number} instead of ${number}`)
     addChecked(state, entry, line)
   }
   const tornBytes = file.length - end
@@ -165,7 +165,7 @@ function addChecked(state: SignedState, entry: RecordedSignature, line: number):
   const verdict = state.judge({ kind, bytes: entry.bytes })
   if (verdict.kind === 'new') state.add(entry)
   else if (verdict.kind === 'recorded' || verdict.code !== 'forgotten')
-    throw damaged(line, 'it contradicts a line before it')
+    throw damaged(line, 'it conflicts with an earlier line')
 }
 
 function entryLine(entry: RecordedSignature): string {
@@ -185,7 +185,7 @@ function lineOf(fields: Head | EntryFields): string {
 function parseLine(line: string, number: number): unknown {
   const split = line.lastIndexOf(' ')
   const text = line.slice(0, Math.max(0, split))
-  if (line.slice(split + 1) !== checksumOf(text)) throw damaged(number, 'its checksum is wrong')
+  if (line.slice(split + 1) !== checksumOf(text)) throw damaged(number, 'checksum mismatch')
   const value: unknown = JSON.parse(text)
   return value
 }
@@ -197,24 +197,24 @@ function checksumOf(text: string): string {
 type AnyHead = (Head | OldHead) & { readonly kept: number }
 
 function readHead(value: unknown, owner: RecordOwner, fail: (reason: string) => StorageError): AnyHead {
-  if (!isObject(value) || value.record !== recordName) throw fail('it is no signing record')
+  if (!isObject(value) || value.record !== recordName) throw fail('not a signing record')
   const { version, genesis, votingKey } = value
   if (typeof version === 'number' && version > recordVersion) {
-    const message = `the signing record has version ${version}, this diseq reads up to ${recordVersion}; use a newer diseq`
+    const message = `the signing record has version ${version}, but this version of diseq supports only up to ${recordVersion}; upgrade diseq`
     throw new StorageError('format-too-new', message)
   }
   if (genesis !== owner.genesisHash || votingKey !== owner.votingKey) {
     const reason =
       genesis === owner.genesisHash
-        ? `voting key ${votingKey}, and this home has ${owner.votingKey}; use this validator's own record or, if it is lost, move the wrong one away and run "diseq signing resume" with this home`
-        : `network with genesis hash ${genesis}, and this home's genesis.json has ${owner.genesisHash}; use the files of one network`
+        ? `voting key ${votingKey}, but this home has ${owner.votingKey}; use this validator's own record or, if it is lost, remove the wrong one and run "diseq signing resume" on this home`
+        : `network with genesis hash ${genesis}, but this home's genesis.json has ${owner.genesisHash}; use files from a single network`
     throw new StorageError('record-of-another', `the signing record belongs to the ${reason}`)
   }
   const isWhole =
     isInteger(value.number) &&
     isInteger(value.kept) &&
     (version === recordVersion ? isHead(value) : (version === 1 || version === 2) && isOldHead(value))
-  if (!isWhole) throw fail('its head is incomplete')
+  if (!isWhole) throw fail('its header is incomplete')
   return value as unknown as AnyHead
 }
 
@@ -242,12 +242,12 @@ function readEntry(value: unknown, fail: (reason: string) => StorageError): Reco
     throw fail('a signature is incomplete')
   }
   const subject = subjectOf({ kind, bytes })
-  if (subject === undefined) throw fail(`signature ${number} is not of a ${kind}`)
+  if (subject === undefined) throw fail(`signature ${number} is not for a ${kind}`)
   return { number, subject, bytes, signature }
 }
 
 function damaged(line: number, reason: string): StorageError {
-  const message = `the signing record is damaged in line ${line}: ${reason}; nothing is signed with it. Run "diseq signing resume" with this home; never restore a copy`
+  const message = `the signing record is corrupted at line ${line}: ${reason}; signing is disabled. Run "diseq signing resume" on this home; never restore a copy`
   return new StorageError('record-corrupted', message)
 }
 

@@ -371,11 +371,11 @@ export function checkAgainstDatabase({
 }): { readonly code: 'record-missing' | 'record-older'; readonly reason: string } | undefined {
   if ((recordNumber ?? 0) >= databaseNumber) return undefined
   const goOn =
-    'Nothing is signed. See that no other process has the key, stop the node, run "diseq signing resume" with its home, and start it; never restore a copy'
+    'Signing is disabled. Make sure that no other process has the key, stop the node, run "diseq signing resume" on its home, and restart it; never restore a copy'
   if (recordNumber === undefined) {
-    const reason = `The signing record is missing, and the database knows of signatures. ${goOn}`
+    const reason = `The signing record is missing, but the database shows earlier signatures. ${goOn}`
     return { code: 'record-missing', reason }
   }
-  const reason = `The signing record ends at signature ${recordNumber}, and the database knows of ${databaseNumber}: it is an old copy. ${goOn}`
+  const reason = `The signing record is stale: it ends at signature ${recordNumber}, but the database shows ${databaseNumber}. ${goOn}`
   return { code: 'record-older', reason }
 }

@@ -272,5 +272,5 @@ function blockOf(subject: SigningSubject): BlockId | undefined {
 function nameOf(subject: SigningSubject | undefined): string {
   if (subject === undefined) return 'something'
   const view = 'view' in subject ? `, view ${subject.view}` : ''
-  return `a ${subject.kind} of height ${subject.height}${view}`
+  return `a ${subject.kind} at height ${subject.height}${view}`
 }

@@ -85,7 +85,7 @@ describe('checkDatabase', () => {
     await assert.rejects(problemsOf(older), {
       name: 'StorageError',
       code: 'format-too-old',
-      message: /has format 3, .*no longer reads/,
+      message: /has format 3, .*no longer supports/,
     })
     const migrations = [{ from: 3, name: 'made up', async *run() {} }]
     assert.throws(() => checkFormat(older, migrations), { message: /has format 3: start the node once/ })
@@ -94,7 +94,7 @@ describe('checkDatabase', () => {
   it('takes the format of a later version for no damage', async () => {
     const later = await copyOf(full)
     await later.write(formatOperations(8))
-    await assert.rejects(problemsOf(later), { code: 'format-too-new', message: /use a newer diseq$/ })
+    await assert.rejects(problemsOf(later), { code: 'format-too-new', message: /upgrade diseq$/ })
   })
 
   it('finds nothing wrong in a store whose block 1 is still to come', async () => {
@@ -154,8 +154,8 @@ describe('checkDatabase', () => {
       const other = pages.find((page) => page.id !== id)?.bytes ?? assert.fail()
       for (const [instead, fault] of [
         [undefined, 'missing'],
-        [bytes.with(33, (bytes[33] ?? 0) ^ 1), 'its hash is not the one that the page above names'],
-        [other, 'its hash is not the one that the page above names'],
+        [bytes.with(33, (bytes[33] ?? 0) ^ 1), 'its hash does not match its parent page'],
+        [other, 'its hash does not match its parent page'],
       ] as const) {
         const damaged = await copyOf(short)
         damaged.pages.get = (asked) => (asked === id ? instead : short.pages.get(asked))
@@ -164,10 +164,10 @@ describe('checkDatabase', () => {
       }
       const damaged = await copyOf(short)
       damaged.pages.get = (asked) => {
-        if (asked === id) throw new StorageError('corrupted', 'its checksum is wrong')
+        if (asked === id) throw new StorageError('corrupted', 'checksum mismatch')
         return short.pages.get(asked)
       }
-      assert.deepEqual(await problemsOf(damaged), [`trie page (number ${id}): it is damaged`])
+      assert.deepEqual(await problemsOf(damaged), [`trie page (number ${id}): corrupted`])
     }
   })
 
@@ -266,7 +266,7 @@ describe('checkDatabase', () => {
       'header (height 4)',
       describeKey(entryOf('evidence (validator 2')[0]),
     ])
-    assert.match(problems[1] ?? '', /replayed up to block 7;/)
+    assert.match(problems[1] ?? '', /replay stopped at block 7;/)
   })
 
   it('refuses a chain whose finalization is of less than a quorum', async () => {
@@ -284,7 +284,7 @@ describe('checkDatabase', () => {
 
     assert.match(
       (await problemsOf(store, chain))[0] ?? '',
-      /^block head \(height 1\): made by .* in the turn of/,
+      /^block head \(height 1\): proposed by .*, but the leader was/,
     )
   })
 
@@ -313,7 +313,7 @@ describe('checkDatabase', () => {
 
     const problems = await problemsOf(damaged)
     assert.equal(problems.length, 101)
-    assert.equal(problems.at(-1), 'and 10 problems more')
+    assert.equal(problems.at(-1), 'and 10 more problems')
   })
 
   it('tells how far it is', async () => {

@@ -125,7 +125,7 @@ test('every time that a program gives works, or is refused by its name', async (
     await assert.rejects(client.wait('x', { timeoutMs: wrong }), /^RangeError: timeoutMs: /)
     assert.deepEqual(asked, [])
   }
-  assert.throws(() => new Client({ nodes: ['http://a'], timeoutMs: 0 }), /timeoutMs: 0 leaves no time/)
+  assert.throws(() => new Client({ nodes: ['http://a'], timeoutMs: 0 }), /timeoutMs: must not be 0/)
   const signals: (AbortSignal | null | undefined)[] = []
   for (const timeoutMs of [0.5, 1_000.5, 2 ** 31, 2 ** 40, Infinity, undefined]) {
     const fetch: typeof globalThis.fetch = async (_input, init) => {

@@ -53,5 +53,5 @@ test('a running node fetches damaged blocks again when they are read', async (t)
     blocks.map(({ id }) => id),
     (await blocksOf(whole)).map(({ id }) => id),
   )
-  assert.match(damaged.logOfLastRun(), /a damaged block was fetched again/)
+  assert.match(damaged.logOfLastRun(), /refetched a corrupted block/)
 })

@@ -132,7 +132,7 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
           (error: Error) => error.message,
         )
       }, other)
-    assert.match(await visit(), new RegExp(`corsOrigins lists "${own}"`))
+    assert.match(await visit(), new RegExp(`corsOrigins option lists "${own}"`))
     await stop(1)
     await start(1, { corsOrigins: own })
     assert.equal(await visit(), 'let in')

@@ -83,7 +83,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     const forge = (proof) => ({ ...proof, finalization: proof.finalization.replace(/....$/, 'AAA=') })
     const address = await aLyingNode(t, node, { '/v1/headers': forge })
     const page = await open('#/checks', { address })
-    await seen(page, /Block 1 failed: a signature does not hold/)
+    await seen(page, /Block 1 failed: a signature is invalid/)
     await page.close()
   })
 

@@ -33,7 +33,7 @@ test('a signal ends a node that waits for its signer, in order', async (t) => {
   const network = await TestNetwork.make(t, { powers: [1] })
   const node = network.node(0)
   const serving = node.start('--signer', join(node.home, 'nobody.sock')).catch(() => undefined)
-  await waitFor('it waits', () => node.log.some((line) => line.includes('the signer cannot be reached')))
+  await waitFor('it waits', () => node.log.some((line) => line.includes('the signer is unreachable')))
   await node.stop()
   await serving
   assert.equal(node.ending, 0, node.logOfLastRun())

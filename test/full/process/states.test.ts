@@ -87,7 +87,7 @@ test('a node says what became of each message: pending, then final, expired or r
     assert.deepEqual([expired?.state, expired?.reason], ['expired', 'its expiresAt passed'])
     assert.deepEqual(
       [refused?.state, refused?.reason],
-      ['refused', `evidence against validator ${culprit} is in the chain already`],
+      ['refused', `evidence against validator ${culprit} is already in the chain`],
     )
     assert.equal(final?.state, 'final')
     assert((final?.height ?? 0) > finalHeight && final?.index !== undefined)

@@ -37,7 +37,7 @@ test('all validators are replaced under load without a pause longer than a view'
       },
     },
   )
-  const offCount = report.trace.filter((line) => line.includes('is switched off')).length
+  const offCount = report.trace.filter((line) => line.includes('is shut down')).length
   assert.deepEqual([report.setChanges, offCount], [4, 4])
   const loaded = finalsMs.filter((atMs) => atMs < healMs)
   const pauses = loaded.slice(1).map((atMs, at) => atMs - (loaded[at] ?? 0))

@@ -38,7 +38,10 @@ test('a node that is cut off while it joins an era starts over', async () => {
   // A run without the cut shows when the node begins to join. Up to the cut, the second run is the same.
   const { trace } = await passes({ ...scenario, faults: others, healMs: 9_000 })
   const atMs =
-    1 + Number.parseFloat(trace.find((line) => line.includes('joins at the newest era')) ?? assert.fail())
+    1 +
+    Number.parseFloat(
+      trace.find((line) => line.includes('state sync: joining at the latest era')) ?? assert.fail(),
+    )
   const faults = scenario.faults.map((fault) => (fault.kind === 'partition' ? { ...fault, atMs } : fault))
   await reaches({ ...scenario, faults }, 'a node began to join anew, because nobody had the rest any more')
 })

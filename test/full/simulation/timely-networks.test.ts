@@ -51,7 +51,7 @@ test('X2: a cut that ends before the second block is final is reported, and the 
     const [firstMs = 0, secondMs = 0] = finalMs.slice(0, 2).sort((a, b) => a - b)
     if (secondMs - firstMs < 400) continue
     const { isForked, heights, trace } = await passes({ ...cutApart(firstMs + 100), seed })
-    assert.match(trace.join('\n'), /another one was notarized where it cannot be/)
+    assert.match(trace.join('\n'), /but a conflicting one was notarized/)
     assert.deepEqual([isForked, heights > 1], [false, true])
     return
   }
@@ -60,7 +60,7 @@ test('X2: a cut that ends before the second block is final is reported, and the 
 
 test('liars of more power than the fault model allows are an error of the scenario, not of the node', async () => {
   const { violation } = await run({ ...cutApart(700), powers: [1, 2, 3] })
-  assert.equal(violation?.text, 'power 3 lies or fails, and the fault model allows 2')
+  assert.equal(violation?.text, 'voting power 3 is faulty, but the fault model tolerates 2')
 })
 
 test('where the bound is broken, honest validators still sign one block of a height', async () => {
@@ -84,7 +84,7 @@ test('a jump of its clock makes a validator ask the others, and not a node that 
     healMs: 3_000,
   })
   const tellers = trace
-    .filter((line) => line.includes('before it votes'))
+    .filter((line) => line.includes('before voting'))
     .map((line) => line.match(/node \d/)?.[0])
   assert.deepEqual(tellers, ['node 0'])
 })

@@ -148,9 +148,9 @@ test('passes on why the node refuses, by code', async (t) => {
 test('says why as a sentence, however the node worded it', async (t) => {
   const { node, post } = callsTo(t)
   for (const [reason, told] of [
-    ['the pool is full; try again soon', 'The pool is full; try again soon.'],
+    ['the pool is full; retry shortly', 'The pool is full; retry shortly.'],
     ['expiresAt 0 has passed', 'expiresAt 0 has passed.'],
-    ['Evidence has the timestamp 0.', 'Evidence has the timestamp 0.'],
+    ['Evidence must have timestamp 0.', 'Evidence must have timestamp 0.'],
   ] as const) {
     node.refusal = { kind: 'refused', code: 'expired', reason }
     assert.equal((await post('/v1/messages', { data: 'AA==' })).json().detail, told)
@@ -311,7 +311,7 @@ test('passes a group on as one, and refuses it as lines or where it cannot be on
   assert.equal((await post('/v1/messages', body)).statusCode, 202)
   assert.deepEqual(asked, [true, false])
   assert.equal((await post('/v1/messages?group=true', '{"data":""}', ndjson)).statusCode, 400)
-  node.refusal = { kind: 'refused', code: 'not-a-group', reason: 'this message was sent before', index: 1 }
+  node.refusal = { kind: 'refused', code: 'not-a-group', reason: 'this message was already sent', index: 1 }
   const refused = await post('/v1/messages?group=true', body)
   assert.deepEqual([refused.statusCode, refused.json().code, refused.json().index], [409, 'not-a-group', 1])
 })

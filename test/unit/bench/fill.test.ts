@@ -83,6 +83,6 @@ test('a system that makes nothing final is given up, with what it said last', as
     },
   })
   const filling = fillChain(target, { count: 500, stallMs: 200 })
-  await assert.rejects(filling, /test made nothing final for 0.2 s \(Error: no such route\)/)
+  await assert.rejects(filling, /test finalized nothing for 0.2 s \(Error: no such route\)/)
   assert.equal(state.isFollowed, false)
 })

@@ -82,7 +82,7 @@ test('errors have the texts by which clients tell them apart', async (t) => {
   await refused(/blob: not found/, 'blob.Get', 1, rollup, btoa('no commitment'))
   await refused(/given height is from the future/, 'blob.GetAll', 2, [rollup])
   await refused(/given height is from the future/, 'header.GetByHeight', 2)
-  await refused(/no data availability sampling/, 'share.SharesAvailable', 1)
+  await refused(/not use data availability sampling/, 'share.SharesAvailable', 1)
   await refused(/no blobs provided/, 'blob.Submit', [], null)
   node.refusal = { kind: 'refused', code: 'too-large', reason: 'large' }
   await refused(/blob: over size limit/, 'blob.Submit', [blobOf(rollup, 'a=1')], null)
@@ -92,13 +92,13 @@ test('blobs that Celestia refuses are refused by name', async (t) => {
   const { call } = methodsOf(t)
   const blob = blobOf(rollup, 'a=1')
   const wrong: [object, RegExp][] = [
-    [{ ...blob, namespace: btoa('short') }, /blob 0: namespace: a namespace has 29 bytes, not 5/],
+    [{ ...blob, namespace: btoa('short') }, /blob 0: namespace: expected a namespace of 29 bytes, got 5/],
     [{ ...blob, namespace: blobNamespace('\x01') }, /reserved/],
     [{ ...blob, namespace: Buffer.alloc(29, 1).toString('base64') }, /version 0/],
-    [{ ...blob, data: '' }, /at least one byte/],
+    [{ ...blob, data: '' }, /must not be empty/],
     [{ ...blob, data: '?' }, /base64/],
     [{ ...blob, share_version: 1 }, /share_version: only 0/],
-    [{ ...blob, commitment: btoa('another') }, /commitment: it is not that of the data/],
+    [{ ...blob, commitment: btoa('another') }, /commitment: does not match the data/],
   ]
   for (const [value, sentence] of wrong) await assert.rejects(call('blob.Submit', [value], null), sentence)
 })
@@ -168,7 +168,10 @@ test('parameters can be given by name', () => {
   const ask = (params: unknown) => requestOf({ id: 1, method: 'blob.Get', params }).params
   assert.deepEqual(ask({ commitment: 'c', height: 2, namespace: 'n' }), [2, 'n', 'c'])
   assert.deepEqual(ask([2, 'n', 'c']), [2, 'n', 'c'])
-  assert.throws(() => ask({ hight: 2 }), /params: blob.Get has no "hight", but height, namespace, commitment/)
+  assert.throws(
+    () => ask({ hight: 2 }),
+    /params: blob.Get has no parameter "hight"; expected height, namespace, commitment/,
+  )
 })
 
 test('blocks that the node has let go are below the tail', async (t) => {
@@ -203,7 +206,7 @@ test('the wait for all blocks ends when the node is ready, also without a new bl
   const { node, call } = methodsOf(t)
   const readiness = t.mock.method(node, 'readiness', () => ({ isReady: false }))
   const cut = { method: 'header.SyncWait', params: [], address: '', signal: AbortSignal.abort() }
-  await assert.rejects(new Methods(node).answer(cut), /ended before the node had all blocks/)
+  await assert.rejects(new Methods(node).answer(cut), /timed out before the node had all blocks/)
   const wait = call('header.SyncWait')
   readiness.mock.restore()
   assert.equal(await wait, null)

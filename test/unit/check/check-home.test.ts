@@ -57,7 +57,7 @@ describe('checkHome', async () => {
     await writeFile(homePaths(home).genesis, genesisToJson(other))
     await assert.rejects(checkHome({ home }), {
       code: 'other-genesis',
-      message: /and its genesis\.json has .*; put the genesis file of that network back/,
+      message: /but its genesis\.json has .*; restore that network's genesis file/,
     })
   })
 
@@ -108,7 +108,7 @@ describe('checkHome', async () => {
 
     const { problems } = await checkHome({ home })
     assert.equal(problems.length, 1)
-    assert.match(problems[0] ?? '', /damaged/)
+    assert.match(problems[0] ?? '', /corrupted/)
   })
 
   it('names any changed byte of the signing record', async () => {
@@ -118,7 +118,7 @@ describe('checkHome', async () => {
     for (const at of [0, Math.floor(content.length / 2), content.length - 2]) {
       await writeFile(path, content.with(at, (content[at] ?? 0) ^ 1))
       const { problems } = await checkHome({ home })
-      assert.match(problems.join('\n'), /^signing record: .*damaged/, `byte ${at}`)
+      assert.match(problems.join('\n'), /^signing record: .*corrupted/, `byte ${at}`)
     }
   })
 
@@ -142,10 +142,7 @@ describe('checkHome', async () => {
     )
 
     await (await openRecord(home, chain)).signAll([voteAt(5)])
-    assert.match(
-      (await checkHome({ home })).problems.join(),
-      /ends at signature 1, and the database knows of 3/,
-    )
+    assert.match((await checkHome({ home })).problems.join(), /ends at signature 1, but the database shows 3/)
 
     await rm(path)
     const [, other] = chain.genesis.validators
@@ -175,8 +172,8 @@ describe('checkHome', async () => {
       await writeFile(path, lines.join('\n'))
 
       const { problems } = await checkHome({ home })
-      const contradiction = 'signing record: signatures 3 and 4 contradict each other'
-      const foreign = "signing record: signature 4 is not by this home's voting key"
+      const contradiction = 'signing record: signatures 3 and 4 conflict'
+      const foreign = "signing record: signature 4 was not made by this home's voting key"
       assert.deepEqual(problems, validator === 0 ? [contradiction] : [foreign, contradiction])
     }
   })

@@ -161,7 +161,7 @@ test('no node at the address is a failure of one line, without a stack', async (
   // Nothing listens on port 9 of this machine ("discard"), or fetch refuses the port.
   const { code, err } = await run(['status', '--node', 'http://127.0.0.1:9'])
   assert.equal(code, 1)
-  assert.match(err, /^diseq: http:\/\/127\.0\.0\.1:9 does not answer \(.*\); start a node/)
+  assert.match(err, /^diseq: http:\/\/127\.0\.0\.1:9 is unreachable \(.*\); start a node/)
   assert.equal(err.split('\n').length, 1)
 })
 
@@ -176,7 +176,7 @@ test('a damaged database is named with what to do, in one line', async () => {
   assert.equal(code, 1)
   assert.match(
     err,
-    /^diseq: .*is damaged: .*; move the "database" directory \(and nothing else\) out of the home,/,
+    /^diseq: .*is corrupted: .*; move the "database" directory \(and nothing else\) out of the home,/,
   )
   assert.equal(err.split('\n').length, 1)
 })
@@ -339,7 +339,7 @@ test('a damaged signing record is given up by the command that its error names',
     assert.equal(exported.code, 1)
     assert.match(
       exported.err,
-      /damaged in line 1: .*Run "diseq signing resume" with this home; never restore a copy$/,
+      /corrupted at line 1: .*Run "diseq signing resume" on this home; never restore a copy$/,
     )
     const { code, out } = await run(['signing', 'resume', '--home', home])
     assert.deepEqual([code, out.includes('signing will resume once peers')], [0, true])

@@ -142,7 +142,7 @@ test('an option that does nothing is named, and the command runs', async () => {
   ] as const) {
     const { code, err } = await run(...args, '--node', 'http://127.0.0.1:9')
     assert.equal(code, 1)
-    assert.match(err, /^(--.*)\ndiseq: http:\/\/127\.0\.0\.1:9:? does not answer/)
+    assert.match(err, /^(--.*)\ndiseq: http:\/\/127\.0\.0\.1:9:? is unreachable/)
     assert.equal(err.split('\n')[0], sentence)
   }
 })

@@ -75,7 +75,7 @@ test('a proof that does not hold exits 1 with the check that failed', async () =
   const proof = (await proofOf(id)).replace('"index":0', '"index":1')
   const { code, out, err } = await run(['verify', '--genesis', genesis, '-'], proof)
   assert.deepEqual([code, out], [1, ''])
-  assert.equal(err, 'diseq: -: refused, not-in-sequence: the message is not at this place of the block')
+  assert.equal(err, 'diseq: -: refused, not-in-sequence: the message is not at this position in the block')
   const json = await run(['verify', '--genesis', genesis, '--json', '-'], proof)
   assert.equal(JSON.parse(json.out).reason, 'not-in-sequence')
   assert.equal((await run(['verify', '--genesis', genesis, '-'], '{}')).code, 1)
@@ -188,7 +188,7 @@ test('a fork ends it with the evidence, which can be verified', async () => {
   const args = ['follow', '--light', '--genesis', genesis, '--evidence', evidence]
   const { code, err } = await run([...args, ...nodes.flatMap((node) => ['--node', node])])
   assert.equal(code, 1)
-  assert.match(err, /two blocks of height 3 are final/)
+  assert.match(err, /two blocks are final at height 3/)
   const verdict = await run(['verify', '--genesis', genesis, evidence])
   assert.match(verdict.out, /^signed both +v0 \(1\), v1 \(1\), v2 \(1\), v3 \(1\)$/m)
 })

@@ -134,7 +134,7 @@ test('the next node is asked if one does not answer', async () => {
   )
   await assert.rejects(clientOf(answer).client.status(), {
     code: 'unreachable',
-    message: 'http://a does not answer (connection refused)',
+    message: 'http://a is unreachable (connection refused)',
   })
 })
 
@@ -144,7 +144,7 @@ test('what is no node is told from one, and named by its address', async () => {
   const page = typed('text/html', 200, '<html>')
   await assert.rejects(clientOf(page).client.status(), { code: 'bad-reply' })
   const broken = typed('application/json', 200, '{')
-  await assert.rejects(clientOf(broken).client.status(), { code: 'bad-reply', message: /broken JSON/ })
+  await assert.rejects(clientOf(broken).client.status(), { code: 'bad-reply', message: /invalid JSON/ })
   const failed = typed('text/plain', 502, 'oops')
   await assert.rejects(clientOf(failed).client.status(), { code: 'failed', status: 502 })
   const others = [
@@ -277,7 +277,10 @@ test('an answer without an end is left, and what was read of it given up', async
 test('an address that is none is refused when the client is made, and so is a list without any', () => {
   assert.throws(() => new Client({ nodes: ['127.0.0.1:8080'] }), /an address such as/)
   for (const nodes of [[], 'http://a', undefined])
-    assert.throws(() => new Client({ nodes } as ClientOptions), /^TypeError: nodes: a list of at least one/)
+    assert.throws(
+      () => new Client({ nodes } as ClientOptions),
+      /^TypeError: nodes: expected a list of at least one/,
+    )
 })
 
 test('an address is taken as a line of a file, in capitals and as a URL', async () => {
@@ -297,9 +300,9 @@ test('data that are no bytes, and times that JSON cannot express, are refused be
   for (const wrong of [data.buffer, new Uint16Array(data), new DataView(data.buffer), [1, 200], 'text', '']) {
     await assert.rejects(
       client.send([{ data: wrong as Uint8Array }]),
-      /^TypeError: data: bytes in a Uint8Array/,
+      /^TypeError: data: expected a Uint8Array/,
     )
-    assert.throws(() => dataKey(wrong as Uint8Array), /^TypeError: data: bytes in a Uint8Array/)
+    assert.throws(() => dataKey(wrong as Uint8Array), /^TypeError: data: expected a Uint8Array/)
   }
   for (const timestamp of [Number.NaN, Infinity])
     await assert.rejects(client.send([{ data, timestamp }]), /^RangeError: timestamp: /)

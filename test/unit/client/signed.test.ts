@@ -67,7 +67,7 @@ test('a message that no reader would count is not signed', async () => {
   for (const [message, by, sentence] of [
     [{ ...order, expiresAt: undefined as never }, sender, /expiresAt: a signed message needs a height/],
     [{ ...order, timestamp: 2 ** 32 }, sender, /timestamp: /],
-    [order, { ...sender, publicKey: `0x${sender.publicKey}` }, /sender.publicKey: 64 /],
+    [order, { ...sender, publicKey: `0x${sender.publicKey}` }, /sender.publicKey: expected 64 /],
     [order, { ...sender, sign: other.sign }, /sender.sign: /],
   ] as const)
     await assert.rejects(signMessage({ trust, message, sender: by }), sentence)
@@ -118,5 +118,5 @@ test('the expiry follows the proven height, whatever a node claims', async () =>
   assert.equal(await expiry('high', 'honest'), 4_099)
   assert.equal(await expiry('behind', 'honest'), 4_099)
   assert.equal(await expiry('behind'), 4_096)
-  await assert.rejects(expiry('high'), /http:\/\/high does not prove the final height that it reports/)
+  await assert.rejects(expiry('high'), /http:\/\/high cannot prove the final height that it reports/)
 })

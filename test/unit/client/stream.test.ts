@@ -178,7 +178,7 @@ test('an event that cannot be read is asked of the next node, and an error where
     const alone = aClient({ 'http://a': [`${block(1)}${rest}`] })
     await assert.rejects(heightsOf(alone.client, { from: 1 }, 2), {
       code: 'bad-reply',
-      message: /^http:\/\/a sent an event that cannot be read: /,
+      message: /^http:\/\/a sent a malformed event: /,
     })
   }
 })
@@ -254,5 +254,5 @@ test('a node that accepts the connection and never answers is said to be silent'
       t.mock.timers.tick(45_000)
     })
   const client = new Client({ nodes: ['http://a'], fetch, busyTimeoutMs: 0 })
-  await assert.rejects(client.stream().next(), { message: 'http://a does not answer (silent for 45 s)' })
+  await assert.rejects(client.stream().next(), { message: 'http://a is unreachable (silent for 45 s)' })
 })

@@ -16,10 +16,10 @@ test('a program of Node is told why there is no answer', async () => {
     ['ECONNREFUSED', 'connection refused'],
     ['ENOTFOUND', 'no such host'],
     ['CERT_HAS_EXPIRED', 'TLS: its certificate has expired'],
-    ['UND_ERR_CONNECT_TIMEOUT', 'no connection in time'],
+    ['UND_ERR_CONNECT_TIMEOUT', 'connection timed out'],
     ['EOTHER', 'EOTHER'],
   ] as const) {
-    const message = `http://node:8080 does not answer (${reason})`
+    const message = `http://node:8080 is unreachable (${reason})`
     await assert.rejects(failing(code).status(), { code: 'unreachable', message })
     await assert.rejects(failing(code).stream().next(), { code: 'unreachable', message })
   }
@@ -29,14 +29,14 @@ test('a page of another origin is told that it may be the one that is not let in
   const global = globalThis as { location?: unknown }
   t.after(() => delete global.location)
   for (const [origin, cause] of [
-    ['http://shop.example', /corsOrigins lists "http:\/\/shop\.example" \(CORS\)$/],
-    ['null', /corsOrigins lists "\*" \(CORS\)$/],
-    ['https://shop.example', /may call https: addresses only$/],
+    ['http://shop.example', /corsOrigins option lists "http:\/\/shop\.example" \(CORS\)$/],
+    ['null', /corsOrigins option lists "\*" \(CORS\)$/],
+    ['https://shop.example', /may only call https: addresses$/],
   ] as const) {
     global.location = { origin }
     for (const asked of [failing().status(), failing().stream().next()])
       await assert.rejects(asked, { code: 'unreachable', message: cause })
   }
   global.location = { origin: 'http://node:8080' }
-  await assert.rejects(failing().status(), { message: 'http://node:8080 does not answer (Failed to fetch)' })
+  await assert.rejects(failing().status(), { message: 'http://node:8080 is unreachable (Failed to fetch)' })
 })

@@ -128,7 +128,7 @@ test('a receipt is for the messages that were sent, and no others', async () => 
   assert.deepEqual((await several.send({ data: bytes('z') })).duplicates, [0])
   await assert.rejects(
     several.send({ data: bytes('z'), timestamp: Date.now() }),
-    /^RangeError: timestamp: a 32-bit/,
+    /^RangeError: timestamp: expected a 32-bit/,
   )
   node.lie = undefined
   const twice = [{ data: bytes('x'), namespace: 'a' }, { data: bytes('new') }]

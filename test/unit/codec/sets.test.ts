@@ -73,12 +73,15 @@ test('newer rules are read for what they are, but only a node may go on with the
   const newer = { protocol: protocolNumber + 1 }
   const { bytes } = makeSet({ ...fields, ...newer }, sha256)
   const known = decodeSet(bytes, sha256)
-  assert.match(known.ok ? '' : known.reason, /and this release knows none after \d+; install the current/)
+  assert.match(
+    known.ok ? '' : known.reason,
+    /but this release supports only up to protocol \d+; install the latest/,
+  )
   const any = decodeAnySet(bytes, sha256)
   assert.equal(any.ok && any.value.protocol, newer.protocol)
   // Rules after these may write it in another way.
   const unreadable = decodeAnySet(Uint8Array.of(...bytes, 0), sha256)
-  assert.match(unreadable.ok ? '' : unreadable.reason, /install the current release/)
+  assert.match(unreadable.ok ? '' : unreadable.reason, /install the latest release/)
   const request = requestWith(newer)
   assert.equal(request.ok && request.value.protocol, newer.protocol)
   assert.equal(requestWith({ protocol: 0 }).ok, false)

@@ -51,18 +51,18 @@ test('an older encoding is refused with the line, what it would say, and what to
     /^line 2 is not UTF-8; it is "grüße" if it was saved as Windows-1252 .*iconv -f WINDOWS-1252 -t UTF-8$/,
   )
   const cyrillic = Buffer.of(0xcf, 0xf0, 0xe8, 0xe2, 0xe5, 0xf2)
-  assert.match(reasonOf(cyrillic), /^line 1 is not UTF-8 but in an older encoding such as Windows-1251/)
+  assert.match(reasonOf(cyrillic), /^line 1 is not UTF-8 but in a legacy encoding such as Windows-1251/)
   const stray = Buffer.concat([Buffer.from('Zoë "'), Buffer.of(0xeb)])
-  assert.match(reasonOf(stray), /^line 1 is not UTF-8 throughout: "Zoë "\ufffd"; mend/)
+  assert.match(reasonOf(stray), /^line 1 is not UTF-8 throughout: "Zoë "\ufffd"; fix/)
 })
 
 test('a file that holds no text is refused by what it is', () => {
   assert.equal(
     reasonOf(Buffer.of(0x50, 0x4b, 3, 4, 0xff, 0)),
-    'not text but a ZIP archive, as spreadsheets and documents are',
+    'not text but a ZIP archive, such as a spreadsheet or document',
   )
-  assert.equal(reasonOf(Buffer.of(0x1f, 0x8b, 8, 0)), 'not text but compressed by gzip')
-  assert.match(reasonOf(Buffer.of(0xff, 0xfe, 0x61)), /^not valid UTF-16LE, which it begins as/)
+  assert.equal(reasonOf(Buffer.of(0x1f, 0x8b, 8, 0)), 'not text but gzip-compressed data')
+  assert.match(reasonOf(Buffer.of(0xff, 0xfe, 0x61)), /^starts as UTF-16LE but is not valid/)
 })
 
 test('line ends and hex have one form', () => {

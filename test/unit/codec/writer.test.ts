@@ -44,8 +44,8 @@ test('a writer refuses what does not fit its field', () => {
 
 test('a reader refuses integers of 2^53 and more, short bytes, and bytes left over', () => {
   assert.throws(() => new ByteReader(Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 0)).u64(), /2\^53/)
-  assert.throws(() => new ByteReader(Uint8Array.of(1)).u16(), /cut short/)
-  assert.throws(() => new ByteReader(Uint8Array.of(1)).end(), /too many/)
+  assert.throws(() => new ByteReader(Uint8Array.of(1)).u16(), /truncated/)
+  assert.throws(() => new ByteReader(Uint8Array.of(1)).end(), /trailing bytes/)
   const claimsMuch = new ByteWriter().u32(0xffff_ffff).finish()
   assert.throws(() => new ByteReader(claimsMuch).bytes(1024), /at most 1024/)
 })

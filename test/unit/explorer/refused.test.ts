@@ -6,7 +6,7 @@ test('says why a check failed without the names that programs use', () => {
   const detail = 'of validator 2'
   assert.equal(
     wordsOf({ ok: false, reason: 'bad-signature', detail }),
-    'a signature does not hold (of validator 2)',
+    'a signature is invalid (of validator 2)',
   )
   assert.equal(wordsOf({ ok: false, reason: 'the header is another' }), 'the header is another')
 })

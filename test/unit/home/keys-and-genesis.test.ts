@@ -181,7 +181,7 @@ test('only the synchronous model has a delay, of a second unless another is give
     makeGenesis({ ...options, faultModel: 'synchronous', ...(deltaMs && { deltaMs }) })
   assert.equal(synchronous().deltaMs, 1_000)
   assert.equal(synchronous(250).deltaMs, 250)
-  assert.throws(() => synchronous(249), /deltaMs: an integer from 250 to 60000/)
+  assert.throws(() => synchronous(249), /deltaMs: expected an integer from 250 to 60000/)
 })
 
 test('a home has its keys, its genesis and a config, and tells whether it is a validator', () => {

@@ -95,6 +95,6 @@ test('a request of another chain, one that is late and one that is overtaken are
   const now = { set, genesis, time: 5_000 }
   assert.equal(refusalOf(file, now), undefined)
   assert.match(refusalOf(file, { ...now, genesis: genesisOf([2, 1]) }) ?? '', /chain with genesis/)
-  assert.match(refusalOf(file, { ...now, time: 10_001 }) ?? '', /until an earlier time/)
+  assert.match(refusalOf(file, { ...now, time: 10_001 }) ?? '', /has expired/)
   assert.match(refusalOf(file, { ...now, set: { ...set, number: 1 } }) ?? '', /superseded by change/)
 })

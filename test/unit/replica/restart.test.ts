@@ -17,7 +17,7 @@ test('a chain with a hole among its last blocks is damage, not a bug of the prog
   assert.equal(restored.height, 5)
 
   await backing.write([{ type: 'del', key: heightKey('blockHead', 3) }])
-  const damage = { code: 'corrupted', message: /damaged block 3: .*missing/ }
+  const damage = { code: 'corrupted', message: /corrupted block 3: .*missing/ }
   await assert.rejects(loadChain({ genesis, store, trie: await openStateTrie({ store }) }), damage)
 })
 
@@ -49,7 +49,7 @@ test('a batch of its last blocks that is missing or another one is damage', asyn
     // The trie's checkpoint already has this block's messages, so nothing else reads them.
     const trie = await openStateTrie({ store })
     assert.ok(trie.height >= 4)
-    const damage = { code: 'corrupted', message: /damaged block (4: a batch of it|batch \(height 4)/ }
+    const damage = { code: 'corrupted', message: /corrupted block (4: one of its batches|batch \(height 4)/ }
     await assert.rejects(loadChain({ genesis, store, trie }), damage)
   }
 })

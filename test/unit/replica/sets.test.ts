@@ -91,7 +91,7 @@ describe('a request that block X takes', () => {
     })
     assert.deepEqual(problems, [
       'block head (height 1): missing',
-      'the chain could be replayed up to block 0; what follows was not compared',
+      'replay stopped at block 0; later blocks were not verified',
     ])
   })
 
@@ -112,7 +112,7 @@ describe('a request that block X takes', () => {
     const late = powerChange(chain, [1, 1, 1, 1], { number: 1 })
     const { messageIds, refused } = await chain.addBlock({ messages: [late] })
     assert.deepEqual(messageIds, [])
-    assert.match(refused[0]?.reason ?? '', /has validator set 1 by now/)
+    assert.match(refused[0]?.reason ?? '', /moved on to validator set 1/)
   })
 })
 

@@ -39,7 +39,10 @@ test('another final block at its height ends the node, and is not stored', async
     3,
   )
   assert.equal(height, 1)
-  assert.match(String(failure), /names block [0-9a-f]{64} at height 2, and block [0-9a-f]{64} is final there/)
+  assert.match(
+    String(failure),
+    /has block [0-9a-f]{64} at height 2, but .* finalized block [0-9a-f]{64} there/,
+  )
 })
 
 test('so does the trusted block itself where the node has another one before it, and nobody is blamed', async () => {
@@ -48,6 +51,6 @@ test('so does the trusted block itself where the node has another one before it,
   const node = await aFollower(chain, { store, checkpoint: await checkpointAt(chain, 2) })
   const { height, failure } = await endOf(node, 3)
   assert.equal(height, 1)
-  assert.match(String(failure), /that block does not follow block 1 of this node/)
+  assert.match(String(failure), /that block does not follow this node's block 1/)
   assert.deepEqual(node.reports, [])
 })

@@ -42,7 +42,7 @@ test('evidence has one form only', () => {
 
 test('only the first evidence against a validator is valid', () => {
   const isConvicted = (validator: number) => validator === 1
-  assert.match(checkReservedMessage({ message, ...context, isConvicted }) ?? '', /in the chain already/)
+  assert.match(checkReservedMessage({ message, ...context, isConvicted }) ?? '', /already in the chain/)
   const other = messageOfEvidence(someEvidence({ validator: 2 }))
   assert.equal(checkReservedMessage({ message: other, ...context, isConvicted }), undefined)
 })

@@ -54,15 +54,15 @@ function assertRefused(change: SetChange, reason: RegExp, place: Partial<ChangeP
 describe('a request', () => {
   test('(a) has the number after that of the set', () => {
     assertTaken(joining({ number: 1 }))
-    assertRefused(joining({ number: 2 }), /makes set 2, and the next one is 1/)
-    assertRefused(joining({ number: 1 }), /makes set 1, and the next one is 2/, {
+    assertRefused(joining({ number: 2 }), /creates set 2, but the next set is 1/)
+    assertRefused(joining({ number: 1 }), /creates set 1, but the next set is 2/, {
       set: { ...set, number: 1 },
     })
   })
 
   test('(a) is taken until its time', () => {
     assertTaken(joining({ until: 5_000 }))
-    assertRefused(joining({ until: 4_999 }), /until an earlier time/)
+    assertRefused(joining({ until: 4_999 }), /has expired/)
   })
 
   test('(b) leaves names, keys and places as they are', () => {
@@ -78,7 +78,7 @@ describe('a request', () => {
     ])
       assertRefused(joining({ validators: wrong }), /changes the name or a key/)
     const shorter = joining({ validators: validators.slice(0, 3) }, { ready: [] })
-    assertRefused(shorter, /leaves out places/)
+    assertRefused(shorter, /omits existing validator indexes/)
   })
 
   test('(b) brings newcomers with keys that are points', () => {
@@ -88,7 +88,7 @@ describe('a request', () => {
       const bad = { ...aValidator(4), [field]: smallOrder } as Validator
       return joining({ validators: [...validators.slice(0, 4), bad] })
     }
-    for (const field of ['vrfKey', 'nodeKey']) assertRefused(withBad(field), /key that is not valid/)
+    for (const field of ['vrfKey', 'nodeKey']) assertRefused(withBad(field), /has an invalid key/)
     assertRefused(withBad('votingKey'), /set-ready signature of validator 4/)
   })
 
@@ -104,7 +104,7 @@ describe('a request', () => {
   test('(b) never goes back to older rules', () => {
     assertTaken(joining({ protocol: 2 }))
     assertTaken(joining({ protocol: 2 }), { set: { ...set, protocol: 2 } })
-    assertRefused(joining({ protocol: 1 }), /goes back to protocol 1, and 2 is in force/, {
+    assertRefused(joining({ protocol: 1 }), /downgrades to protocol 1, but protocol 2 is in effect/, {
       set: { ...set, protocol: 2 },
     })
   })
@@ -113,13 +113,13 @@ describe('a request', () => {
     const eras = { protocol: 2, eraBlocks: 8_192 }
     const place = { fewestEraBlocks: 8_192 }
     assertTaken(joining(eras), place)
-    assertRefused(joining({ ...eras, protocol: 1 }), /need protocol 2/, place)
-    assertRefused(joining({ ...eras, eraBlocks: 8_191 }), /8192 to 2147483647 are possible/, place)
-    assertRefused(joining({ ...eras, eraBlocks: 2 ** 31 }), /8192 to 2147483647 are possible/, place)
+    assertRefused(joining({ ...eras, protocol: 1 }), /require protocol 2/, place)
+    assertRefused(joining({ ...eras, eraBlocks: 8_191 }), /allowed range is 8192 to 2147483647/, place)
+    assertRefused(joining({ ...eras, eraBlocks: 2 ** 31 }), /allowed range is 8192 to 2147483647/, place)
     const inForce = { ...place, set: { ...set, ...eras, firstEra: 9_000 } }
     assertTaken(joining(eras), inForce)
-    assertRefused(joining({ ...eras, eraBlocks: 8_193 }), /which is 8192 for good/, inForce)
-    assertRefused(joining({ ...eras, eraBlocks: 0 }), /which is 8192 for good/, inForce)
+    assertRefused(joining({ ...eras, eraBlocks: 8_193 }), /which is permanently 8192/, inForce)
+    assertRefused(joining({ ...eras, eraBlocks: 0 }), /which is permanently 8192/, inForce)
   })
 
   test('(d) takes no word about a block that a node with eras may not know', () => {
@@ -127,18 +127,18 @@ describe('a request', () => {
     const at = (height: number) => ({ word: { height, time: 5_000, blockId: blockIdAt(height) } })
     const change = { protocol: 2, eraBlocks: 8_192 }
     assertTaken(joining(change, at(11_809)), place)
-    assertRefused(joining(change, at(11_808)), /too long ago/, place)
+    assertRefused(joining(change, at(11_808)), /too old/, place)
   })
 
   test('(c) is approved by a quorum of the set in force', () => {
     assertTaken(joining({}, { approvals: [1, 2, 3] }))
-    assertRefused(joining({}, { approvals: [1, 2] }), /power 2 approved, and 3 is needed/)
-    assertRefused(joining({}, { approvals: [1, 2, 4] }), /power 2 approved/)
+    assertRefused(joining({}, { approvals: [1, 2] }), /only 2 of the required 3 voting power approved/)
+    assertRefused(joining({}, { approvals: [1, 2, 4] }), /only 2 of .* approved/)
   })
 
   test('(d) needs the word of every newcomer, and of no one else', () => {
-    assertRefused(joining({}, { ready: [] }), /validator 4 is new/)
-    assertRefused(joining({}, { ready: [0, 1, 2, 3] }), /validator 4 is new/)
+    assertRefused(joining({}, { ready: [] }), /incoming validator 4 has not confirmed/)
+    assertRefused(joining({}, { ready: [0, 1, 2, 3] }), /incoming validator 4 has not confirmed/)
     const leaving = requestFrom(set, { 3: 0 })
     assertTaken(signedChange({ request: leaving, genesisHash: genesis.hash, approvals: [0, 1, 2] }))
   })
@@ -147,7 +147,10 @@ describe('a request', () => {
     const without = { ...set, validators: set.validators.map((known, at) => ({ ...known, power: at && 1 })) }
     const request = requestFrom(without, { 0: 1 })
     const back = { request, genesisHash: genesis.hash, approvals: [1, 2, 3] }
-    assertRefused(signedChange(back), /validator 0 is new/, { set: without, attached: [1, 2, 3] })
+    assertRefused(signedChange(back), /incoming validator 0 has not confirmed/, {
+      set: without,
+      attached: [1, 2, 3],
+    })
     assertTaken(signedChange({ ...back, ready: [0] }), { set: without, attached: [1, 2, 3] })
   })
 
@@ -156,19 +159,21 @@ describe('a request', () => {
     const until = 10 * readyWindowMs
     const late = { height: readyWindowBlocks + 5, time: readyWindowMs + 5_000 }
     assertTaken(joining({ until }, at(5)), late)
-    assertRefused(joining({ until }, at(4)), /too long ago/, late)
-    assertRefused(joining({ until }, at(5, 4_999)), /too long ago/, late)
+    assertRefused(joining({ until }, at(4)), /too old/, late)
+    assertRefused(joining({ until }, at(5, 4_999)), /too old/, late)
     assertTaken(joining({}, at(4, 5_000 + readyWindowMs)))
-    assertRefused(joining({}, at(4, 5_001 + readyWindowMs)), /not yet/)
-    assertRefused(joining({}, at(5)), /not yet/)
-    assertRefused(joining({}, at(0)), /too long ago/)
+    assertRefused(joining({}, at(4, 5_001 + readyWindowMs)), /from a future block/)
+    assertRefused(joining({}, at(5)), /from a future block/)
+    assertRefused(joining({}, at(0)), /too old/)
     const other = { height: 4, time: 5_000, blockId: blockIdAt(3) }
-    assertRefused(joining({}, { word: other }), /does not have/)
+    assertRefused(joining({}, { word: other }), /not in this chain/)
   })
 
   test('(e) needs a quorum of the new set alive', () => {
     assertTaken(joining(), { attached: [0, 1, 2] })
-    assertRefused(joining(), /power 3 of the new set are alive, and 4 is needed/, { attached: [0, 1] })
+    assertRefused(joining(), /only 3 of the required 4 voting power of the new set is online/, {
+      attached: [0, 1],
+    })
     assertTaken(joining({}, { ready: [2, 4] }), { attached: [0, 1] })
   })
 
@@ -177,14 +182,17 @@ describe('a request', () => {
     const change = { request, genesisHash: genesis.hash, approvals: [0, 1, 3], ready: [4] }
     assertTaken(signedChange(change), { attached: [] })
     const heavy = requestFrom(set, { 2: 3 }, { protocol: 2 })
-    assertRefused(signedChange({ ...change, request: heavy, ready: [] }), /power 3 of the new set are alive/)
+    assertRefused(
+      signedChange({ ...change, request: heavy, ready: [] }),
+      /only 3 of the required \d+ voting power of the new set is online/,
+    )
   })
 
   test('(e) counts no one without power in the new set', () => {
     const request = requestFrom(set, { 3: 0 })
     const change = signedChange({ request, genesisHash: genesis.hash, approvals: everybody })
     assertTaken(change, { attached: [0, 1, 2] })
-    assertRefused(change, /power 2 of the new set/, { attached: [0, 1, 3] })
+    assertRefused(change, /only 2 of .* the new set/, { attached: [0, 1, 3] })
   })
 
   test('(e) is not judged at the door of a pool', () => {
@@ -220,7 +228,7 @@ describe('a request that nobody answers for', () => {
   test('is refused before it is decoded, for the power of those who approved', () => {
     const unsigned = judge({ requestBytes, approvals: [], ready: asked.ready })
     assert.deepEqual(unsigned, {
-      reason: 'validators of power 0 approved, and 3 is needed',
+      reason: 'only 0 of the required 3 voting power approved',
       verifications: 0,
     })
   })
@@ -228,7 +236,7 @@ describe('a request that nobody answers for', () => {
   test('is refused before it is decoded, for the first wrong signature', () => {
     const forged = judge({ ...asked, requestBytes })
     assert.deepEqual(forged, {
-      reason: 'the set-approval signature of validator 0 is wrong',
+      reason: 'the set-approval signature of validator 0 is invalid',
       verifications: 1,
     })
   })
@@ -254,6 +262,6 @@ describe('the message of a request', () => {
     const short = { ...message, data: encodeSetChange(change).subarray(1) }
     assert.notEqual(checkReservedMessage({ message: short, place: block, ...context }), undefined)
     const late = { ...block, time: 10_001 }
-    assert.match(checkReservedMessage({ message, place: late, ...context }) ?? '', /earlier time/)
+    assert.match(checkReservedMessage({ message, place: late, ...context }) ?? '', /has expired/)
   })
 })

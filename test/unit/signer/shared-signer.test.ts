@@ -196,7 +196,7 @@ test("the other node's signatures are no foreign ones; those that the record lac
   second.client.tellSeen([{ ...foreign, ...signed(foreign) }], false)
   await second.client.ask('prove', { alpha: new Uint8Array() })
   assert.equal(record.halted, 'used-elsewhere')
-  assert.match(errors[0] ?? '', /another process signs/)
+  assert.match(errors[0] ?? '', /another process is signing/)
   assert.deepEqual(await first.client.sign([aVote('finalize', 5, 0)]), [{ refused: 'halted' }])
 })
 
@@ -251,7 +251,7 @@ test('a node of another network is told so', async (t) => {
   const node = aNode(() => server, { genesis: 'dd'.repeat(32) as Hash })
   end(t, [node])
   while (node.warnings.length === 0) await new Promise(setImmediate)
-  assert.match(JSON.stringify(node.warnings[0]), /signs for the network with genesis hash aaaa/)
+  assert.match(JSON.stringify(node.warnings[0]), /belongs to another network, with genesis hash aaaa/)
 })
 
 test('withdraws a pool commitment only after a minute on its own clock, and logs it', async (t) => {
@@ -286,6 +286,6 @@ test('withdraws a pool commitment only after a minute on its own clock, and logs
   await assert.rejects(client.strike(signatureOf(second.kind, second.bytes)), /only a minute after/)
   assert.deepEqual(
     warnings.map((text) => text.split(' ')[0]),
-    ['refused', 'refused', 'withdraws', 'refused'],
+    ['refused', 'refused', 'withdrawing', 'refused'],
   )
 })

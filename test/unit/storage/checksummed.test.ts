@@ -24,7 +24,7 @@ describe('seal', () => {
     for (let size = 0; size < sealed.length; size += 1)
       assert.throws(() => unseal('thing', key, sealed.subarray(0, size)), {
         ...corrupted,
-        message: /damaged thing/,
+        message: /corrupted thing/,
       })
   })
 })

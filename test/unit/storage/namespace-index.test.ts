@@ -167,7 +167,7 @@ test('diseq check accepts the index, and finds a changed or a missing entry', as
   assert.deepEqual(await problems(), [])
   const key = headKey('b')
   await disk.write([{ type: 'put', key, value: (disk.get(key) ?? assert.fail()).with(3, 1) }])
-  assert.deepEqual(await problems(), ['namespace head (5162): its checksum is wrong'])
+  assert.deepEqual(await problems(), ['namespace head (5162): checksum mismatch'])
   await disk.write([{ type: 'del', key }])
   assert.deepEqual(await problems(), ['namespace index: it does not match blocks 1 to 3'])
 })

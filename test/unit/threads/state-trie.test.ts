@@ -136,7 +136,7 @@ test('calls to a thread that was closed or failed are refused, also those in pro
     onFailed: ({ message }) => failures.push(message),
     file: await aFileThat('fails'),
   })
-  const text = 'the thread of the trie failed: at work'
+  const text = 'the trie thread failed: at work'
   const paths = Array.from({ length: 20 }, () => pathIn(failing, new Uint8Array(32), 0))
   await Promise.all([failing.execute(0, []), ...paths].map((one) => assert.rejects(one, { message: text })))
   await assert.rejects(pathIn(failing, new Uint8Array(32), 0), { message: text })
@@ -152,7 +152,7 @@ test('a thread that fails while nothing is asked of it is told of', async () => 
     onFailed: failed.resolve,
     file: await aFileThat('fails later'),
   })
-  assert.match((await failed.promise).message, /the thread of the trie failed: when idle/)
+  assert.match((await failed.promise).message, /the trie thread failed: when idle/)
   await trie.close()
 })
 
@@ -198,7 +198,7 @@ test('the trie runs in the caller’s thread if no other can be started', async 
       file: await aFileThat(how),
     })
     assert.ok(trie instanceof LocalStateTrie)
-    assert.deepEqual(warnings, ['the thread of the trie cannot be started; the main thread does its work'])
+    assert.deepEqual(warnings, ['cannot start the trie thread; falling back to the main thread'])
     await grow(trie, store)
   }
 })

@@ -170,7 +170,7 @@ describe('reading the JSON of a proof', () => {
 
   it('says where the proof is wrong', () => {
     const reading = parseProofJson({ nodes: [[false, { Root: { hash: null, left: 3, right: null } }]] })
-    assert.deepEqual(reading, { ok: false, reason: 'the left of node 0 is no list of bytes' })
+    assert.deepEqual(reading, { ok: false, reason: 'the left of node 0 is not a list of bytes' })
   })
 })
 

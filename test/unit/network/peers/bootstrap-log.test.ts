@@ -34,8 +34,8 @@ test('tells why a bootstrap address fails, once for each reason, and not in the 
   for (clock.ms = 2_000; clock.ms < 100_000; clock.ms += 1_000)
     fail(clock.ms % 2_000 === 0 ? 'refused' : 'no answer')
   assert.deepEqual(lines, [
-    'warn bootstrap peer cannot be joined: refused',
-    'warn bootstrap peer cannot be joined: no answer',
+    'warn cannot connect to bootstrap peer: refused',
+    'warn cannot connect to bootstrap peer: no answer',
   ])
 })
 
@@ -51,8 +51,8 @@ test('tells when the peer is there after all, and tells of its next absence agai
   bootstrap.answered({ address }, peer)
   bootstrap.joined(peer)
   failForLong()
-  const refused = 'warn bootstrap peer cannot be joined: refused'
-  assert.deepEqual(lines, [refused, 'info bootstrap peer is connected', refused])
+  const refused = 'warn cannot connect to bootstrap peer: refused'
+  assert.deepEqual(lines, [refused, 'info connected to bootstrap peer', refused])
 })
 
 test('tells of a bootstrap peer that answers and is of no use, and leaves other peers to the caller', () => {
@@ -62,15 +62,15 @@ test('tells of a bootstrap peer that answers and is of no use, and leaves other 
   assert.ok(bootstrap.refused(peer, 'another network'))
   assert.ok(bootstrap.refused(peer, 'another network'))
   assert.ok(!bootstrap.refused(self, 'another network'))
-  assert.deepEqual(lines, ['warn bootstrap peer cannot be joined: another network'])
+  assert.deepEqual(lines, ['warn cannot connect to bootstrap peer: another network'])
 })
 
 test('leaves out what cannot be dialled and the node itself, and says so', () => {
   const { bootstrap, lines } = aLog()
   assert.equal(bootstrap.take('/ip4/192.0.2.1/udp/9080/quic-v1'), undefined)
   assert.equal(bootstrap.take(`${address}/p2p/${self}`), undefined)
-  assert.match(lines[0] ?? '', /^warn bootstrap address is not usable: /)
-  assert.match(lines[1] ?? '', /^info bootstrap address is of this node itself/)
+  assert.match(lines[0] ?? '', /^warn invalid bootstrap address: /)
+  assert.match(lines[1] ?? '', /^info ignoring a bootstrap address that points to this node/)
   assert.equal(lines.length, 2)
 })
 
@@ -79,11 +79,14 @@ test('names the cause of a failed dial', () => {
     [{ code: 'ECONNREFUSED' }, /refused/],
     [{ code: 'ENOTFOUND' }, /DNS name does not resolve/],
     [{ code: 'EHOSTUNREACH' }, /no route/],
-    [{ name: 'EncryptionFailedError', message: 'The operation was aborted due to timeout' }, /no answer/],
-    [{ name: 'EncryptionFailedError', message: 'Unexpected EOF' }, /another program answers there/],
+    [{ name: 'EncryptionFailedError', message: 'The operation was aborted due to timeout' }, /no response/],
+    [
+      { name: 'EncryptionFailedError', message: 'Unexpected EOF' },
+      /another program responds at this address/,
+    ],
     [
       { message: `Payload identity key ${peer} does not match expected remote identity key ${self}` },
-      new RegExp(`another peer is there: ${peer};`),
+      new RegExp(`peer id mismatch: found ${peer};`),
     ],
   ]
   for (const [error, reason] of causes) assert.match(dialFailure(Object.assign(new Error(), error)), reason)
@@ -96,5 +99,5 @@ test('tells of a silent address after its first dial, and of the one of two peer
   bootstrap.take(`${address}/p2p/${other}`)
   clock.ms = 4_000
   bootstrap.failed({ address, peer }, { reason: 'no answer', startedAt: 0 })
-  assert.deepEqual(lines, ['warn bootstrap peer cannot be joined: no answer'])
+  assert.deepEqual(lines, ['warn cannot connect to bootstrap peer: no answer'])
 })

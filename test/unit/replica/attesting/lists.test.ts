@@ -197,7 +197,7 @@ test('no list is taken over with false signatures, cards, powers, threshold or h
     [
       { ...good, attestations: good.attestations.map((each) => ({ ...each, signature })) },
       0,
-      '3: a list of attesters with a false signature',
+      '3: an attester list with an invalid signature',
     ],
     [
       await world.signed({ ...list, attesters: withFirst({ address: world.keyOf(3).address }) }, [2, 3]),

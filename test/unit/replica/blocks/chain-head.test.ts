@@ -30,7 +30,7 @@ test('messages that expire while they wait are remembered as expired, like those
 
 test('evidence against one who is convicted already is refused with that reason, in the pool and in a block', async () => {
   const builder = await ChainBuilder.create()
-  const reason = 'evidence against validator 2 is in the chain already'
+  const reason = 'evidence against validator 2 is already in the chain'
   const other = builder.evidenceMessage(2, { view: 1 })
   const waiting = pooled(builder, [other, aMessage('any time')])
   const [id = ''] = waiting.messageIds

@@ -23,7 +23,7 @@ test('an empty block removes a request that entered the pool while a rival becam
   await chain.addBlock({ messages: [powerChange(chain, [1, 2, 1, 1])] })
   pool(late)
   const { refused } = await chain.addBlock()
-  assert.match(refused[0]?.reason ?? '', /the chain has validator set 1/)
+  assert.match(refused[0]?.reason ?? '', /moved on to validator set 1/)
   assert.equal(chain.mempool.held().size, 0)
 })
 

@@ -105,7 +105,7 @@ describe('SigningRecord: crashes and damage', () => {
     )
     await assert.rejects(
       openRecord(file, { genesisHash: '33'.repeat(32) as Hash }),
-      another(/genesis\.json has (33){32}; use the files of one network$/),
+      another(/genesis\.json has (33){32}; use files from a single network$/),
     )
   })
 
@@ -120,7 +120,7 @@ describe('SigningRecord: crashes and damage', () => {
     const check = (recordNumber: number | undefined, databaseNumber: number) =>
       checkAgainstDatabase({ recordNumber, databaseNumber })
     assert.equal(check(old.number, number)?.code, 'record-older')
-    assert.match(check(old.number, number)?.reason ?? '', /ends at signature 1.*knows of 2/)
+    assert.match(check(old.number, number)?.reason ?? '', /ends at signature 1.*shows 2/)
     assert.equal(check(undefined, number)?.code, 'record-missing')
     assert.equal(check(record.number, number), undefined)
     assert.equal(check(record.number, number - 1), undefined)
