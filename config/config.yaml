@@ -28,8 +28,8 @@
 # (DISEQ_ANNOUNCE)
 #announce: []
 
-# Peers to join the network through. One reachable peer is enough, because it names the others. /dnsaddr/NAME
-# stands for the peers in the TXT records of _dnsaddr.NAME. (DISEQ_BOOTSTRAP)
+# Bootstrap peers. One reachable peer is enough to discover the others. /dnsaddr/NAME expands to the peers in
+# the TXT records of _dnsaddr.NAME. (DISEQ_BOOTSTRAP)
 #bootstrap: []
 
 # Peers to stay connected to, such as a validator's sentries. They are treated as if on the allowlist.
@@ -56,7 +56,7 @@
 # the addresses of other nodes and are then disconnected. (DISEQ_MAX_PEERS)
 #maxPeers: 100
 
-# Time between two requests to a peer for its final height. (DISEQ_STATUS_INTERVAL_MS)
+# Interval at which each peer is polled for its final height. (DISEQ_STATUS_INTERVAL_MS)
 #statusIntervalMs: 2000
 
 # --- Local limits (consensus limits are in the genesis file) ---

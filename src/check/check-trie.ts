@@ -55,8 +55,7 @@ function compare(source: TriePageSource, checkpoint: Uint8Array, rebuilt: LocalS
       const ids = auditTrie({ stored, rebuilt: due, height: stored.closed?.last ?? height, onProblem })
       if (problems.length > 0) break
       for (const id of ids)
-        if (id < firstId || id >= nextId)
-          onProblem(`trie page (number ${id}): not part of the checkpoint`)
+        if (id < firstId || id >= nextId) onProblem(`trie page (number ${id}): not part of the checkpoint`)
     }
   } catch (error) {
     if (!(error instanceof TrieError)) throw error

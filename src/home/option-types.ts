@@ -111,7 +111,7 @@ export const bootstrapAddresses = textList({
 /** Ids of nodes, whose keys are all Ed25519. A peer's whole address stands for its id. */
 export const peerIds = textList({
   form: 'PEER-ID',
-  needed: 'a peer id as "diseq init" prints it is needed: 52 letters and digits that start with 12D3KooW',
+  needed: 'expected a peer id as printed by "diseq init": 52 letters and digits that start with 12D3KooW',
   read: (text) => /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.exec(parseAddress(text)?.peer ?? text)?.[0],
   max: listedMax,
 })

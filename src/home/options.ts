@@ -65,7 +65,7 @@ const options = {
   }),
   bootstrap: option(bootstrapAddresses, [], peers, {
     description:
-      'Peers to join the network through. One reachable peer is enough, because it names the others. /dnsaddr/NAME stands for the peers in the TXT records of _dnsaddr.NAME.',
+      'Bootstrap peers. One reachable peer is enough to discover the others. /dnsaddr/NAME expands to the peers in the TXT records of _dnsaddr.NAME.',
     isPerNode: true,
   }),
   persistentPeers: option(peerAddresses, [], peers, {

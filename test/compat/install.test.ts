@@ -63,7 +63,7 @@ test('npm 12 follows the page, and runs the commands of the README', { skip, tim
   const [step] = stepsOf('docs/install.md', 'The command')
   assert(step?.kind === 'commands')
   type(step.text)
-  assert.match(type(`${prefix}/bin/diseq testnet --output net`), /^Made 4 nodes/)
+  assert.match(type(`${prefix}/bin/diseq testnet --output net`), /^Created 4 nodes/)
   assert.match(type('npm start -- --help'), /^Usage: diseq devnet/m)
   assert.match(type('npx diseq --help'), /^Usage: diseq/)
 })

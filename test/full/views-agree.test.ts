@@ -32,7 +32,7 @@ async function awayBy(node: NodeProcess): Promise<Record<'status' | 'list' | 'me
 }
 
 function saysAway(sentence: string, name: string): boolean {
-  return new RegExp(`\\b${name}\\b[^.]*\\b(has been|are) away`).test(sentence)
+  return new RegExp(`\\b${name}\\b[^.]*\\b(has been|are) offline`).test(sentence)
 }
 
 test('all views agree on who is away when validators are killed, move and leave', async (t) => {

@@ -247,7 +247,10 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 function stateNotKept(height: string | undefined): ApiError {
-  return new ApiError('not-found', `The trie of block ${height} has been pruned; only the latest 65 are kept.`)
+  return new ApiError(
+    'not-found',
+    `The trie of block ${height} has been pruned; only the latest 65 are kept.`,
+  )
 }
 
 function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {

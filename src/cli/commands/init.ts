@@ -70,7 +70,9 @@ function initHome(
         `Generated new keys in ${homePaths(home).keys}. They do not belong to a validator in this genesis file, so this node will not vote. If you already submitted a validator record, run "diseq init" on the home that has its keys.`,
       )
     if (checked.bootstrap.length + checked.persistentPeers.length === 0)
-      terminal.note('No bootstrap peers are configured: set "bootstrap" in the config, or have other nodes connect to this one.')
+      terminal.note(
+        'No bootstrap peers are configured: set "bootstrap" in the config, or have other nodes connect to this one.',
+      )
   }
 
   if (json) {

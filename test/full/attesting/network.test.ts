@@ -197,7 +197,7 @@ test('contracts follow a network', async (t) => {
     assert.equal(await errorOf(contract, id), 'NoQuorum')
     assert.match(
       (await attest(node, id, '--list', await listOf(contract))).err,
-      /power 0 of the 3 .*--after prints/,
+      /only 0 of the required 3 .*--after prints/,
     )
     await follow(contract, [5, 6, 7, 8])
     for (const each of [id, oldest.id]) assert.equal(await errorOf(contract, each), undefined)

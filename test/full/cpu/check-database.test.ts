@@ -88,7 +88,7 @@ describe('checkDatabase', () => {
       message: /has format 3, .*no longer supports/,
     })
     const migrations = [{ from: 3, name: 'made up', async *run() {} }]
-    assert.throws(() => checkFormat(older, migrations), { message: /has format 3: start the node once/ })
+    assert.throws(() => checkFormat(older, migrations), { message: /has format 3; start the node once/ })
   })
 
   it('takes the format of a later version for no damage', async () => {

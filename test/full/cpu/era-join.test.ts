@@ -214,7 +214,7 @@ test('a store that let go of former eras is as whole as one that joined there, a
   await disk.write([{ type: 'put', key: ids, value: whole.map((byte) => byte ^ 1) }])
   assert.match(
     (await check()).problems[0] ?? '',
-    new RegExp(`^block ids \\(height ${height}\\): its checksum`),
+    new RegExp(`^block ids \\(height ${height}\\): checksum mismatch`),
   )
   await disk.write([{ type: 'put', key: ids, value: whole }])
   assert.equal((await joined(chain)).base, start + eraBlocks - 1)

@@ -114,7 +114,7 @@ test('init and keys on a full disk say so, and do all of their work once there i
 
   const keys = await diseq('10', 'keys')
   assert.deepEqual([keys.code, keys.out], [1, ''])
-  assert.match(keys.err, /^diseq: .*is the disk full/)
+  assert.match(keys.err, /^diseq: .*file too large; check for a full disk/)
   assert.deepEqual(readdirSync(homePaths(home).keys), [])
   assert.match((await diseq('unlimited', 'keys')).err, /^Generated keys in /)
 

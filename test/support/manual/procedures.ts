@@ -29,7 +29,7 @@ interface Life extends Setting {
 const backup = 'docs/run/backup.md'
 const withSigner = '--signer ./home/signer.sock'
 /** Lines that count or number the validators. */
-const counts = /\d validators|validator \d|^Power|^\d /
+const counts = /\d validators|validator \d|^Quorum|^\d /
 const release = isCommitMissing(lastRelease) ? undefined : unpackRelease(lastRelease)
 
 const procedures: Record<string, (life: Life) => Promise<void>> = {

@@ -158,7 +158,7 @@ test('wrong calls say what to do', async () => {
     [[...none, '--headers'], /--headers requires --height/],
     [[...none, id, '--headers', '--height', '1'], /expected one of: a message id/],
     [['verify', '--genesis', join(scratch, 'none.json'), '-'], /none\.json: no such file/],
-    [['verify', '--genesis', import.meta.filename, '-'], /proofs\.test\.ts: not JSON/],
+    [['verify', '--genesis', import.meta.filename, '-'], /proofs\.test\.ts: invalid JSON/],
     [['follow', '--light'], /--light requires --genesis/],
     [['follow', '--genesis', genesis], /require --light/],
   ] as const) {

@@ -229,7 +229,7 @@ test('wrong calls say what to do', async () => {
     [['propose', '--set', 'maxBlockBytes'], /Expected a parameter and an integer/],
     [['propose', '--set', 'maxBlokBytes=3000000'], /unknown parameter \(did you mean maxBlockBytes\?\)/],
     [['propose', '--set', 'maxBlockBytes=2000000'], /maxBlockBytes, which can only increase/],
-    [['propose', '--set', 'maxBlockBytes=4000000'], /maxBlockBytes: an integer from 128 to 3145728/],
+    [['propose', '--set', 'maxBlockBytes=4000000'], /maxBlockBytes: expected an integer from 128 to 3145728/],
     [['propose', '--set', 'maxBlockBytes=3000000', 'maxblockbytes=3000001'], /set more than once/],
     [['propose', '--set', 'maxBlockBytes=2097152'], /the request would change nothing/],
     [['propose', '--set', 'protocol=4'], /this release supports only up to protocol 3/],

@@ -115,7 +115,7 @@ test('a node’s refusal becomes one sentence, and no other node is asked', asyn
   await assert.rejects(client.send([message('a')]), {
     code: 'refused',
     status: 422,
-    message: 'http://a answered: The namespace is too long.',
+    message: 'http://a responded: The namespace is too long.',
   })
   assert.equal(asked.length, 1)
 })
@@ -270,7 +270,7 @@ test('an answer without an end is left, and what was read of it given up', async
     })
   const headers = { 'content-type': 'application/json' }
   const { client } = clientOf(() => new Response(endless(), { headers }))
-  await assert.rejects(client.status(), { code: 'bad-reply', message: /more than 64 MiB/ })
+  await assert.rejects(client.status(), { code: 'bad-reply', message: /larger than 64 MiB/ })
   assert(isCancelled && pulledBytes < 70 << 20)
 })
 

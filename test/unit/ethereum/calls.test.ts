@@ -165,7 +165,7 @@ test('a node without validators is not waited for', async (t) => {
   await alone.start([follower])
   await assert.rejects(attestedBlock({ ...alone.clientOf(t, () => follower), height: 1 }), {
     code: 'failed',
-    message: /no validator/,
+    message: /not connected to any validator/,
   })
 })
 

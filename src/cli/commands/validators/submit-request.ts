@@ -203,7 +203,7 @@ async function untilNewcomersRun({
     const waitedMs = performance.now() - startedAt
     if (waitedMs > newcomersMaxMs)
       throw new Failure(
-        `${address}: has no connection to the node of ${who}; start it, or name it with --without if you know that it runs${status.permissioned === true ? '. This node is permissioned: submit at a node that has every incoming validator on its allowlist' : ''}`,
+        `${address}: not connected to the node of ${who}; start it, or list it in --without if you know that it is running${status.permissioned === true ? '. This node is permissioned: submit at a node that has every incoming validator on its allowlist' : ''}`,
       )
     if (!isTold && waitedMs > tellAfterMs) {
       terminal.note(`Waiting for the node of ${who}, which must be running before the change takes effect.`)
