@@ -75,7 +75,7 @@ export function addSendCommand(program: Command, context: Context): void {
       'a 32-bit nonce that is part of the message (default: 0)',
       integerOption({ min: 0, max: u32Max }),
     )
-    .option('--unique', 'do not deduplicate identical messages: give each a random --timestamp')
+    .option('--unique', 'do not deduplicate identical messages: give each its own --timestamp')
     .option(
       '--expires-at <height>',
       'the last height whose block may include them',
@@ -168,7 +168,9 @@ function messageMaker({
   }
   // Otherwise equal signed messages would be one or two, depending on whether a block came between them.
   const isUnique = unique === true || (sign !== undefined && timestamp === undefined)
-  return (data) => ({ data, ...fields, ...(isUnique ? { timestamp: randomInt(u32Max + 1) } : {}) })
+  // Counts up from a random start: among 100,000 random ones, two would probably be equal.
+  let next = randomInt(u32Max + 1)
+  return (data) => ({ data, ...fields, ...(isUnique ? { timestamp: next++ % (u32Max + 1) } : {}) })
 }
 
 function lineOf({ id, state, height, index, reason }: MessageState): string {

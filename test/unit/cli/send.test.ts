@@ -34,6 +34,11 @@ test('says which messages were sent before, and sends equal ones on purpose', as
   const unique = await run(node, t, '--unique', 'add 5', 'add 5')
   assert.deepEqual([new Set(unique.out).size, unique.err], [2, ''])
   assert.equal(node.pool({}).messageCount, 4)
+  const [first = 0, second] = node
+    .pool({})
+    .messages.slice(-2)
+    .map(({ message }) => message.timestamp)
+  assert.equal(second, (first + 1) >>> 0, 'timestamps count up, so that no two of a run are equal')
   const both = await run(node, t, '--unique', '--timestamp', '1', 'x')
   assert.deepEqual([both.code, both.err.split(':')[1]], [2, ' --unique'])
 })
