@@ -1,16 +1,24 @@
 #!/usr/bin/env python3
-"""An independent verifier of DISEQ's proofs, written from docs/proofs.md alone, in plain Python 3.9 or later.
+"""Verifies DISEQ's proofs offline. Written from docs/proofs.md alone; needs only Python 3.9 or later.
 
-    diseq-verify GENESIS PROOF      prints what the proof proves; exit 1 with the check that failed
-    diseq-verify GENESIS SETS PROOF the same from a checkpoint, or with the set chain for a bare proof
+    diseq-verify GENESIS PROOF       prints what the proof proves, as JSON
+    diseq-verify GENESIS SETS PROOF  the same from a checkpoint, or with the set chain for a bare proof
+    diseq-verify audit --help        lists a namespace's messages and their senders, and checks that none is missing
+
+The exit code is 0 if everything holds, 1 if a check fails, and 2 for a wrong command line or an unreadable file.
 """
+import argparse
 import base64
 import copy
 import hashlib
+import io
 import json
 import re
 import struct
 import sys
+import unicodedata
+from contextlib import contextmanager
+from datetime import datetime, timedelta
 from decimal import Decimal
 
 
@@ -854,30 +862,209 @@ def verify_sender(trust, encoded, height):
     return {'sender': sender.hex(), 'content': content.hex()}
 
 
-def text_of(path):
-    with open(path, 'rb') as file:
-        data = file.read()
+def read_senders(text):
+    """Names by public key, from a list as `diseq follow --senders` reads it."""
+    demand('PRIVATE KEY' not in text, 'malformed', 'this is a secret key; list the public key instead')
+    key_pattern, names = re.compile(r'(?<![^\W_])(?:0x)?([0-9a-f]{64})(?![^\W_])', re.IGNORECASE), {}
+    for number, whole in enumerate(re.split(r'\r\n?|\n', text), 1):
+        line = ''.join(each for each in whole.partition('#')[0] if unicodedata.category(each) != 'Cf')
+        keys = [key.lower() for key in key_pattern.findall(line)]
+        name = ' '.join(key_pattern.sub('', line).split()).strip(' >*•|,;:="\'`“”„‘’<–—-')
+        if not keys and not name:
+            continue
+        with naming('line %d' % number):
+            demand(len(keys) == 1, 'malformed', 'expected one public key of 64 hex digits; start a comment with #')
+            demand(key_point(bytes.fromhex(keys[0])), 'malformed', 'not an Ed25519 public key; check it for typos')
+            demand(keys[0] not in names, 'malformed', 'this key is already listed')
+        names[keys[0]] = name or keys[0]
+    demand(names, 'malformed', 'no sender is listed')
+    return names
+
+
+# --- Audits -------------------------------------------------------------------------------------------------------
+
+
+class Audit:
+    """Follows consecutive proofs of one namespace, as `diseq proof --namespace NAME --to latest` exports them."""
+
+    def __init__(self, trust, namespace, first=1, checkpoint=None):
+        self.trust, self.namespace, self.first, self.checkpoint = trust, namespace, first, checkpoint
+        self.last, self.entries = None, []
+
+    def add(self, text):
+        proof = parse_json(text)
+        is_export = isinstance(proof, dict) and proof.get('type') == 'diseq/1/namespace-proof'
+        demand(is_export, 'other-type', 'expected the output of "diseq proof --namespace"')
+        verify(self.trust, text)
+        demand(proof['namespace'] == self.namespace, 'other-namespace', 'it is of %s' % quoted(proof['namespace']))
+        if 'sets' in proof:
+            self.trust = follow_links(self.trust, proof['sets'], self.trust.newest.start)
+        for encoded, content in zip(proof['headers'], proof['blocks']):
+            self.add_header(decode_header(base64_of(encoded)))
+            self.entries += [self.entry_of(each) for each in content.get('messages', [])]
+
+    def add_header(self, header):
+        height, due = header['height'], self.last['height'] + 1 if self.last else self.first
+        demand(height <= due, 'incomplete', 'block %d is missing' % due)
+        demand(height == due, 'out-of-order', 'expected block %d, not %d' % (due, height))
+        demand(not self.last or header['previousBlockId'] == self.last['id'], 'broken-link')
+        if self.checkpoint and self.checkpoint['height'] == height:
+            demand(header['id'].hex() == self.checkpoint['id'], 'other-block', "block %d is not the checkpoint's" % height)
+        self.last = header
+
+    def entry_of(self, item):
+        encoded, height = base64_of(item['message']), self.last['height']
+        message = decode_message(encoded, self.trust.message_bytes)
+        entry = {'height': height, 'index': item['index'], 'time': self.last['time'], 'id': message['id'].hex()}
+        try:
+            return {**entry, **verify_sender(self.trust, encoded, height)}
+        except Refused:
+            return {**entry, 'sender': None, 'content': message['data'].hex()}
+
+    def finish(self):
+        demand(self.last, 'incomplete', 'the export is empty')
+        end, pinned = self.last['height'], self.checkpoint['height'] if self.checkpoint else self.first
+        demand(pinned <= end, 'incomplete', 'the export ends at block %d, the checkpoint is block %d' % (end, pinned))
+        demand(pinned >= self.first, 'incomplete', 'the checkpoint is older than the export')
+
+
+def run_audit(arguments):
+    parser = argparse.ArgumentParser(prog='diseq-verify audit', description=Audit.__doc__.replace('Follows', 'Checks'))
+    parser.add_argument('exports', nargs='+', metavar='EXPORT', help='files with one proof per line, oldest first')
+    parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a source that you trust')
+    parser.add_argument('--namespace', required=True, metavar='NAME', help='the namespace that the export must be of')
+    parser.add_argument('--senders', metavar='FILE', help='list only these senders: a public key and a name per line')
+    parser.add_argument('--checkpoint', metavar='FILE', help='a block that the export must contain ("diseq checkpoint")')
+    parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='its first block (default: 1)')
+    parser.add_argument('--json', action='store_true', help='print a line of JSON per entry, with the content in hex')
+    options = parser.parse_args(arguments)
+    trust = read_file(options.genesis, read_genesis)
+    names = options.senders and read_file(options.senders, read_senders)
+    checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
+    audit = Audit(trust, options.namespace, options.first, checkpoint)
+    for path in options.exports:
+        with open_text(path) as file:
+            for number, line in enumerate(file, 1):
+                if line.strip():
+                    with naming('line %d' % number):
+                        audit.add(line)
+    audit.finish()
+
+    entries = [each for each in audit.entries if not names or each['sender'] in names]
+    for each in entries:
+        name = names[each['sender']] if names else each['sender'] or '(unsigned)'
+        columns = (time_text(each['time']), each['height'], each['index'], printable(name), content_text(each['content']))
+        print(json.dumps({**each, 'senderName': name} if names else each) if options.json else '%s  %d/%d  %s  %s' % columns)
+    notes = ['OK: nothing is missing from block %d to block %d (%s). Entries: %d.'
+             % (audit.first, audit.last['height'], time_text(audit.last['time']), len(entries))]  # fmt: skip
+    if len(entries) < len(audit.entries):
+        notes.append('Skipped as not signed by a listed sender: %d.' % (len(audit.entries) - len(entries)))
+    if not checkpoint:
+        notes.append('Later blocks may exist: pass --checkpoint to detect a truncated export.')
+    sys.stdout.flush()
+    print('\n'.join(notes), file=sys.stderr)
+
+
+def time_text(ms):
+    return (datetime(1970, 1, 1) + timedelta(milliseconds=ms)).isoformat(' ', 'milliseconds') + 'Z'
+
+
+def printable(text):
+    """Control characters in an entry must not forge other lines of the report."""
+    return ''.join(each if each.isprintable() else each.encode('unicode_escape').decode() for each in text)
+
+
+def quoted(text):
+    return '"%s"' % printable(text.replace('\\', '\\\\').replace('"', '\\"'))
+
+
+def content_text(digits):
     try:
-        return data.decode()
+        return quoted(bytes.fromhex(digits).decode())
     except UnicodeDecodeError:
-        raise Refused('malformed', 'not UTF-8') from None
+        return '0x' + digits
+
+
+# --- Files and the command line -----------------------------------------------------------------------------------
+
+
+@contextmanager
+def naming(place):
+    """Adds a file or line to the refusals of the enclosed code."""
+    try:
+        yield
+    except Refused as refusal:
+        refusal.places = [place, *getattr(refusal, 'places', [])]
+        raise
+
+
+@contextmanager
+def open_text(path):
+    """Reads UTF-8, or UTF-16 with a byte-order mark as PowerShell writes it."""
+    with open(path, 'rb') as file, naming(path):
+        is_utf16 = file.peek(2)[:2] in (b'\xff\xfe', b'\xfe\xff')
+        try:
+            yield io.TextIOWrapper(file, 'utf-16' if is_utf16 else 'utf-8-sig')
+        except UnicodeError:
+            raise Refused('malformed', 'not a text file') from None
+
+
+def read_file(path, parse):
+    with open_text(path) as file:
+        return parse(file.read())
+
+
+def text_of(path):
+    return read_file(path, str)
+
+
+def read_genesis(text):
+    try:
+        return Trust(parse_json(text))
+    except Refused as refusal:
+        raise Refused(refusal.args[0], 'not a valid genesis file', *refusal.args[1:]) from None
+
+
+def is_checkpoint(value):
+    return isinstance(value, dict) and value.get('type') == 'diseq/1/checkpoint'
+
+
+def read_checkpoint(trust, text):
+    checkpoint = parse_json(text)
+    demand(is_checkpoint(checkpoint), 'other-type', 'expected the output of "diseq checkpoint"')
+    trust.with_checkpoint(checkpoint)
+    return checkpoint
+
+
+def run_verify(genesis, *paths):
+    trust = read_file(genesis, read_genesis)
+    for path in paths[:-1]:
+        with open_text(path) as file:
+            basis = parse_json(file.read())
+            trust = trust.with_checkpoint(basis) if is_checkpoint(basis) else read_sets(trust, basis)
+    print(json.dumps(read_file(paths[-1], lambda text: verify(trust, text))))
 
 
 def main(arguments):
-    if len(arguments) not in (2, 3):
-        print(__doc__, file=sys.stderr)
-        return 2
+    sys.stdout.reconfigure(errors='backslashreplace')
     try:
-        genesis, *basis, proof = (text_of(path) for path in arguments)
-        trust = Trust(parse_json(genesis))
-        for each in map(parse_json, basis):
-            is_checkpoint = isinstance(each, dict) and each.get('type') == 'diseq/1/checkpoint'
-            trust = trust.with_checkpoint(each) if is_checkpoint else read_sets(trust, each)
-        print(json.dumps(verify(trust, proof)))
+        if arguments[:1] == ['audit']:
+            run_audit(arguments[1:])
+        elif len(arguments) in (2, 3):
+            run_verify(*arguments)
+        elif arguments in (['--help'], ['-h']):
+            print(__doc__)
+        else:
+            print(__doc__, file=sys.stderr)
+            return 2
         return 0
     except Refused as refusal:
-        print('refused: %s' % ': '.join(part for part in refusal.args if part), file=sys.stderr)
+        parts = [*getattr(refusal, 'places', []), 'refused', *refusal.args]
+        print('diseq-verify: %s' % ': '.join(part for part in parts if part), file=sys.stderr)
         return 1
+    except OSError as error:
+        print('diseq-verify: %s: %s' % (error.filename or 'output', error.strerror), file=sys.stderr)
+        return 2
 
 
 if __name__ == '__main__':

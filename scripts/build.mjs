@@ -19,6 +19,7 @@ import { dirname, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { bundle } from './bundle.mjs'
 import { declarationsOf } from './declarations.mjs'
+import { readManifest } from './manifest.mjs'
 import { createNotices } from './notices.mjs'
 import { builtMain, currentNode, root, toolPath } from './paths.mjs'
 
@@ -124,12 +125,14 @@ function bundlePage() {
   return { files: [...outputFiles, html], inputs: Object.keys(metafile.inputs) }
 }
 
-/** Makes `npx diseq` in the checkout run the built program, because npm links only commands of dependencies. */
+/** Makes `npx diseq` and `npx diseq-verify` work in the checkout, because npm links only commands of dependencies. */
 function linkCommand() {
-  const link = join(root, 'node_modules', '.bin', 'diseq')
   if (process.platform === 'win32') return
-  rmSync(link, { force: true })
-  symlinkSync(relative(dirname(link), builtMain), link)
+  for (const [name, path] of Object.entries(readManifest().bin)) {
+    const link = join(root, 'node_modules', '.bin', name)
+    rmSync(link, { force: true })
+    symlinkSync(relative(dirname(link), join(root, path)), link)
+  }
 }
 
 /** Names, sizes and dates of all files that the build reads. */

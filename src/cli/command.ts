@@ -102,6 +102,12 @@ export function hashOf(text: string, name: string): string {
   return hash
 }
 
+export function heightOrLatest(text: string): number | 'latest' {
+  if (text === 'latest') return text
+  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a height, or "latest".')
+  return Number(text)
+}
+
 /** Reads a time with a zone, as milliseconds since the Unix epoch. */
 export function timeOption(text: string): number {
   const time = parseTime(text)

@@ -6,15 +6,14 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { aLocalNetwork } from '../support/local-network.ts'
+import { lacksPython, pythonVerifier } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
-const verifier = path('../../python/diseq_verify.py')
 const runner = path('../interop/vectors.py')
 const scratch = tempDir()
 
-const isPythonThere = spawnSync('python3', ['--version']).status === 0
-const options = { skip: isPythonThere ? false : 'python3 is not installed' }
+const options = { skip: lacksPython() }
 
 function python(...args: string[]): { status: number | null; output: string } {
   const { status, stdout, stderr } = spawnSync('python3', args, { encoding: 'utf8' })
@@ -83,7 +82,7 @@ test('it checks the proofs of a running network', options, async (t) => {
   for (const proof of proofs) {
     const file = join(scratch, 'proof.json')
     writeFileSync(file, JSON.stringify(proof))
-    const { status, output } = python(verifier, genesis, file)
+    const { status, output } = python(pythonVerifier, genesis, file)
     assert.equal(status, 0, output)
   }
 })

@@ -2,6 +2,7 @@
 // the order of a network's life, by people with a machine each. procedures/ has all other procedures.
 import { test } from 'node:test'
 import { Manual } from '../support/manual/manual.ts'
+import { lacksPython } from '../support/python.ts'
 
 test('the README does what it says', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
@@ -18,7 +19,15 @@ test('programs of the manual send, follow and verify, and the simulator runs', a
   await manual.machine('reader').type('npm start', { shown: [], place: 'before' })
   await manual.follow('docs/programs.md')
   await manual.follow('docs/signed-messages.md')
+  await manual.follow('docs/reading.md')
   await manual.follow('docs/reliability.md')
+})
+
+test('two companies keep an audit log, and an auditor checks it', {
+  skip: lacksPython('cryptography'),
+}, async (t) => {
+  const manual = await Manual.open(t, { people: ['reader'] })
+  await manual.follow('docs/audit-log.md')
 })
 
 test('the page for rollups does what it says, but for the commands of the rollup', async (t) => {

@@ -8,6 +8,7 @@ import { before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { waitForReady } from '../support/cluster.ts'
 import { freePorts } from '../support/free-ports.ts'
+import { lacksPython } from '../support/python.ts'
 import { defer, tempDir } from '../support/scope.ts'
 import { spawn } from '../support/spawn.ts'
 
@@ -45,6 +46,13 @@ test('the package installs fewer than 40 packages, and has the command but no so
   for (const name of ['config', 'docs', 'LICENSE', 'SECURITY.md']) assert.ok(files.includes(name), name)
   const main = join(shipped, 'dist', 'cli', 'main.js')
   assert.match(run(process.execPath, [main, 'testnet', '--output', 'net'], app).stdout, /^Made 4 nodes/)
+})
+
+test('the Python verifier is installed as a command', { skip: skip || lacksPython() }, () => {
+  assert.match(
+    run(join(app, 'node_modules', '.bin', 'diseq-verify'), ['audit', '--help'], app).stdout,
+    /--senders/,
+  )
 })
 
 test('every link in the shipped pages leads to a shipped file', { skip }, () => {

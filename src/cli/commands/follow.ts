@@ -7,6 +7,7 @@ import {
   type CommonOptions,
   type Context,
   defaultNode,
+  heightOrLatest,
   integerOption,
   newCommand,
   nodeAddress,
@@ -173,12 +174,6 @@ async function rangeOf(
   if (from !== undefined || since !== undefined || light) return { from, to: last }
   if (firstHeight > 1) terminal.note(`Starting at block ${firstHeight}: this node has pruned earlier blocks.`)
   return { from: Math.min(firstHeight, Math.max(1, last)), to: last }
-}
-
-function heightOrLatest(text: string): number | 'latest' {
-  if (text === 'latest') return text
-  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a height, or "latest".')
-  return Number(text)
 }
 
 /** A height far ahead may belong to a chain that ran here before. */

@@ -1,10 +1,12 @@
 // `diseq proof`: fetches a proof, which `diseq verify` or others can verify.
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
+import type { NamespaceProofJson } from '../../proofs/index.ts'
 import {
   type CommonOptions,
   type Context,
   hashOf,
+  heightOrLatest,
   integerOption,
   newCommand,
   nodeOption,
@@ -25,14 +27,18 @@ interface Options extends CommonOptions {
   readonly height?: number
   readonly blocks?: number
   readonly from?: number
-  readonly to?: number
+  readonly to?: number | 'latest'
 }
 
 const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addProofCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" can check offline')
-  noteIdleOptions(command, context, { blocks: ['namespace', 'headers'], from: ['key'], to: ['from'] })
+  noteIdleOptions(command, context, {
+    blocks: ['namespace', 'headers'],
+    from: ['key', 'namespace'],
+    to: ['from', 'namespace'],
+  })
   command
     .argument('[id]', 'id of a final message: prove its position')
     .addOption(nodeOption())
@@ -58,8 +64,16 @@ export function addProofCommand(program: Command, context: Context): void {
       integerOption({ min: 1, max: 1_000 }),
       1,
     )
-    .option('--from <height>', 'with --key: prove it only for the blocks from this height on', heightOption)
-    .option('--to <height>', 'with --from: the last height of the range', heightOption)
+    .option(
+      '--from <height>',
+      'with --key: prove it only for the blocks from this height on; with --namespace: export the blocks from this height on, one proof per line',
+      heightOption,
+    )
+    .option(
+      '--to <height>',
+      'the last height of that range, or "latest"; an export starts at block 1 by default',
+      heightOrLatest,
+    )
     .action((id: string | undefined, options: Options) => printProof(id, options, context))
 }
 
@@ -67,19 +81,41 @@ async function printProof(id: string | undefined, options: Options, { terminal }
   if (id === undefined && options.trie === true) terminal.note('--trie has no effect without a message id.')
   if (options.evidence !== undefined && options.height !== undefined)
     terminal.note('--height has no effect with --evidence.')
+  const { namespace, key, evidence, headers, sets } = options
+  if ([id, namespace, key, evidence, headers, sets].filter((each) => each !== undefined).length !== 1)
+    throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
+  if (namespace !== undefined && (options.from ?? options.to) !== undefined)
+    return exportNamespace(namespace, options, terminal)
   const proof = await fetchProof(id, options)
   terminal.print(JSON.stringify(proof))
+}
+
+/** One proof covers at most 1,000 blocks, so a long range takes several. */
+async function exportNamespace(
+  namespace: string,
+  options: Options,
+  terminal: Context['terminal'],
+): Promise<void> {
+  const { node, to = 'latest' } = options
+  const first = options.from ?? options.height ?? 1
+  const client = new Client({ nodes: [node], withSets: options.bare !== true })
+  const { finalHeight } = await client.status()
+  const last = to === 'latest' ? finalHeight : to
+  if (to !== 'latest' && to < first) throw new UsageError(`--to ${to} is before the first block, ${first}`)
+  const hint = await unreadyHint(node)
+  if (Math.max(first, last) > finalHeight)
+    fail(`block ${Math.max(first, last)} is not final at ${node} yet${hint}`)
+  for (let from = first; from <= last; ) {
+    const proof = await client.namespaceProof(namespace, { from, limit: last - from + 1 })
+    from += (proof as NamespaceProofJson | undefined)?.headers?.length || fail(`${node} has no block ${from}`)
+    terminal.print(JSON.stringify(proof))
+  }
+  terminal.note(`Exported block ${first} to block ${last}${hint}.`)
 }
 
 async function fetchProof(id: string | undefined, options: Options): Promise<unknown> {
   const { node, namespace, key, height, blocks } = options
   const client = new Client({ nodes: [node], withSets: options.bare !== true })
-  const given = [id, namespace, key, options.evidence, options.headers, options.sets].filter(
-    (each) => each !== undefined,
-  ).length
-  if (given !== 1) {
-    throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
-  }
   if (id !== undefined) {
     const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true, height })
     if (height !== undefined)
@@ -87,7 +123,8 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     return found ?? fail(`message ${id}: ${await whyNotFinal(client, hashOf(id, 'id'), node)}`)
   }
   if (key !== undefined) {
-    const { from, to } = options
+    const { from } = options
+    const to = options.to === 'latest' ? undefined : options.to
     const found = await (from === undefined
       ? client.trieProof(hashOf(key, '--key'), height === undefined ? {} : { height })
       : client.trieRangeProof(hashOf(key, '--key'), { from, to, height }))
@@ -111,7 +148,11 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
 }
 
 function demandHeight({ namespace }: Options): never {
-  throw new UsageError(`${namespace === undefined ? '--headers' : '--namespace'} requires --height`)
+  throw new UsageError(
+    namespace === undefined
+      ? '--headers requires --height'
+      : '--namespace requires --height, or "--to latest" for all blocks',
+  )
 }
 
 /** Reason for which a message has no proof yet, or never will. */

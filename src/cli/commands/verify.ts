@@ -69,6 +69,8 @@ function sentenceOf(refused: Refused, { trust, genesis }: { trust: Trust; genesi
 function proofTextOf(bytes: Uint8Array): string | Refused {
   const text = decodeText(bytes)
   if (!text.ok) return malformed(text.reason)
+  if (/^\{"type":"diseq\/1\/namespace-proof".*\}\s+\{"type"/s.test(text.value))
+    return malformed('it holds several proofs; check an export with "diseq-verify audit"')
   const wrongKind = wrongKindOf(text.value, 'proof')
   return wrongKind === undefined ? originalJson(text.value) : malformed(wrongKind)
 }

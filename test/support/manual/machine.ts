@@ -16,7 +16,7 @@ const lasting: readonly (readonly [RegExp, RegExp])[] = [
   [/^(npm start|(npx )?diseq devnet)\b/, /^Final blocks/m],
   [/^((npx )?diseq start|systemctl enable --now diseq)\b/, /^Running: /m],
   [/^(npx )?diseq signer\b/, /^Running: /m],
-  [/^(npx )?diseq follow (?!.*--count)/, /^/],
+  [/^(npx )?diseq follow (?!.*--(count|to)\b)/, /^/],
 ]
 
 /** Commands that change nothing. */
@@ -41,7 +41,8 @@ export class Machine {
     // Programs of the manual import the package by its name.
     symlinkSync(root, join(this.folder, 'node_modules', 'diseq'))
     // Readers of the first pages are in a clone.
-    for (const name of ['config', 'examples', 'test']) symlinkSync(join(root, name), join(this.folder, name))
+    for (const name of ['config', 'examples', 'python', 'test'])
+      symlinkSync(join(root, name), join(this.folder, name))
   }
 
   get url(): string {

@@ -3,6 +3,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commandFile } from '../command.ts'
+import { pythonVerifier } from '../python.ts'
 
 /** `folder`: holds a folder for each machine. `preload`: a module that `diseq` imports first. Returns the folder of the
  *  programs. */
@@ -18,6 +19,7 @@ export function installTools(folder: string, preload?: URL): string {
 fi
 [ ! -e .release ] || exec node .release/src/cli/main.ts "$@"
 exec node ${preload === undefined ? '' : `--import '${preload.href}'`} '${commandFile}' "$@"`,
+    'diseq-verify': `exec '${pythonVerifier}' "$@"`,
     npx: 'exec "$@"',
     npm: `case "$1" in
   start) shift; [ "$1" != -- ] || shift; exec diseq devnet "$@" ;;

@@ -6,6 +6,7 @@ import { callsTo } from '../../support/api-calls.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { aMessage, builderTimeMs } from '../../support/chain-builder.ts'
 import { anIndexedNode, settle } from '../../support/chains/indexed-node.ts'
+import { diseq } from '../../support/operators.ts'
 
 /** Block h has the time `timeOf(h)`. */
 const blocks = [['a', 'b', 'a'], [], [undefined, 'b'], ['a/x', 'a', 'a'], ['b'], [], ['b']]
@@ -122,6 +123,24 @@ test('a stream of a namespace skips the blocks without it, and ends after its la
   assert.deepEqual(blockReads, [1, 5, 6, 20, 21, 35, 36, 39])
   assert.deepEqual(await heights({ since: timeOf(6), to: 20 }), [20])
   assert.deepEqual(await heights({ since: timeOf(30), to: 20 }), [])
+})
+
+test('diseq follow stops at a height or at the latest block, and starts at the oldest or at a time', async (t) => {
+  const { listen, builder } = await aServer(t)
+  const node = await listen()
+  const follow = async (...args: string[]) => {
+    const { code, out, err } = await diseq(['follow', '--node', node, '--json', ...args])
+    const lines = out.split('\n').filter((line) => line !== '')
+    return [code, lines.map((line) => positionOf(JSON.parse(line))).join(' '), err] as const
+  }
+  assert.deepEqual(await follow('--namespace', 'a', '--to', 'latest'), [0, '1/0 1/2 4/1 4/2', ''])
+  assert.deepEqual(await follow('--since', '2023-11-14T22:13:22Z', '--to', '3'), [0, '3/0 3/1', ''])
+  assert.deepEqual(await follow('--from', '8', '--to', 'latest'), [0, '', ''])
+  assert.match((await follow('--from', '4', '--to', '3'))[2], /--to 3 is before --from 4/)
+  assert.match((await follow('--since', '2023-11-14 22:13'))[2], /The time zone is missing/)
+  await Array.fromAsync(builder.store.prune({ whole: 4, ids: 2 }))
+  const note = 'Starting at block 4: this node has pruned earlier blocks.'
+  assert.deepEqual(await follow('--namespace', 'b', '--to', 'latest'), [0, '5/0 7/0', note])
 })
 
 test("a final message's data can be had by its id", async (t) => {

@@ -205,3 +205,9 @@ test('a list of senders is read however it was written, or refused with its line
   ] as const)
     assert.throws(() => readSenders(fileOf('wrong.txt', content)), cause)
 })
+
+test('follow --light ends at --to, and skips blocks before --since', async () => {
+  const light = [...there(follows[1]), '--to', '1']
+  assert.equal((await run(...light)).out.split('\n').length, 4)
+  assert.deepEqual(await run(...light, '--since', '2100-01-01T00:00Z'), { code: 0, out: '', err: '' })
+})

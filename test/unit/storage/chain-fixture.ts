@@ -82,6 +82,7 @@ export interface BlockFields {
   readonly height: Height
   readonly previousBlockId: BlockId
   readonly messageCount?: number
+  readonly namespaceCount?: number
   readonly stateRoot?: Hash
   readonly commitments?: readonly PoolCommitment[]
 }
@@ -101,7 +102,7 @@ export function aBlock({ height, previousBlockId, ...fields }: BlockFields): Blo
     sequenceRoot: hashOf('sequence'),
     messageCount: fields.messageCount ?? 0,
     namespacesRoot: hashOf('namespaces'),
-    namespaceCount: 0,
+    namespaceCount: fields.namespaceCount ?? 0,
     stateHeight: height,
     stateRoot: fields.stateRoot ?? EMPTY_STATE_ROOT,
     validatorsHash: hashOf('validators'),
@@ -120,7 +121,10 @@ export function aFinalStep(
   skipped: readonly SkippedMessage[] = [],
 ): FinalStep {
   const messageCount = batches.reduce((sum, { messages }) => sum + messages.length, 0) - skipped.length
-  const block = aBlock({ ...fields, messageCount })
+  const namespaces = new Set(
+    batches.flatMap(({ messages }) => messages.flatMap(({ namespace }) => namespace ?? [])),
+  )
+  const block = aBlock({ ...fields, messageCount, namespaceCount: namespaces.size })
   return {
     final: finalised(block, batches),
     skipped,

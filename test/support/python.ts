@@ -1,0 +1,11 @@
+// The Python programs that the package ships.
+import { spawnSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+
+export const pythonVerifier = fileURLToPath(new URL('../../python/diseq_verify.py', import.meta.url))
+
+/** The reason to skip a test that needs Python, and perhaps a module; false if there is none. */
+export function lacksPython(module = 'sys'): string | false {
+  if (spawnSync('python3', ['-c', `import ${module}`]).status === 0) return false
+  return module === 'sys' ? 'python3 is not installed' : `python3 with ${module} is not installed`
+}
