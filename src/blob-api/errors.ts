@@ -20,10 +20,12 @@ export const headerNotFound = 'header: not found'
 export const overSizeLimit = 'blob: over size limit'
 export const timedOut = 'timed out waiting for tx to be included in a block'
 export const noBlobs = 'state: no blobs provided'
+export const nodeFailed = "internal error; see the node's log"
+export const inTheFuture = 'given height is from the future'
 
 /** For blocks that are not final yet. */
 export function fromTheFuture(tip: Height, height: Height): RpcError {
-  return new RpcError(`given height is from the future: networkHeight: ${tip}, requestedHeight: ${height}`)
+  return new RpcError(`${inTheFuture}: networkHeight: ${tip}, requestedHeight: ${height}`)
 }
 
 /** For blocks that this node has pruned. */

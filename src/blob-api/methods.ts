@@ -1,73 +1,45 @@
-// The methods of the blob API, by name. Each takes its parameters by place, as the API has them. Those in `channels` give a
-// stream of values, for which a client needs a WebSocket.
+// The methods of the blob API, by name. Each takes its parameters by place, as the API has them.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Height } from '../types/index.ts'
+import type { Call, CallHandler } from './calls.ts'
 import { type Blob, BlobChain } from './chain.ts'
-import {
-  belowTail,
-  blobNotFound,
-  fromTheFuture,
-  headerNotFound,
-  noSampling,
-  RpcError,
-  rpcCodes,
-  wrongParams,
-} from './errors.ts'
+import { blobNotFound, headerNotFound, noSampling, RpcError, rpcCodes, wrongParams } from './errors.ts'
 import { headerJson, idOf, timeOf } from './headers.ts'
 import { namespaceOf } from './namespace.ts'
 import { bytesOf, fieldsOf, hashOf, heightOf, listOf } from './params.ts'
 import type { BlobPorts } from './ports.ts'
 import { BlobSubmissions } from './submitting.ts'
-import type { Turns } from './turns.ts'
+import { isSubscription, Subscriptions } from './subscriptions.ts'
 
-export interface Call {
-  readonly method: string
-  readonly params: readonly unknown[]
-  /** The client's. */
-  readonly address: string
-  /** Aborts when nobody waits for the answer any more. */
-  readonly signal: AbortSignal
-  /** Shared by calls whose blobs keep their order. */
-  readonly turns?: Turns
-}
 type Method = (call: Call) => unknown
-type Channel = (call: Call) => AsyncIterable<unknown>
 
 const maxNamespaces = 100
 const maxHeaders = 500
 const readinessPollMs = 100
 
-export class Methods {
+export class Methods implements CallHandler {
   readonly #ports: BlobPorts
   readonly #chain: BlobChain
   readonly #submissions: BlobSubmissions
   readonly #methods: ReadonlyMap<string, Method>
-  readonly #channels: ReadonlyMap<string, Channel>
+  readonly #subscriptions: Subscriptions
 
   constructor(ports: BlobPorts) {
     this.#ports = ports
     this.#chain = new BlobChain(ports)
     this.#submissions = new BlobSubmissions(ports)
     this.#methods = new Map(Object.entries(this.#table()))
-    this.#channels = new Map<string, Channel>([
-      [
-        'blob.Subscribe',
-        ({ params: [namespace, from], signal }) =>
-          this.#blobs(namespaceOf(namespace, 'namespace'), this.#startOf(from), signal),
-      ],
-      [
-        'blob.SubscribeFromStartHeight',
-        ({ params: [namespace, from], signal }) => {
-          const start = this.#startOf(from)
-          if (start === undefined) throw wrongParams('startHeight: expected a positive height')
-          const tip = this.#ports.tipHeight()
-          if (start > tip + 1) throw fromTheFuture(tip, start)
-          return this.#blobs(namespaceOf(namespace, 'namespace'), start, signal)
-        },
-      ],
-      ['header.Subscribe', ({ signal }) => this.#headers(signal)],
-    ])
+    this.#subscriptions = new Subscriptions({
+      tipHeight: () => ports.tipHeight(),
+      firstHeight: () => ports.firstHeight(),
+      onFinalBlock: (listener) => ports.onFinalBlock(listener),
+      header: (height) => this.#header(height),
+      blobs: async (height, namespace) => ({
+        chainId: ports.status().chainId,
+        time: timeOf(await this.#chain.block(height)),
+        blobs: blobsJson(await this.#chain.blobs(height, [namespace])),
+      }),
+    })
   }
 
   start(): void {
@@ -78,16 +50,14 @@ export class Methods {
     this.#submissions.stop()
   }
 
-  /** The values of a subscription; undefined for a method with one answer. @throws RpcError for wrong parameters. */
   channel(call: Call): AsyncIterable<unknown> | undefined {
-    return this.#channels.get(call.method)?.(call)
+    return this.#subscriptions.channel(call)
   }
 
-  /** @throws RpcError */
   async answer(call: Call): Promise<unknown> {
     const method = this.#methods.get(call.method)
     if (method !== undefined) return method(call)
-    if (this.#channels.has(call.method))
+    if (isSubscription(call.method))
       throw new RpcError(
         `method '${call.method}' not supported in this mode (no out channel support)`,
         rpcCodes.method,
@@ -135,7 +105,7 @@ export class Methods {
       'header.GetRangeByHeight': ({ params: [from, to] }) => this.#range(from, heightOf(to, 'to')),
       'header.WaitForHeight': async ({ params: [height], signal }) => {
         const wanted = heightOf(height)
-        for await (const tip of this.#tips(signal)) if (tip >= wanted) break
+        await this.#subscriptions.untilFinal(wanted, signal)
         return this.#header(wanted)
       },
       'header.LocalHead': head,
@@ -164,14 +134,6 @@ export class Methods {
     return headerJson(block, { chainId, validators: known?.set.validators ?? [] })
   }
 
-  /** The first height that a subscriber wants; undefined: the next one. @throws RpcError if this node has let it go. */
-  #startOf(from: unknown): Height | undefined {
-    const start = from === undefined || from === null ? 0 : heightOf(from, 'fromHeight')
-    const tail = this.#ports.firstHeight()
-    if (start > 0 && start < tail) throw belowTail(start, tail)
-    return start === 0 ? undefined : start
-  }
-
   /** One sync from the first block on: DISEQ's nodes fetch whole blocks in their order, and keep no list of times away. */
   async #syncState(): Promise<unknown> {
     const { finalHeight, startedAt } = this.#ports.status()
@@ -198,58 +160,6 @@ export class Methods {
     const headers: unknown[] = []
     for (let height = first; height < to; height += 1) headers.push(await this.#header(height))
     return headers
-  }
-
-  async *#blobs(
-    namespace: Uint8Array,
-    start: Height | undefined,
-    signal: AbortSignal,
-  ): AsyncGenerator<unknown> {
-    for await (const height of this.#heights(signal, start)) {
-      const Header = {
-        chain_id: this.#ports.status().chainId,
-        height,
-        time: timeOf(await this.#chain.block(height)),
-      }
-      // Celestia's nodes write these names with capitals, and clients outside of Go tell letter case apart.
-      yield { Blobs: blobsJson(await this.#chain.blobs(height, [namespace])), Height: height, Header }
-    }
-  }
-
-  async *#headers(signal: AbortSignal): AsyncGenerator<unknown> {
-    for await (const height of this.#heights(signal)) yield await this.#header(height)
-  }
-
-  /** Each height from `start` on, or that becomes final from now on, in order. Queues nothing: a slow reader gets its next one
-   *  later. */
-  async *#heights(signal: AbortSignal, start = this.#ports.tipHeight() + 1): AsyncGenerator<Height> {
-    let told = start - 1
-    for await (const tip of this.#tips(signal)) while (told < tip && !signal.aborted) yield ++told
-  }
-
-  /** The latest height now, and after each final block since the last look. Ends when `signal` aborts. */
-  async *#tips(signal: AbortSignal): AsyncGenerator<number> {
-    let wake = () => {}
-    let isNew = true
-    const note = () => {
-      isNew = true
-      wake()
-    }
-    const end = this.#ports.onFinalBlock(note)
-    signal.addEventListener('abort', note)
-    try {
-      while (!signal.aborted) {
-        isNew = false
-        yield this.#ports.tipHeight()
-        if (isNew) continue
-        await new Promise<void>((resolve) => {
-          wake = resolve
-        })
-      }
-    } finally {
-      end()
-      signal.removeEventListener('abort', note)
-    }
   }
 }
 

@@ -1,8 +1,8 @@
 // JSON-RPC 2.0 requests: reads them, calls their methods, and writes the responses as text.
 import { weighJson } from '../codec/index.ts'
-import { overSizeLimit, RpcError, rpcCodes } from './errors.ts'
+import type { Call, CallHandler } from './calls.ts'
+import { nodeFailed, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
-import type { Call, Methods } from './methods.ts'
 import { byPlace } from './named-params.ts'
 
 /** Most lists, objects and fields of a call or batch, which has room for ten thousand blobs. */
@@ -79,7 +79,7 @@ function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
 
 /** The response to a request, or to several in a list; undefined if none is due. Never rejects. */
 export async function respondToAll(
-  methods: Methods,
+  methods: CallHandler,
   value: unknown,
   context: Omit<Call, 'method' | 'params'>,
   onFailure: OnFailure,
@@ -116,7 +116,7 @@ function listText(responses: readonly (string | undefined)[]): string | undefine
 }
 
 async function respond(
-  methods: Methods,
+  methods: CallHandler,
   value: unknown,
   context: Omit<Call, 'method' | 'params'>,
   onFailure: OnFailure,
@@ -139,7 +139,7 @@ export function resultText(id: RequestId | undefined, result: unknown): string |
 export function errorText(id: RequestId, error: unknown): string
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined {
-  const known = error instanceof RpcError ? error : new RpcError("internal error; see the node's log")
+  const known = error instanceof RpcError ? error : new RpcError(nodeFailed)
   const { code, message } = known
   return id && `{"jsonrpc":"2.0","id":${id},"error":${JSON.stringify({ code, message })}}`
 }

@@ -4,13 +4,15 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
+import type { CallHandler } from './calls.ts'
 import { noSampling, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
-import { Methods } from './methods.ts'
-import type { BlobPorts } from './ports.ts'
 import { errorText, noId, type OnFailure, parseRequests, respondToAll } from './rpc.ts'
 import { ClientSocket } from './socket.ts'
 import { Turns } from './turns.ts'
+
+/** Room for the largest blob, 8 MiB in base64. */
+export const blobRequestBytes = 12_000_000
 
 export interface BlobServerOptions {
   /** Most bytes of a request. */
@@ -31,21 +33,23 @@ const requestTimeoutMs = 60_000
 const closeGraceMs = 2_000
 /** Bodies in memory at a time, as a multiple of the largest. */
 const maxBodiesInFlight = 8
+/** Smaller bodies are never refused for lack of memory, so uploads cannot fail a read. `maxConnections` bounds them. */
+const smallBodyBytes = 8_192
 
 const greeting = `This is the blob API of a DISEQ node. Point a rollup that expects a Celestia node at this address: it accepts JSON-RPC (blob.* and header.*) over POST or WebSocket.\n${noSampling}.\n`
 
 export class BlobServer {
   readonly #options: BlobServerOptions
-  readonly #methods: Methods
+  readonly #methods: CallHandler
   readonly #server: Server
   readonly #sockets: WebSocketServer
   readonly #closing = new AbortController()
   #bodyBytes = 0
   #pings: NodeJS.Timeout | undefined
 
-  constructor(ports: BlobPorts, options: BlobServerOptions) {
+  constructor(methods: CallHandler, options: BlobServerOptions) {
     this.#options = options
-    this.#methods = new Methods(ports)
+    this.#methods = methods
     this.#server = createServer(
       { requestTimeout: requestTimeoutMs, keepAliveTimeout: keepAliveTimeoutMs },
       (request, response) => void this.#answer(request, response),
@@ -78,7 +82,7 @@ export class BlobServer {
     await new Promise<void>((resolve, reject) => {
       this.#server.once('error', reject).listen(port, host, () => resolve())
     })
-    this.#methods.start()
+    this.#methods.start?.()
     this.#pings = setInterval(() => this.#pingAll(), pingIntervalMs)
     const bound = this.#server.address() as AddressInfo
     return { host: bound.address, port: bound.port }
@@ -98,7 +102,7 @@ export class BlobServer {
       this.#server.closeIdleConnections()
     })
     clearTimeout(cut)
-    this.#methods.stop()
+    this.#methods.stop?.()
   }
 
   #greet(client: WebSocket, request: IncomingMessage): void {
@@ -149,6 +153,8 @@ export class BlobServer {
       const parsed = parseRequests(body.bytes)
       if ('response' in parsed) return void send(200, parsed.response)
       const text = await respondToAll(this.#methods, parsed.value, context, onFailure)
+      // A connection that becomes idle only now would delay the stop.
+      if (this.#closing.signal.aborted) response.setHeader('connection', 'close')
       if (text === undefined) response.writeHead(204).end()
       else send(200, text)
     } catch (error) {
@@ -170,7 +176,10 @@ export class BlobServer {
         sizeBytes += part.length
         if (sizeBytes > maxBodyBytes)
           refusal = new RpcError(`${overSizeLimit}: a request may be at most ${maxBodyBytes} bytes`)
-        else if (this.#bodyBytes + part.length > maxBodiesInFlight * maxBodyBytes)
+        else if (
+          sizeBytes > smallBodyBytes &&
+          this.#bodyBytes + part.length > maxBodiesInFlight * maxBodyBytes
+        )
           refusal ??= new RpcError('too many concurrent requests; retry shortly')
         if (refusal === undefined) {
           keptBytes += part.length

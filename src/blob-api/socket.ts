@@ -3,8 +3,8 @@
 // Clients in Rust call `Unsubscribe` with the channel instead. The next value is made when the connection has taken the one
 // before, so a slow client costs no memory.
 import type { RawData, WebSocket } from 'ws'
+import type { CallHandler } from './calls.ts'
 import { RpcError, rpcCodes } from './errors.ts'
-import type { Methods } from './methods.ts'
 import {
   errorText,
   idText,
@@ -21,7 +21,7 @@ import {
 import { Turns } from './turns.ts'
 
 export interface SocketOptions {
-  readonly methods: Methods
+  readonly methods: CallHandler
   readonly address: string
   /** Most bytes of a request. */
   readonly maxBodyBytes: number

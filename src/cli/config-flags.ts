@@ -1,5 +1,5 @@
 // Flags for config options, made from the table of options.
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   environmentNameOf,
   type Flags,
@@ -8,6 +8,7 @@ import {
   optionKeys,
   optionOf,
 } from '../home/config.ts'
+import { type HostPort, hostPort } from '../home/option-types.ts'
 
 /** Adds a flag for each of these options. Values stay text, because the config checks them. */
 export function addConfigFlags(command: Command, keys: readonly OptionKey[] = optionKeys): void {
@@ -44,6 +45,13 @@ export function flagsGiven(options: object): Flags {
     else if (typeof value === 'string') flags[key] = value
   }
   return flags
+}
+
+/** Reads HOST:PORT as the config does, for commands that listen without being a node. */
+export function listenAddress(text: string): HostPort {
+  const read = hostPort.fromText(text)
+  if ('value' in read) return read.value
+  throw new InvalidArgumentError(`${read.needed}.`)
 }
 
 /** Name under which commander stores a flag. */

@@ -32,6 +32,7 @@ const commands = {
   check: async () => (await import('./commands/check.ts')).addCheckCommand,
   inspect: async () => (await import('./commands/inspect.ts')).addInspectCommand,
   signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
+  'blob-proxy': async () => (await import('./commands/blob-proxy.ts')).addBlobProxyCommand,
   move: async () => (await import('./commands/move.ts')).addMoveCommand,
   signing: async () => (await import('./commands/signing.ts')).addSigningCommand,
   fork: async () => (await import('./commands/fork.ts')).addForkCommand,
@@ -89,7 +90,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   })
   // A node serves clients, so it continues when nobody reads its output.
   program.hook('preAction', (_, command) => {
-    if (!['start', 'signer'].includes(command.name())) terminal.endWithReader?.()
+    if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
   })
   const all = Object.entries(commands)
   // A shell's completion names the others.

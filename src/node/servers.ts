@@ -8,7 +8,7 @@ import {
   type ReplyTime,
   readPage,
 } from '../api/index.ts'
-import { BlobServer } from '../blob-api/index.ts'
+import { BlobServer, blobRequestBytes, Methods } from '../blob-api/index.ts'
 import type { HostPort } from '../home/option-types.ts'
 import type { NodeConfig } from '../home/options.ts'
 import type { Log } from '../replica/ports.ts'
@@ -39,8 +39,6 @@ interface ServerAddresses {
 /** Share of the connections for each server besides the API. */
 const smallShare = 1 / 8
 type Share = 'large' | 'small'
-/** Room for the largest blob, 8 MiB in base64, whatever the API's limit is. */
-const blobRequestBytes = 12_000_000
 
 export async function openServers(options: ServerOptions): Promise<ServerAddresses> {
   const { config, ports, log, servers, startPart } = options
@@ -73,7 +71,7 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
   const internalHttpAddress =
     internalHttp === undefined ? undefined : await serve(internalHttp, 'internal', 'small')
   if (blobApi === undefined) return { httpAddress, internalHttpAddress, blobApiAddress: undefined }
-  const blobs = new BlobServer(ports, {
+  const blobs = new BlobServer(new Methods(ports), {
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     corsOrigins,
     maxConnections: shares().small,

@@ -7,7 +7,7 @@
 //   apt          Debian packages, which .ci/compat installs
 //   pip, conda   pinned packages of PyPI and conda-forge, which the runner installs in a cache folder
 //
-// Go, Rust, Maven and a JDK have to be installed already. The tests themselves pin the libraries that they build with.
+// Go, Rust, Maven, a JDK and ev-node's testapp have to be installed already. The tests themselves pin the libraries that they build with.
 
 /** The package's dependencies, and the scripts that install and build it. */
 const packaging = [
@@ -33,6 +33,7 @@ export const compatTests = {
     conda: [compose],
   },
   containers: { inputs: [...image, ...monitoring], apt: [...engine, 'prometheus'], conda: [compose] },
+  'ev-node': { inputs: ['src/blob-api', 'src/cli/commands/blob-proxy.ts'] },
   'generated-clients': {
     inputs: ['test/compat/clients/[Mm]ain.*'],
     usesOpenApi: true,

@@ -1,10 +1,11 @@
 // The blob API's address as clients of a Celestia node use it, before a fake node.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { request } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
 import { createServer } from '../../src/api/index.ts'
-import { BlobServer } from '../../src/blob-api/index.ts'
+import { BlobServer, Methods } from '../../src/blob-api/index.ts'
 import { FakeNode } from '../support/api-node.ts'
 import { BlobClient, blobNamespace, blobOf, FrameSocket, requestOf } from '../support/blob-client.ts'
 
@@ -13,7 +14,10 @@ const rollup = blobNamespace('rollup')
 async function aServer(test: TestContext, { maxBodyBytes = 10_000 } = {}) {
   const node = new FakeNode()
   const options = { maxBodyBytes, maxConnections: 10, corsOrigins: ['https://page.example'] }
-  const server = new BlobServer(node, { ...options, onFailure: (error) => assert.fail(String(error)) })
+  const server = new BlobServer(new Methods(node), {
+    ...options,
+    onFailure: (error) => assert.fail(String(error)),
+  })
   const { host, port } = await server.listen({ host: '127.0.0.1', port: 0 })
   test.after(() => server.close())
   return { node, address: `http://${host}:${port}` }
@@ -60,7 +64,6 @@ test('pages of other origins are refused, by POST and by WebSocket', async (t) =
   assert.equal(await statusFor('https://other.example'), 403)
   assert.equal(await statusFor('https://page.example'), 200)
   const headers = { connection: 'upgrade', upgrade: 'websocket', origin: 'https://other.example' }
-  const { request } = await import('node:http')
   const status = await new Promise((resolve) => {
     request(address, { headers }, (reply) => resolve(reply.resume().statusCode)).end()
   })
@@ -108,6 +111,22 @@ test('a request that is too large is refused under its id, in the words that cli
   }
   const client = new BlobClient(address)
   await assert.rejects(client.call('blob.Subscribe', rollup), /no out channel support/)
+})
+
+test('uploads that fill the memory for requests do not fail a read', async (t) => {
+  const { address } = await aServer(t)
+  const uploads = Array.from({ length: 8 }, () =>
+    request(address, { method: 'POST' }).on('error', () => undefined),
+  )
+  await Promise.all(uploads.map((upload) => new Promise((sent) => upload.write(' '.repeat(10_000), sent))))
+  const client = new BlobClient(address)
+  await client.call('header.LocalHead')
+  await assert.rejects(
+    client.call('blob.Submit', [blobOf(rollup, 'a'.repeat(7_000))]),
+    /too many concurrent requests/,
+  )
+  assert.equal(await client.call('blob.GetAll', 0, [rollup]), null)
+  for (const upload of uploads) upload.destroy()
 })
 
 test('a client that answers no pings stays connected', async (t) => {

@@ -3,11 +3,12 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
 import { exposedKeyFiles } from '../../home/keys.ts'
-import { type HostPort, hostPort } from '../../home/option-types.ts'
+import type { HostPort } from '../../home/option-types.ts'
 import { plainHex } from '../../home/text.ts'
 import { createLogger } from '../../node/log.ts'
 import type { PublicKey } from '../../types/index.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
+import { listenAddress } from '../config-flags.ts'
 import { Failure, lineOf, UsageError } from '../errors.ts'
 
 interface Options extends CommonOptions {
@@ -28,7 +29,7 @@ export function addSignerCommand(program: Command, context: Context): void {
     .option('--socket <path>', 'socket for local nodes (default: signer.sock in the home)')
     .addOption(
       new Option('--listen <host:port>', 'TLS listen address for nodes on other machines').argParser(
-        readHostPort,
+        listenAddress,
       ),
     )
     .addOption(
@@ -76,12 +77,6 @@ async function runSigner(options: Options, { terminal }: Context): Promise<void>
   const error = await signer.stopped
   terminal.endSoon?.()
   if (error !== undefined) throw new Failure(`${home}: the signer stopped unexpectedly: ${lineOf(error)}`)
-}
-
-function readHostPort(text: string): HostPort {
-  const read = hostPort.fromText(text)
-  if ('value' in read) return read.value
-  throw new InvalidArgumentError(`${read.needed}.`)
 }
 
 function readKey(text: string): PublicKey {

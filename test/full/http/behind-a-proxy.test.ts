@@ -1,14 +1,12 @@
-// Runs the nginx files of the documentation in Debian's nginx, before real nodes.
+// Runs the nginx file of the documentation in Debian's nginx, before real nodes.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { request } from 'node:http'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { test } from 'node:test'
-import { BlobClient, type BlobJson, blobNamespace, FrameSocket } from '../../support/blob-client.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { aLocalNetwork } from '../../support/local-network.ts'
 import { nginxFileOf, startNginx, withoutNginx } from '../../support/programs/nginx.ts'
-import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 
 interface Asked {
@@ -78,51 +76,4 @@ test('clients reach a node through the nginx file of the documentation', {
     assert.deepEqual([later.status, later.text], [200, 'retry: 2000\n\n'])
     assert.match(String(later.headers['content-type']), /^text\/event-stream/)
   })
-})
-
-test('a rollup gets its blocks through the nginx file for rollups while one node fails', {
-  skip: withoutNginx,
-}, async (t) => {
-  const network = await aLocalNetwork(t, { validators: 1 })
-  const port = await freePorts(3)
-  await network.stop(0)
-  const flags = { blobApi: `127.0.0.1:${port + 2}` }
-  await network.start(0, flags)
-  // A node that ends before it answers.
-  const ending = createServer((socket) => socket.once('data', () => socket.destroy()))
-  ending.listen(port + 1, '127.0.0.1')
-  defer(t, () => ending.close())
-  const site = nginxFileOf('rollups')
-    .replace(':26650;', `:${port};`)
-    .replaceAll(':26658', `:${port + 1}`)
-    .replaceAll(':26659', `:${port + 2}`)
-    .replace(/server \S+:266\d\d.*;/g, '')
-  startNginx(t, site)
-  const address = `http://127.0.0.1:${port}`
-  // No request, because nginx leaves out a node that has failed one.
-  await waitFor('nginx listens', async () => {
-    const socket = connect(port, '127.0.0.1')
-    const isOpen = await once(socket, 'connect').then(Boolean, () => false)
-    socket.destroy()
-    return isOpen
-  })
-
-  const rollup = blobNamespace('rollup')
-  const namespace = `0x${Buffer.from(rollup, 'base64').toString('hex')}`
-  const data = new TextEncoder().encode('a=1')
-  const [state] = await network.client.send([{ data, namespace }], { isFinalAwaited: true })
-  const read = async (): Promise<string[]> => {
-    const blobs = await new BlobClient(address).call<BlobJson[]>('blob.GetAll', state?.height, [rollup])
-    return blobs.map((blob) => atob(blob.data))
-  }
-  assert.deepEqual(await read(), ['a=1'])
-
-  // A node that is back has requests at once, even after nginx met none that answered.
-  await network.stop(0)
-  await assert.rejects(read())
-  await network.start(0, flags)
-  assert.deepEqual(await read(), ['a=1'])
-
-  // ev-node loses blocks when a WebSocket ends. Without one it sends single requests, which nginx can repeat.
-  await assert.rejects(FrameSocket.open(address), /no WebSocket/)
 })

@@ -1,0 +1,195 @@
+// The blob API, served from several nodes with failover. A rollup retries a height only if it is "from the future", and
+// ev-node skips it after any other error. So a read of a block that no node can serve now gets that error.
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Height } from '../../types/index.ts'
+import type { Call, CallHandler } from '../calls.ts'
+import {
+  blobNotFound,
+  fromTheFuture,
+  inTheFuture,
+  nodeFailed,
+  RpcError,
+  rpcCodes,
+  timedOut,
+} from '../errors.ts'
+import { heightOf } from '../params.ts'
+import { isSubscription, Subscriptions } from '../subscriptions.ts'
+import { type Header, NoResponse } from './upstream.ts'
+import type { ProxyLog, Upstreams } from './upstreams.ts'
+
+type Request = Pick<Call, 'method' | 'params' | 'signal'>
+
+/** Methods whose first parameter is the height of the block that they read. */
+const blockReads = ['blob.Get', 'blob.GetAll', 'blob.GetProof', 'blob.Included']
+/** Below the minute that clients wait by default, and above the 50 s for which a node waits for submitted blobs. */
+const callTimeoutMs = 55_000
+const retryMs = 100
+const keptHeadersMax = 256
+const warningIntervalMs = 10_000
+/** Errors after which submitted blobs may still become final. The last is how earlier releases word an internal error. */
+const inDoubtErrors = [timedOut, nodeFailed, 'the node failed to answer; its log says why']
+const noneUp = 'no upstream node is available'
+
+export class ProxyMethods implements CallHandler {
+  readonly #upstreams: Upstreams
+  readonly #log: ProxyLog
+  readonly #subscriptions: Subscriptions
+  /** The most recently used last. */
+  readonly #headers = new Map<Height, Header>()
+  #warnedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(upstreams: Upstreams, log: ProxyLog) {
+    this.#upstreams = upstreams
+    this.#log = log
+    this.#subscriptions = new Subscriptions({
+      tipHeight: () => this.#tip,
+      firstHeight: () => 0,
+      onFinalBlock: (listener) => upstreams.onTip(listener),
+      header: (height, signal) => persist(signal, () => this.#header(height, signal)),
+      blobs: async (height, namespace, signal) => {
+        const params = [height, [Buffer.from(namespace).toString('base64')]]
+        const { header, result } = await persist(signal, () =>
+          this.#read(height, { method: 'blob.GetAll', params, signal }),
+        )
+        return { chainId: header.chain_id, time: header.time, blobs: result }
+      },
+    })
+  }
+
+  channel(call: Call): AsyncIterable<unknown> | undefined {
+    // Nothing says yet which block is the next one.
+    if (isSubscription(call.method) && this.#upstreams.tip === undefined) throw new RpcError(noneUp)
+    return this.#subscriptions.channel(call)
+  }
+
+  async answer(call: Call): Promise<unknown> {
+    const { method, params, signal } = call
+    if (blockReads.includes(method)) return (await this.#read(heightOf(params[0]), call)).result
+    if (method === 'header.GetByHeight') return this.#header(heightOf(params[0]), signal)
+    if (method === 'blob.Submit') return this.#submit(call)
+    if (method === 'header.SyncWait') return persist(signal, () => this.#forward(call, deadline()))
+    if (method !== 'header.WaitForHeight') return this.#forward(call, deadline())
+    const height = heightOf(params[0])
+    await this.#subscriptions.untilFinal(height, signal)
+    return persist(signal, () => this.#header(height, signal))
+  }
+
+  get #tip(): Height {
+    return this.#upstreams.tip ?? 0
+  }
+
+  /** ev-node asks for a block's header after its blobs, and skips the block if that fails for any reason. So blobs are
+   *  returned only once their header is cached. */
+  async #read(height: Height, request: Request): Promise<{ header: Header; result: unknown }> {
+    const untilMs = deadline()
+    const header = await this.#header(height, request.signal, untilMs)
+    const result = await this.#readBlock(height, request, untilMs)
+    return { header: this.#keep(height, header), result }
+  }
+
+  async #header(height: Height, signal: AbortSignal, untilMs = deadline()): Promise<Header> {
+    // No chain is higher, and a greater number would lose digits.
+    const params = [Math.min(height, Number.MAX_SAFE_INTEGER)]
+    const header =
+      this.#headers.get(height) ??
+      (await this.#readBlock<Header>(height, { method: 'header.GetByHeight', params, signal }, untilMs))
+    return this.#keep(height, header)
+  }
+
+  #keep(height: Height, header: Header): Header {
+    this.#headers.delete(height)
+    this.#headers.set(height, header)
+    const [oldest = height] = this.#headers.keys()
+    if (this.#headers.size > keptHeadersMax) this.#headers.delete(oldest)
+    return header
+  }
+
+  /** Tries each node once. @throws RpcError that is the same on every node, or else "from the future". */
+  async #readBlock<T>(height: Height, { method, params, signal }: Request, untilMs: number): Promise<T> {
+    const nodes = this.#upstreams.candidates(height)
+    let reason = noneUp
+    for (const node of nodes) {
+      // A node that hangs leaves time for the others.
+      const timeoutMs = (untilMs - performance.now()) / (node === nodes.at(-1) ? 1 : 2)
+      try {
+        return await node.call<T>(method, params, signal, timeoutMs)
+      } catch (error) {
+        if (!isFailure(error) || isFinal(error)) throw error
+        // The usual case on an idle chain. The health checks will show if another node has the block.
+        if (error.message.startsWith(inTheFuture) && height > this.#tip) throw error
+        if (error instanceof NoResponse && !signal.aborted) this.#upstreams.demote(node)
+        reason = `${node.url}: ${error.message}`
+      }
+    }
+    if (!signal.aborted && performance.now() - this.#warnedAtMs >= warningIntervalMs) {
+      this.#warnedAtMs = performance.now()
+      this.#log.warn({ height, reason }, 'no upstream can serve this block; clients are told to retry')
+    }
+    throw new RpcError(`${fromTheFuture(this.#tip, height).message} (${reason})`)
+  }
+
+  /** Calls of one connection may go to different nodes, so within a namespace each waits until the one before has ended. */
+  async #submit(call: Call): Promise<unknown> {
+    const untilMs = deadline()
+    const [blobs] = call.params
+    const namespaces = Array.isArray(blobs)
+      ? blobs.map((blob) => (typeof blob?.namespace === 'string' ? blob.namespace : ''))
+      : []
+    const turn = call.turns?.take(new Set(namespaces), true)
+    try {
+      await turn?.isDue
+      return await this.#forward(call, untilMs)
+    } finally {
+      turn?.end()
+    }
+  }
+
+  /** Tries each node, and waits for one if none responds. Blobs go to a second node only if the first has certainly not
+   *  accepted them, because the chain would include both copies. */
+  async #forward({ method, params, signal }: Request, untilMs: number): Promise<unknown> {
+    const isSubmit = method === 'blob.Submit'
+    while (performance.now() < untilMs && !signal.aborted) {
+      let refusal: RpcError | undefined
+      for (const node of this.#upstreams.candidates(this.#tip)) {
+        try {
+          return await node.call(method, params, signal, untilMs - performance.now())
+        } catch (error) {
+          if (!isFailure(error) || isFinal(error)) throw error
+          const isInDoubt =
+            error instanceof NoResponse ? error.mayHaveArrived : inDoubtErrors.includes(error.message)
+          if (isInDoubt) this.#upstreams.demote(node)
+          if (isInDoubt && isSubmit) throw new RpcError(timedOut)
+          if (error instanceof RpcError) refusal = error
+        }
+      }
+      if (refusal !== undefined) throw refusal
+      await pause(retryMs)
+    }
+    throw new RpcError(isSubmit ? `${timedOut} (${noneUp})` : noneUp)
+  }
+}
+
+function deadline(): number {
+  return performance.now() + callTimeoutMs
+}
+
+function isFailure(error: unknown): error is RpcError | NoResponse {
+  return error instanceof RpcError || error instanceof NoResponse
+}
+
+/** Whether every node would return this error: the call is wrong, or the block has no such blob. */
+function isFinal(error: unknown): boolean {
+  return error instanceof RpcError && (error.code !== rpcCodes.failed || error.message === blobNotFound)
+}
+
+/** Repeats a call until it succeeds, or the client has gone. */
+async function persist<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await call()
+    } catch (error) {
+      if (signal.aborted || !isFailure(error) || isFinal(error)) throw error
+      await pause(retryMs)
+    }
+  }
+}

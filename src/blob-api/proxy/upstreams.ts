@@ -1,0 +1,93 @@
+// The nodes behind the proxy: which of them are up, and which one gets a call first.
+import { setMaxListeners } from 'node:events'
+import type { Height } from '../../types/index.ts'
+import { Upstream } from './upstream.ts'
+
+export interface ProxyLog {
+  info(fields: object, message: string): void
+  warn(fields: object, message: string): void
+}
+
+export class Upstreams {
+  /** In order of preference. */
+  #nodes: readonly Upstream[]
+  readonly #log: ProxyLog
+  readonly #stopping = new AbortController()
+  readonly #listeners = new Set<() => void>()
+  /** That of the first node that responded. A node of another chain would corrupt a rollup's state. */
+  #genesisHash: string | undefined
+  /** The latest final block that any node has reported; undefined until one has responded. */
+  tip: Height | undefined
+
+  constructor(urls: readonly string[], log: ProxyLog) {
+    this.#nodes = [...new Set(urls)].map((url) => new Upstream(url))
+    this.#log = log
+    setMaxListeners(0, this.#stopping.signal)
+  }
+
+  /** Two of the nodes that respond now, if they belong to different chains. */
+  async conflict(): Promise<readonly [string, string] | undefined> {
+    const hashes = await Promise.all(
+      this.#nodes.map((node) => node.genesisHash(this.#stopping.signal).catch(() => undefined)),
+    )
+    const first = hashes.findIndex((hash) => hash !== undefined)
+    const other = hashes.findIndex((hash) => hash !== undefined && hash !== hashes[first])
+    const [one, another] = [this.#nodes[first], this.#nodes[other]]
+    return one && another && [one.url, another.url]
+  }
+
+  /** Starts the health checks. Resolves when a node is up, or all have failed one. */
+  async start(): Promise<void> {
+    const anyUp = Promise.withResolvers<void>()
+    const failures = this.#nodes.map(
+      (node) => new Promise<void>((failed) => this.#watch(node, anyUp.resolve, failed)),
+    )
+    await Promise.race([anyUp.promise, Promise.all(failures)])
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+  }
+
+  /** The nodes that are up, in order of preference, but those that are known to have the block first. */
+  candidates(height: Height): readonly Upstream[] {
+    const lag = ({ tip }: Upstream) => Math.max(0, height - tip)
+    return this.#nodes.filter(({ isUp }) => isUp).sort((a, b) => lag(a) - lag(b))
+  }
+
+  /** Puts a node that has failed a call behind the others. */
+  demote(node: Upstream): void {
+    this.#nodes = [...this.#nodes.filter((other) => other !== node), node]
+  }
+
+  /** Calls `listener` whenever `tip` rises. @returns a function that ends this. */
+  onTip(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  #watch(node: Upstream, passed: () => void, failed: () => void): void {
+    /** What the log last said about it. */
+    let logged: string | undefined
+    const onUp = () => {
+      if (logged !== 'up') this.#log.info({ upstream: node.url, height: node.tip }, 'upstream is up')
+      logged = 'up'
+      passed()
+      if (this.tip !== undefined && node.tip <= this.tip) return
+      this.tip = node.tip
+      for (const listener of this.#listeners) listener()
+    }
+    const onDown = (reason: string) => {
+      if (logged !== reason) this.#log.warn({ upstream: node.url, reason }, 'upstream is down')
+      logged = reason
+      failed()
+    }
+    const objection = (genesisHash: string) => {
+      this.#genesisHash ??= genesisHash
+      return genesisHash === this.#genesisHash
+        ? undefined
+        : `it belongs to another chain: its genesis hash is ${genesisHash}, not ${this.#genesisHash}`
+    }
+    void node.watch({ objection, onUp, onDown }, this.#stopping.signal)
+  }
+}

@@ -1,0 +1,104 @@
+// The methods that stream a value for each block. Clients need a WebSocket for them.
+import type { Height } from '../types/index.ts'
+import type { Call } from './calls.ts'
+import { belowTail, fromTheFuture, wrongParams } from './errors.ts'
+import { namespaceOf } from './namespace.ts'
+import { heightOf } from './params.ts'
+import type { BlobPorts } from './ports.ts'
+
+interface Source extends Pick<BlobPorts, 'tipHeight' | 'firstHeight'> {
+  onFinalBlock(listener: () => void): () => void
+  header(height: Height, signal: AbortSignal): Promise<unknown>
+  /** A block's chain and time, and its blobs as `blob.GetAll` returns them. */
+  blobs(
+    height: Height,
+    namespace: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<{ readonly chainId: string; readonly time: string; readonly blobs: unknown }>
+}
+
+export function isSubscription(method: string): boolean {
+  return ['blob.Subscribe', 'blob.SubscribeFromStartHeight', 'header.Subscribe'].includes(method)
+}
+
+export class Subscriptions {
+  readonly #source: Source
+
+  constructor(source: Source) {
+    this.#source = source
+  }
+
+  /** Undefined for other methods. @throws RpcError for wrong parameters. */
+  channel({ method, params: [namespace, from], signal }: Call): AsyncIterable<unknown> | undefined {
+    if (!isSubscription(method)) return undefined
+    if (method === 'header.Subscribe') return this.#headers(signal)
+    const start = this.#startOf(from)
+    if (method === 'blob.SubscribeFromStartHeight') {
+      if (start === undefined) throw wrongParams('startHeight: expected a positive height')
+      const tip = this.#source.tipHeight()
+      if (start > tip + 1) throw fromTheFuture(tip, start)
+    }
+    return this.#blobs(namespaceOf(namespace, 'namespace'), start, signal)
+  }
+
+  /** Resolves when the block is final, or `signal` aborts. */
+  async untilFinal(height: Height, signal: AbortSignal): Promise<void> {
+    for await (const tip of this.#tips(signal)) if (tip >= height) return
+  }
+
+  /** The first height that a subscriber wants; undefined: the next one. @throws RpcError if it is pruned. */
+  #startOf(from: unknown): Height | undefined {
+    const start = from === undefined || from === null ? 0 : heightOf(from, 'fromHeight')
+    const tail = this.#source.firstHeight()
+    if (start > 0 && start < tail) throw belowTail(start, tail)
+    return start === 0 ? undefined : start
+  }
+
+  async *#blobs(
+    namespace: Uint8Array,
+    start: Height | undefined,
+    signal: AbortSignal,
+  ): AsyncGenerator<unknown> {
+    for await (const height of this.#heights(signal, start)) {
+      const { chainId, time, blobs } = await this.#source.blobs(height, namespace, signal)
+      // Celestia's nodes write these names with capitals, and clients outside of Go tell letter case apart.
+      yield { Blobs: blobs, Height: height, Header: { chain_id: chainId, height, time } }
+    }
+  }
+
+  async *#headers(signal: AbortSignal): AsyncGenerator<unknown> {
+    for await (const height of this.#heights(signal)) yield await this.#source.header(height, signal)
+  }
+
+  /** Each height from `start` on, or that becomes final from now on, in order. Queues nothing: a slow reader gets its next one
+   *  later. */
+  async *#heights(signal: AbortSignal, start = this.#source.tipHeight() + 1): AsyncGenerator<Height> {
+    let told = start - 1
+    for await (const tip of this.#tips(signal)) while (told < tip && !signal.aborted) yield ++told
+  }
+
+  /** The latest height now, and after each final block since the last look. Ends when `signal` aborts. */
+  async *#tips(signal: AbortSignal): AsyncGenerator<number> {
+    let wake = () => {}
+    let isNew = true
+    const note = () => {
+      isNew = true
+      wake()
+    }
+    const end = this.#source.onFinalBlock(note)
+    signal.addEventListener('abort', note)
+    try {
+      while (!signal.aborted) {
+        isNew = false
+        yield this.#source.tipHeight()
+        if (isNew) continue
+        await new Promise<void>((resolve) => {
+          wake = resolve
+        })
+      }
+    } finally {
+      end()
+      signal.removeEventListener('abort', note)
+    }
+  }
+}

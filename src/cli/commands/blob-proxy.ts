@@ -1,0 +1,72 @@
+// `diseq blob-proxy`: serves the blob API to a rollup from several nodes, until it is stopped.
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { BlobServer, blobRequestBytes, ProxyMethods, Upstreams } from '../../blob-api/index.ts'
+import { formatHostPort, type HostPort, type NodeConfig } from '../../home/config.ts'
+import { plainValue } from '../../home/text.ts'
+import { createLogger } from '../../node/log.ts'
+import { type CommonOptions, type Context, newCommand } from '../command.ts'
+import { listenAddress } from '../config-flags.ts'
+import { UsageError } from '../errors.ts'
+
+interface Options extends CommonOptions {
+  readonly upstream: readonly string[]
+  readonly listen: HostPort
+  readonly logLevel: NodeConfig['logLevel']
+}
+
+const maxConnections = 1_000
+
+export function addBlobProxyCommand(program: Command, context: Context): void {
+  newCommand(program, 'blob-proxy', 'serve the blob API to a rollup, with failover between nodes')
+    .requiredOption(
+      '--upstream <url...>',
+      'blob API address of each node, the preferred one first',
+      addUpstreams,
+    )
+    .addOption(
+      new Option('--listen <host:port>', 'address for the rollup')
+        .argParser(listenAddress)
+        .default({ host: '127.0.0.1', port: 26_650 }, '127.0.0.1:26650'),
+    )
+    .action((options: Options) => runProxy(options, context))
+}
+
+async function runProxy({ upstream, listen, logLevel, json }: Options, { terminal }: Context): Promise<void> {
+  const log = createLogger({ logLevel, logFormat: 'auto' })
+  const upstreams = new Upstreams(upstream, log)
+  const conflict = await upstreams.conflict()
+  if (conflict !== undefined)
+    throw new UsageError(`--upstream: ${conflict.join(' and ')} belong to different chains`)
+  const server = new BlobServer(new ProxyMethods(upstreams, log), {
+    maxBodyBytes: blobRequestBytes,
+    maxConnections,
+    corsOrigins: [],
+    onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
+  })
+  try {
+    await upstreams.start()
+    const bound = await server.listen(listen)
+    const { signal } = terminal.untilStopped({ isService: true })
+    const address = `http://${formatHostPort(bound)}`
+    terminal.print(
+      json ? JSON.stringify({ address, upstreams: upstream }) : `Running: blob API at ${address}`,
+    )
+    log.info({ signal: await signal }, 'stopping')
+    await server.close()
+  } finally {
+    upstreams.stop()
+    terminal.endSoon?.()
+  }
+}
+
+/** Also takes a list with commas, a node's `blobApi` value (HOST:PORT), and the `ws://` address that a rollup had. */
+function addUpstreams(text: string, before: readonly string[] | undefined): readonly string[] {
+  const urls = plainValue(text)
+    .split(/[,\s]+/)
+    .filter((part) => part !== '')
+    .map((part) => (/^[^/]+:\d+$/.test(part) ? `http://${part}` : part.replace(/^ws/i, 'http')))
+  const isAddress = (url: string) => /^https?:\/\/[^/@]+(\/|$)/i.test(url) && URL.canParse(url)
+  if (urls.length === 0 || !urls.every(isAddress))
+    throw new InvalidArgumentError('Expected a URL without credentials, such as http://127.0.0.1:26658.')
+  return [...(before ?? []), ...urls]
+}

@@ -1,0 +1,102 @@
+// An unmodified ev-node reads through `diseq blob-proxy` while every node behind the proxy restarts. It needs ev-node's
+// `testapp` on the PATH (docs/rollups.md).
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { Client } from '../../src/client/index.ts'
+import { commandFile } from '../support/command.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { TestNetwork } from '../support/processes.ts'
+import { tempDir } from '../support/scope.ts'
+import { runProgram, spawn } from '../support/spawn.ts'
+import { waitFor } from '../support/wait.ts'
+
+const skip = spawnSync('testapp', ['--help']).status === 0 ? false : "ev-node's testapp is missing"
+const namespace = `0x${createHash('sha256').update('demo-txs').digest('hex').slice(0, 20).padStart(58, '0')}`
+
+/** Starts a based rollup as the manual does. @returns a function that lists the values it has applied, by its blocks. */
+async function startRollup(t: TestContext, blobApi: string): Promise<() => Promise<number[]>> {
+  const home = tempDir(t)
+  const port = await freePorts(3)
+  writeFileSync(join(home, 'passphrase.txt'), 'a-passphrase')
+  const settings = Object.entries({
+    'node.aggregator': true,
+    'node.based_sequencer': true,
+    'signer.passphrase_file': join(home, 'passphrase.txt'),
+    'p2p.listen_address': `/ip4/127.0.0.1/tcp/${port}`,
+    'rpc.address': `127.0.0.1:${port + 1}`,
+    'da.address': blobApi,
+    'da.block_time': '1s',
+    'da.namespace': 'demo-headers',
+    'da.data_namespace': 'demo-data',
+    'da.forced_inclusion_namespace': 'demo-txs',
+  }).map(([name, value]) => `--evnode.${name}=${value}`)
+  const { code, err } = await runProgram(t, 'testapp', [
+    'init',
+    '--home',
+    home,
+    '--chain_id',
+    'demo',
+    ...settings,
+  ])
+  assert.equal(code, 0, err)
+  const genesis = join(home, 'config', 'genesis.json')
+  const heights = /(?<="da_(start_height|epoch_forced_inclusion)": )\d+/g
+  writeFileSync(genesis, readFileSync(genesis, 'utf8').replace(heights, '1'))
+  const endpoint = `127.0.0.1:${port + 2}`
+  spawn(t, 'testapp', ['start', '--home', home, '--evnode.node.block_time=20ms', '--kv-endpoint', endpoint])
+  return async () => {
+    const store = (await (await fetch(`http://${endpoint}/store`)).json()) as Record<string, string>
+    return Object.entries(store)
+      .flatMap(([key, value]) => {
+        const [, height] = /^\/height\/(\d+)\//.exec(key) ?? []
+        return height === undefined ? [] : [{ height: Number(height), value: Number(value) }]
+      })
+      .sort((a, b) => a.height - b.height || a.value - b.value)
+      .map(({ value }) => value)
+  }
+}
+
+test('ev-node applies every transaction while all nodes behind the proxy restart', { skip }, async (t) => {
+  const network = await TestNetwork.make(t, { config: { trieThread: 'never' } })
+  const port = await freePorts(4)
+  const blobApis = network.nodes.map((_, index) => `127.0.0.1:${port + index}`)
+  const startAll = () =>
+    Promise.all(network.nodes.map((node, index) => node.start('--blob-api', blobApis[index] ?? '')))
+  const proxy = spawn(t, process.execPath, [
+    commandFile,
+    'blob-proxy',
+    '--listen',
+    '127.0.0.1:0',
+    '--upstream',
+    ...blobApis,
+  ])
+  const [, address = ''] = await proxy.waitForOutput(/^Running: blob API at (\S+)/m)
+  // The rollup starts before any node.
+  const applied = await startRollup(t, address)
+  await waitFor('the rollup runs', applied)
+
+  const client = new Client({ nodes: network.nodes.map(({ url }) => url) })
+  const sent: number[] = []
+  const sendTenBlocks = async () => {
+    for (let block = 0; block < 10; block += 1) {
+      const values = Array.from({ length: 10 }, (_, index) => sent.length + index)
+      const messages = values.map((value) => ({ namespace, data: Buffer.from(`key${value}=${value}`) }))
+      await client.send(messages, { isFinalAwaited: true })
+      sent.push(...values)
+    }
+  }
+  for (const ending of ['kill', 'stop'] as const) {
+    await startAll()
+    await sendTenBlocks()
+    await Promise.all(network.nodes.map((node) => node[ending]()))
+  }
+  await startAll()
+  await sendTenBlocks()
+  await waitFor('the rollup has the last transaction', async () => (await applied()).at(-1) === sent.at(-1))
+  assert.deepEqual(await applied(), sent)
+  assert.equal(await proxy.stop(), 0)
+})

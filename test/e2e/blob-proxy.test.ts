@@ -1,0 +1,228 @@
+// The blob API through the proxy, in front of fake nodes that stop, lag, prune and refuse.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import type { CallHandler } from '../../src/blob-api/calls.ts'
+import { RpcError } from '../../src/blob-api/errors.ts'
+import { BlobServer, Methods, ProxyMethods, Upstreams } from '../../src/blob-api/index.ts'
+import { FakeNode } from '../support/api-node.ts'
+import {
+  BlobClient,
+  type BlobJson,
+  blobNamespace,
+  blobOf,
+  FrameSocket,
+  requestOf,
+} from '../support/blob-client.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { diseq } from '../support/operators.ts'
+import { defer } from '../support/scope.ts'
+import { waitFor } from '../support/wait.ts'
+
+const rollup = blobNamespace('rollup')
+const namespace = `0x${Buffer.from(rollup, 'base64').toString('hex')}`
+const future = /given height is from the future/
+
+async function listen(t: TestContext, methods: CallHandler, port = 0) {
+  const options = { maxBodyBytes: 100_000, maxConnections: 100, corsOrigins: [] }
+  const server = new BlobServer(methods, { ...options, onFailure: (error) => assert.fail(String(error)) })
+  const bound = await server.listen({ host: '127.0.0.1', port })
+  defer(t, () => server.close())
+  return { server, url: `http://127.0.0.1:${bound.port}` }
+}
+
+async function aNode(t: TestContext, { isOtherChain = false } = {}) {
+  const chain = new FakeNode()
+  const block = chain.block.bind(chain)
+  if (isOtherChain)
+    chain.block = async (height) => ({ ...(await block(height)), id: 'ff'.repeat(32) }) as never
+  const port = await freePorts(1)
+  let server: BlobServer | undefined
+  const node = {
+    chain,
+    url: `http://127.0.0.1:${port}`,
+    /** Errors by method. */
+    refusals: new Map<string, string>(),
+    async start() {
+      const methods = new Methods(chain)
+      const answer = methods.answer.bind(methods)
+      methods.answer = async (call) => {
+        const refusal = node.refusals.get(call.method)
+        if (refusal !== undefined) throw new RpcError(refusal)
+        return answer(call)
+      }
+      server = (await listen(t, methods, port)).server
+    },
+    stop: () => server?.close(),
+    async add(text: string) {
+      await chain.submitMessages([{ namespace, data: Buffer.from(text), timestamp: 0 }], { address: '' })
+      chain.finalise()
+    },
+  }
+  await node.start()
+  return node
+}
+
+async function aProxy(t: TestContext) {
+  const [first, second] = [await aNode(t), await aNode(t)]
+  const add = (text: string) => Promise.all([first.add(text), second.add(text)])
+  await add('one')
+  const lines: string[] = []
+  const note = (fields: object, message: string) => void lines.push(`${message} ${JSON.stringify(fields)}`)
+  const log = { info: note, warn: note }
+  const upstreams = new Upstreams([first.url, second.url], log)
+  await upstreams.start()
+  const { url } = await listen(t, new ProxyMethods(upstreams, log))
+  defer(t, () => upstreams.stop())
+  const untilUp = (count: number) =>
+    waitFor(`${count} are up`, () => upstreams.candidates(0).length === count)
+  await untilUp(2)
+  const client = new BlobClient(url)
+  const read = async (height: number) =>
+    (await client.call<BlobJson[]>('blob.GetAll', height, [rollup])).map(({ data }) => atob(data))
+  return { first, second, add, url, client, read, untilUp, lines, upstreams }
+}
+
+test('reads fail over, are "from the future" while all nodes are down, and keep the header of a block just read', async (t) => {
+  const { first, second, add, client, read, untilUp } = await aProxy(t)
+  await first.stop()
+  assert.deepEqual(await read(1), ['one'])
+  await assert.rejects(read(2), future)
+  await add('two')
+  await second.stop()
+  for (const height of [1, 2, 3]) await assert.rejects(read(height), future)
+  assert.equal((await client.call<{ height: string }>('header.GetByHeight', 1)).height, '1')
+  await untilUp(0)
+  const head = client.call<{ height: string }>('header.NetworkHead')
+  await first.start()
+  assert.equal((await head).height, '2')
+  assert.deepEqual(await read(2), ['two'])
+})
+
+test('a block that one node has pruned, refuses or lacks comes from another, and is never an error to skip', async (t) => {
+  const { first, second, add, read, lines, upstreams } = await aProxy(t)
+  await add('two')
+  first.chain.first = 2
+  assert.deepEqual(await read(1), ['one'])
+  second.chain.first = 2
+  await assert.rejects(read(1), /from the future.*below Tail \(2\)/)
+  assert.match(lines.join('\n'), /no upstream can serve this block.*below Tail/)
+
+  first.refusals.set('blob.GetAll', 'too many concurrent requests; retry shortly')
+  assert.deepEqual(await read(2), ['two'])
+  second.refusals.set('blob.GetAll', 'too many concurrent requests; retry shortly')
+  await assert.rejects(read(2), /from the future.*too many concurrent requests/)
+
+  for (const { refusals } of [first, second]) refusals.clear()
+  await second.add('three')
+  await waitFor('the proxy knows block 3', () => upstreams.tip === 3)
+  assert.deepEqual(await read(3), ['three'])
+})
+
+test('wrong calls and missing blobs get the same error as from a node', async (t) => {
+  const { first, url } = await aProxy(t)
+  const bodies = [
+    requestOf('blob.GetAll', [1, ['short']]),
+    requestOf('blob.GetAll', ['x', []]),
+    requestOf('blob.Get', [1, rollup, 'AAAA']),
+    requestOf('blob.Submit', [[], null]),
+    requestOf('blob.Submit', [[null]]),
+    requestOf('blob.Subscribe', [rollup]),
+    requestOf('header.GetByHash', ['ab'.repeat(32)]),
+    requestOf('share.GetRange', [1, 0, 1]),
+    '{"jsonrpc":"2.0","id":18446744073709551615,"method":"blob.GetAll","params":{"height":1,"namespaces":[]}}',
+    '{"jsonrpc":"2.0","id":1,"method":"header.GetByHash","params":[18446744073709551615]}',
+    `[${requestOf('header.Tail', [])},${requestOf('header.SyncWait', [], 2)}]`,
+  ]
+  for (const body of bodies) {
+    const ask = async (at: string) => (await fetch(at, { method: 'POST', body })).text()
+    assert.equal(await ask(url), await ask(first.url))
+  }
+})
+
+test('a subscription and a wait outlast the restart of all nodes, without a gap or a duplicate', async (t) => {
+  const { first, second, add, url, client, untilUp } = await aProxy(t)
+  const [socket, direct] = [await FrameSocket.open(url), await FrameSocket.open(first.url)]
+  for (const each of [socket, direct]) {
+    defer(t, () => each.close())
+    each.send(requestOf('blob.Subscribe', [rollup]))
+    await each.next()
+  }
+  const waited = client.call<{ height: string }>('header.WaitForHeight', 4)
+  await add('two')
+  assert.equal(await socket.nextText(), await direct.nextText())
+  await Promise.all([first.stop(), second.stop()])
+  await untilUp(0)
+  await add('three')
+  await add('four')
+  await second.start()
+  for (const text of ['three', 'four']) {
+    const { params } = (await socket.next()) as { params: [number, { Blobs: BlobJson[] }] }
+    assert.equal(params[1].Blobs[0]?.data, btoa(text))
+  }
+  assert.equal((await waited).height, '4')
+})
+
+test('blobs go to another node after a refusal, but never after a node may have accepted them', async (t) => {
+  const { first, second, client } = await aProxy(t)
+  const submit = (text: string) => client.call('blob.Submit', [blobOf(rollup, text)], null)
+  const counts = () => [first, second].map(({ chain }) => chain.submissions.length - 1)
+  const accepted = first.chain.nextSubmission()
+  const inDoubt = assert.rejects(submit('a'), /timed out waiting for tx/)
+  await accepted
+  await first.stop()
+  await inDoubt
+  assert.deepEqual(counts(), [1, 0])
+
+  second.refusals.set('blob.Submit', 'the node is catching up')
+  await assert.rejects(submit('b'), /catching up/)
+  await first.start()
+  void first.chain.nextSubmission().then(() => first.chain.finalise())
+  assert.equal(await waitFor('the first node takes over', () => submit('b')), 2)
+  assert.deepEqual(counts(), [2, 0])
+})
+
+test("one connection's blobs keep their order", async (t) => {
+  const { first, url } = await aProxy(t)
+  const texts = ['a', 'b', 'c']
+  const body = `[${texts.map((text, id) => requestOf('blob.Submit', [[blobOf(rollup, text)]], id))}]`
+  let accepted = first.chain.nextSubmission()
+  const response = fetch(url, { method: 'POST', body })
+  for (const _ of texts) {
+    await accepted
+    accepted = first.chain.nextSubmission()
+    first.chain.finalise()
+  }
+  const results = (await (await response).json()) as { result: number }[]
+  assert.deepEqual(
+    results.map(({ result }) => result),
+    [2, 3, 4],
+  )
+})
+
+test('a node of another chain is refused at the start, and ignored later', async (t) => {
+  const [own, other] = [await aNode(t), await aNode(t, { isOtherChain: true })]
+  const { code, err } = await diseq([
+    'blob-proxy',
+    '--upstream',
+    `${own.url.slice(7)},${other.url.replace('http', 'ws')}`,
+  ])
+  assert.deepEqual(
+    [code, err],
+    [2, `diseq: --upstream: ${own.url} and ${other.url} belong to different chains`],
+  )
+
+  await other.stop()
+  const reasons: string[] = []
+  const upstreams = new Upstreams([other.url, own.url], {
+    info() {},
+    warn: (fields) => void reasons.push(JSON.stringify(fields)),
+  })
+  defer(t, () => upstreams.stop())
+  await upstreams.start()
+  await other.start()
+  await waitFor('the log says why', () => reasons.some((reason) => reason.includes('another chain')))
+  assert.deepEqual(
+    upstreams.candidates(0).map(({ url }) => url),
+    [own.url],
+  )
+})
