@@ -101,9 +101,9 @@ contract DiseqLightClient {
 
     /// Believes another list from now on, if a quorum of the present attesters has signed it.
     function changeAttesters(bytes calldata list, bytes calldata signatures) external {
+        // This comes first, so that a relayer who loses a race does not pay for signature checks, and learns why it lost.
+        if (list.length >= HEAD && uint64(bytes8(list)) <= _wordAt(attesters(), 0) >> 192) revert NotNewer();
         _demandQuorum("attesters", bytes.concat(keccak256(list)), signatures);
-        if (list.length < HEAD) revert Malformed();
-        if (uint64(bytes8(list)) <= _wordAt(attesters(), 0) >> 192) revert NotNewer();
         _believe(list);
     }
 

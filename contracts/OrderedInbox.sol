@@ -42,6 +42,7 @@ contract OrderedInbox {
 
     /// Takes the blocks that follow `doneHeight`. The arguments are those of `finalBatch`.
     function accept(bytes calldata range, bytes calldata signatures) external {
+        _refuseReplay(range);
         DiseqLightClient.Batch memory batch = chain.finalBatch(range, signatures);
         if (keccak256(batch.namespace) != namespaceHash) revert OtherNamespace();
         if (batch.from != doneHeight + 1) revert Gap(batch.from, doneHeight + 1);
@@ -51,5 +52,13 @@ contract OrderedInbox {
             transactionsHash = keccak256(abi.encode(transactionsHash, batch.count, batch.root));
         }
         emit Accepted(batch.from, batch.to, batch.count, batch.root);
+    }
+
+    /// Spares a relayer who loses a race the signature checks. A range ends with 52 bytes that start with `from`.
+    function _refuseReplay(bytes calldata range) private view {
+        if (range.length < 54) return;
+        uint256 end = range.length - 52;
+        uint64 from = uint64(bytes8(range[end:]));
+        if (from <= doneHeight && keccak256(range[1:end]) == namespaceHash) revert Gap(from, doneHeight + 1);
     }
 }

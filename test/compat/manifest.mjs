@@ -34,6 +34,7 @@ export const compatTests = {
   },
   containers: { inputs: [...image, ...monitoring], apt: [...engine, 'prometheus'], conda: [compose] },
   'ev-node': { inputs: ['src/blob-api', 'src/cli/commands/blob-proxy.ts'] },
+  foundry: { inputs: ['docs/ethereum.md', 'contracts', 'src/ethereum', 'src/cli/commands/attest*'] },
   'generated-clients': {
     inputs: ['test/compat/clients/[Mm]ain.*'],
     usesOpenApi: true,

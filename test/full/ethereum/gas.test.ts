@@ -58,11 +58,25 @@ test('the page has the gas of every call', async (t) => {
       'changeAttesters, all of them new': await contract.call('changeAttesters', next, change),
       creation: { gas: contract.gas, error: undefined },
     }
-    for (const [name, { gas, error }] of Object.entries(outcomes)) {
-      assert.equal(error, undefined, name)
+    const replays = {
+      'accept, if another relayer was first': await accept(101),
+      'changeAttesters, if another relayer was first': await contract.call('changeAttesters', next, change),
+    }
+    assert.deepEqual(
+      Object.values(replays).map(({ error }) => error),
+      ['Gap', 'NotNewer'],
+    )
+    for (const [name, { error }] of Object.entries(outcomes)) assert.equal(error, undefined, name)
+    for (const [name, { gas }] of Object.entries({ ...outcomes, ...replays })) {
       rows.set(name, [...(rows.get(name) ?? []), gas])
     }
   }
+  const { address } = there(new TestAttesters(builder.genesis, [Buffer.alloc(32, 1)]).signers[0])
+  const list = encodeAttesters({ height: 0, threshold: 1 }, [{ address, power: 1 }])
+  const deploy = async (on: Evm) =>
+    (await on.deploy('DiseqLightClient', wordOf(builder.genesis.hash), list)).gas
+  const factor = Math.round((await deploy(await Evm.create('amsterdam'))) / (await deploy(evm)))
+  assert.ok(page.includes(`deployment costs ${factor} times as much`), `${factor} times`)
   for (const [name, gas] of rows) t.diagnostic(`${name}: ${gas.join(', ')}`)
   const lacking = [...rows].map(([name, gas]) => {
     const rounded = gas.map((each) => (Math.round(each / 1_000) * 1_000).toLocaleString('en-US'))

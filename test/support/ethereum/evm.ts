@@ -42,8 +42,11 @@ export class Evm {
     this.#vm = vm
   }
 
-  static async create(): Promise<Evm> {
-    return new Evm(await createVM())
+  static async create(hardfork: 'prague' | 'amsterdam' = 'prague'): Promise<Evm> {
+    const vm = await createVM()
+    const common = vm.common.copy()
+    common.setHardfork(hardfork)
+    return new Evm(await createVM({ common }))
   }
 
   async deploy(name: string, ...values: readonly AbiValue[]): Promise<Contract> {
