@@ -1,10 +1,10 @@
-# A node as an image: built in one stage, run in another that holds Node, the program and what it needs to run.
+# The DISEQ node image. A multi-stage build leaves only Node, the program and its runtime dependencies.
 #   docker build -t diseq .
 #   docker run --rm diseq --help
 FROM node:26-bookworm-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
-# Without install scripts: native parts come prebuilt, and the pinned Node is the image's own.
+# Skip install scripts: native addons are prebuilt, and the base image provides the pinned Node.
 RUN npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
 COPY tsconfig.json tsconfig.build.json ./
 COPY scripts scripts
@@ -14,7 +14,7 @@ RUN node scripts/build.mjs \
     && node scripts/manifest.mjs > shipped.json \
     && mv shipped.json package.json \
     && npm prune --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error \
-    # Files that a node never reads, except for licences, and the native addons of other systems.
+    # Remove files that a node never reads (but keep licences), and native addons for other platforms.
     && find node_modules dist -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.cts' -o -name '*.d.mts' -o -name '*.md' \
         -o -path 'node_modules/classic-level/deps/*' \) -not -iname 'licen*' -not -iname 'copying*' -delete \
     && find node_modules -type d -path '*/prebuilds/*' -not -name 'linux-*' -prune -exec rm -rf {} + \
@@ -22,7 +22,7 @@ RUN node scripts/build.mjs \
 
 FROM node:26-bookworm-slim
 LABEL org.opencontainers.image.title="DISEQ" \
-      org.opencontainers.image.description="A node of a DISEQ network: validators that agree on one order of messages" \
+      org.opencontainers.image.description="A node of DISEQ, a distributed message sequencer" \
       org.opencontainers.image.licenses="MIT"
 WORKDIR /app
 COPY --from=build /app/package.json /app/
@@ -32,18 +32,18 @@ COPY contracts /app/contracts
 COPY python /app/python
 COPY LICENSE /app/
 RUN ln -s /app/dist/cli/main.js /usr/local/bin/diseq \
-    # The home of the node; a volume that is mounted here for the first time takes its owner over.
+    # The node's home. A new volume mounted here inherits its owner.
     && install -d -o node -g node -m 0700 /data
 ENV NODE_ENV=production \
     DISEQ_HOME=/data \
     DISEQ_HTTP=0.0.0.0:8080 \
     DISEQ_LOG_FORMAT=json \
-    # As src/cli/node-process.ts has it.
+    # The same settings as in src/cli/node-process.ts.
     MALLOC_ARENA_MAX=1 \
     NODE_OPTIONS=--max-semi-space-size=8
 USER node
 EXPOSE 8080 9080
-# Whether the process answers. A node that catches up is alive and not ready, and nobody should end it for that.
+# Liveness only: a node that is catching up is not ready, but must not be restarted.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 \
     CMD ["node", "-e", "fetch('http://127.0.0.1:8080/health/live').then((reply) => process.exit(reply.ok ? 0 : 1), () => process.exit(1))"]
 ENTRYPOINT ["diseq"]

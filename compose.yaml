@@ -1,7 +1,7 @@
-# A network of four validators and a bootstrap peer, each in a container with a volume of its own. HTTP on 127.0.0.1:8080
-# to 8083, as `npm start` has it.
-#   docker compose up                         # run it; Ctrl-C stops it, and the next start goes on
-#   docker compose --profile monitoring up    # and Prometheus on 9090, Grafana on 3000
+# A network of four validators and a bootstrap peer, each in its own container and volume. HTTP is on 127.0.0.1:8080
+# to 8083, as with `npm start`.
+#   docker compose up                         # run it; Ctrl-C stops it, and the next start resumes the chain
+#   docker compose --profile monitoring up    # also run Prometheus on 9090, Grafana on 3000
 #   docker compose down --volumes             # delete it, keys and chain included
 name: diseq
 
@@ -10,15 +10,15 @@ x-node: &node
   build: .
   restart: unless-stopped
   environment:
-    # As for clients of the machine itself: they all come by the engine's gateway, which would count as one address. The
-    # ports are published on loopback only.
+    # No rate limit, as for local clients: all requests arrive through the engine's gateway and would share one address.
+    # The ports are published on loopback only.
     DISEQ_RATE_LIMIT_PER_SECOND: "0"
-  # Time to close its database.
+  # Allow time to close the database.
   stop_grace_period: 20s
   depends_on:
     setup:
       condition: service_completed_successfully
-  # `up --wait` waits until the nodes have found one another. Nothing restarts a node for not being ready.
+  # `up --wait` waits until the nodes are connected. An unready node is not restarted.
   healthcheck: &ready
     test:
       - CMD
@@ -35,7 +35,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
 
 services:
-  # Makes the network once: genesis, and for each node a volume that holds its own keys and nobody else's.
+  # Creates the network once: the genesis file, and one volume per node with only that node's keys.
   setup:
     image: diseq
     build: .
@@ -52,12 +52,12 @@ services:
           exit 0
         fi
         if [ -n "$$(find . -mindepth 2 -name genesis.json)" ]; then
-          echo 'setup was cut short: run "docker compose down --volumes" and begin again' >&2
+          echo 'setup was interrupted: run "docker compose down --volumes" and start again' >&2
           exit 1
         fi
         diseq keys --home /tmp/bootstrap > /tmp/bootstrap.json
         peer=$$(node -p 'require("/tmp/bootstrap.json").peerId')
-        # The one address that a node has to know: the bootstrap peer tells it of the others.
+        # Nodes need only the bootstrap peer's address to discover each other.
         diseq testnet --chain compose --output /tmp/network --hosts node0 node1 node2 node3 \
           --bootstrap "/dns4/bootstrap/tcp/9080/p2p/$$peer"
         diseq init --home /tmp/bootstrap --genesis /tmp/network/node0/genesis.json
@@ -79,7 +79,7 @@ services:
 
   bootstrap:
     <<: *node
-    # A bootstrap peer need not see a quorum to be of use.
+    # A bootstrap peer is useful even without a quorum, so check liveness only.
     healthcheck:
       <<: *ready
       test:
@@ -130,7 +130,7 @@ services:
     depends_on: [prometheus]
     ports: ["127.0.0.1:3000:3000"]
     environment:
-      # On loopback only, and to look at: nobody need log in.
+      # Read-only and on loopback, so no login is required.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_ANALYTICS_REPORTING_ENABLED: "false"

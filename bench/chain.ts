@@ -134,7 +134,7 @@ async function answered({ child, url, startedMs }: RunningNode): Promise<Status>
     if (status !== undefined) return status
     await pause(lookMs)
   }
-  throw new Error('the node does not answer')
+  throw new Error('the node is not responding')
 }
 
 async function statusOf(url: string): Promise<Status | undefined> {
@@ -149,7 +149,7 @@ async function statusOf(url: string): Promise<Status | undefined> {
 function print(what: string, { child, startedMs }: RunningNode): void {
   const seconds = (performance.now() - startedMs) / 1000
   const residentBytes = usageOf(child.pid ?? 0)?.residentBytes ?? 0
-  console.log(`${what}: answers after ${seconds.toFixed(2)} s, ${Math.round(residentBytes / 2 ** 20)} MiB`)
+  console.log(`${what}: responds after ${seconds.toFixed(2)} s, ${Math.round(residentBytes / 2 ** 20)} MiB`)
 }
 
 /** Times count from the start of the process. */

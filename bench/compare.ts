@@ -165,7 +165,7 @@ async function takeTurn(
     for (const rate of options.rate) {
       const loadAverage = loadavg()[0] ?? Number.NaN
       console.error(
-        `Round ${round + 1}, ${contender.name}: ${rate} messages a second (load average ${loadAverage.toFixed(2)}) …`,
+        `Round ${round + 1}, ${contender.name}: ${rate} messages/s (load average ${loadAverage.toFixed(2)}) …`,
       )
       const figures = await runStage(running.target, workloadOf(options), {
         ...loadOf(options, rate),

@@ -80,6 +80,6 @@ for (const rate of rates.length === 0 ? [0, 4_000] : rates) {
   const { quietMs, busyPerSecond } = await timesUnder(rate)
   const median = quietMs[Math.floor(quietMs.length / 2)]
   console.log(
-    `${rate} a second sent, ${Math.round(busyPerSecond)} in blocks; the other namespace waits ${median} ms (median), ${quietMs.at(-1)} ms at most`,
+    `${rate} messages/s sent, ${Math.round(busyPerSecond)} in blocks; the other namespace waits ${median} ms (median), ${quietMs.at(-1)} ms at most`,
   )
 }

@@ -1,5 +1,5 @@
-# A public bootstrap peer in a container. GENESIS_HOME: its home, made by "diseq init" (README.md); it must belong to user
-# 1000, which the container runs as.
+# A public bootstrap peer in a container. GENESIS_HOME is its home, created by "diseq init" (see README.md). It must be
+# owned by user 1000, which the container runs as.
 #   GENESIS_HOME=./bootstrap-home docker compose -f bootstrap/compose.yaml up -d
 name: diseq-bootstrap
 
@@ -15,7 +15,7 @@ services:
     security_opt: ["no-new-privileges:true"]
     ports:
       - "9080:9080"
-      # The API, for the operator of this machine.
+      # The HTTP API, for local access only.
       - "127.0.0.1:8080:8080"
     volumes:
-      - ${GENESIS_HOME:?the home of the bootstrap peer is needed}:/data
+      - ${GENESIS_HOME:?set GENESIS_HOME to the home directory of the bootstrap peer}:/data

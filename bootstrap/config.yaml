@@ -1,22 +1,22 @@
-# The config of a public bootstrap peer. What is not here keeps its default: see ../config/config.yaml.
+# Configuration of a public bootstrap peer. Other options keep their defaults: see ../config/config.yaml.
 
-# Anyone may come.
+# Accept peers on all interfaces.
 p2p:
   - /ip4/0.0.0.0/tcp/9080
   - /ip6/::/tcp/9080
 
-# The address that others are told; a DNS name outlives a change of the machine.
+# The address to advertise. A DNS name stays valid if the peer moves to another machine.
 announce: []
 #  - /dns4/bootstrap.example.org/tcp/9080
 
-# A node or two of the network, to begin with. Without any it waits until others come.
+# One or two nodes of the network. Without any, this peer waits for inbound connections.
 bootstrap: []
 #  - /dns4/validator.example.org/tcp/9080/p2p/12D3KooW…
 
-# The API is for its operator.
+# The HTTP API, for local access only.
 http: 127.0.0.1:8080
 
-# It takes no messages to speak of, so a small pool will do (bytes).
+# It accepts few messages, so a small pool is enough.
 poolMaxBytes: 67108864
 
 logFormat: json

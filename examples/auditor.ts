@@ -1,6 +1,6 @@
 // An independent auditor. It follows the headers of all given nodes without trusting any, and checks the receipts that
 // clients got (`POST /v1/messages?receipt=true`). It reports
-// - two final blocks of one height, with the evidence (exit 3);
+// - a fork (two final blocks at one height), with the evidence (exit 3);
 // - receipts whose messages are not final within a number of blocks (exit 4).
 //
 // npx node examples/auditor.ts --genesis .diseq/node0/genesis.json --node http://127.0.0.1:8080 --receipts receipts.jsonl
@@ -14,11 +14,11 @@ const { values } = parseArgs({
   options: {
     genesis: { type: 'string', default: '.diseq/node0/genesis.json' },
     node: { type: 'string', multiple: true, default: ['http://127.0.0.1:8080'] },
-    /** File with one receipt a line, or the reply that brought it. */
+    /** File with one receipt per line, or the response that contained it. */
     receipts: { type: 'string' },
-    /** Blocks in which a promised message has to be final. */
+    /** Number of blocks within which an acknowledged message must be final. */
     patience: { type: 'string', default: '20' },
-    /** Ends after this block. */
+    /** Exits after this block. */
     until: { type: 'string' },
     evidence: { type: 'string', default: 'fork.json' },
   },
@@ -37,7 +37,7 @@ function readReceipts(path: string): ReceiptBody[] {
     if (line.trim() === '' || !trust.ok) return []
     const verdict = verifyReceipt({ trust: trust.value, receipt: receiptOf(line) })
     if (verdict.ok) return [verdict]
-    console.log(`line ${at + 1}: no receipt (${verdict.reason})`)
+    console.log(`line ${at + 1}: invalid receipt (${verdict.reason})`)
     return []
   })
 }
@@ -47,12 +47,12 @@ function receiptOf(line: string): unknown {
     const value = JSON.parse(line) as { receipt?: unknown }
     return value.receipt ?? value
   } catch {
-    // The verifier says what is wrong with it.
+    // The verifier reports what is wrong with it.
     return line
   }
 }
 
-/** Promised messages that are not final yet, with the height of the promise. */
+/** Acknowledged messages that are not final yet, with the height of their receipt. */
 const open = new Map<string, number>()
 for (const { ids, finalHeight } of values.receipts === undefined ? [] : readReceipts(values.receipts)) {
   for (const id of ids) open.set(id, finalHeight)
@@ -66,7 +66,7 @@ async function lookAfter(height: number): Promise<void> {
       console.log(`${id}: final, ${proven.block.header.height}/${proven.index}`)
       open.delete(id)
     } else if (height > promisedAt + patience) {
-      console.log(`${id}: promised at height ${promisedAt}, not final at ${height}`)
+      console.log(`${id}: acknowledged at height ${promisedAt}, still not final at ${height}`)
       process.exitCode = 4
       open.delete(id)
     }
@@ -75,14 +75,14 @@ async function lookAfter(height: number): Promise<void> {
 
 try {
   for await (const { header } of light.followHeaders()) {
-    // Checks receipts only at the latest block, because earlier ones were past when the auditor started.
+    // Checks receipts only at the latest block, because earlier blocks predate the start of the audit.
     if (header.height === light.tip.height) await lookAfter(header.height)
     if (header.height >= until) break
   }
   await light.crossCheck()
   const keptCount = promisedCount - open.size
   console.log(
-    `audited to block ${light.tip.height}: one chain, ${keptCount} of ${promisedCount} messages looked after`,
+    `audited to block ${light.tip.height}: one chain, ${keptCount} of ${promisedCount} acknowledged messages accounted for`,
   )
 } catch (error) {
   if (!(error instanceof ForkError)) throw error

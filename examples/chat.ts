@@ -1,4 +1,4 @@
-// A chat over a network: everyone sees the same lines in the same order, through whichever node.
+// A chat: everyone sees the same lines in the same order, whichever node they use.
 //
 // npx node examples/chat.ts --node http://127.0.0.1:8080 --room lobby --name ann
 //
@@ -20,7 +20,7 @@ const { room, name } = values
 const namespace = `chat/${room}`
 const client = new Client({ nodes: values.node })
 
-/** Lines end at line feeds only: Node's readline would also cut a text at U+2028. */
+/** Lines end at line feeds only: Node's readline would also split at U+2028. */
 async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<string> {
   let rest = ''
   for await (const chunk of input.setEncoding('utf8')) {
@@ -34,19 +34,19 @@ async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<string> {
 async function say(): Promise<void> {
   for await (const text of linesOf(process.stdin)) {
     const data = new TextEncoder().encode(JSON.stringify({ name, text }))
-    // Equal messages count as one message. A random timestamp makes a repeated line a different one.
+    // Identical messages are deduplicated, so a random timestamp makes a repeated line distinct.
     await client.send([{ namespace, data, timestamp: randomInt(2 ** 32) }])
   }
 }
 
-/** Anyone may write anything into a namespace, so messages that are not lines of a chat are skipped. */
+/** Anyone can write to a namespace, so messages that are not chat lines are skipped. */
 function lineOf(data: Uint8Array): string | undefined {
   try {
     const line: unknown = JSON.parse(new TextDecoder().decode(data))
     if (typeof line !== 'object' || line === null) return undefined
     const { name, text } = line as { name?: unknown; text?: unknown }
     if (typeof name !== 'string' || typeof text !== 'string') return undefined
-    // Text of others must not draw lines of its own or control the terminal.
+    // Untrusted text must not inject lines or terminal control sequences.
     return `${name}: ${text}`.replace(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, ' ')
   } catch {
     // Not JSON.

@@ -12,7 +12,7 @@ const { createVM } = await import('@ethereumjs/vm').catch((error) => {
 })
 
 const lines = process.argv.slice(2).flatMap((file) => readFileSync(file, 'utf8').match(/0x\w+/g) ?? [])
-if (lines.length === 0) throw new Error('the files of the contract and of the calls are needed')
+if (lines.length === 0) throw new Error('expected the contract file and the call files as arguments')
 
 const contracts = ['DiseqLightClient', 'OrderedInbox'].map((name) =>
   JSON.parse(readFileSync(new URL(import.meta.resolve(`diseq/contracts/${name}.json`)), 'utf8')),
@@ -20,16 +20,16 @@ const contracts = ['DiseqLightClient', 'OrderedInbox'].map((name) =>
 const addresses = new Map()
 const { evm } = await createVM()
 
-// In the ABI's form each value has 32 bytes. For bytes of any length these say where length and content stand.
+// In ABI encoding each value takes 32 bytes. For dynamic bytes, that value is the offset of their length and content.
 const numberAt = (bytes, at) => Number(bytes.readBigUInt64BE(at + 24))
 const textAt = (bytes, at) => bytes.toString('utf8', at + 32, at + 32 + numberAt(bytes, at))
 const sentences = {
   finalMessage: ({ answer }) => {
     const fields = answer.subarray(32)
-    return `final: block ${numberAt(fields, 32)}, place ${numberAt(fields, 64)}, "${textAt(fields, numberAt(fields, 128))}"`
+    return `final: block ${numberAt(fields, 32)}, index ${numberAt(fields, 64)}, "${textAt(fields, numberAt(fields, 128))}"`
   },
   record: () => 'recorded',
-  changeAttesters: ({ event }) => `believes the list of height ${numberAt(event, 0)}`,
+  changeAttesters: ({ event }) => `trusts the attester list from height ${numberAt(event, 0)}`,
   accept: ({ event }) => `accepted: blocks ${numberAt(event, 0)} to ${numberAt(event, 32)}, messages: ${numberAt(event, 64)}`,
 }
 
@@ -40,17 +40,17 @@ async function run(line) {
   const made = contracts.find(({ bytecode }) => line.startsWith(bytecode))
   const called = itemOf('function', data)
   const to = addresses.get(called?.contractName)
-  if (made === undefined && to === undefined) throw new Error('a call needs the file of its contract before it')
+  if (made === undefined && to === undefined) throw new Error("a call file must come after its contract's file")
   const { createdAddress, execResult } = await evm.runCall({ to, data, gasLimit: 10_000_000n })
   const answer = Buffer.from(execResult.returnValue)
   if (execResult.exceptionError !== undefined)
-    return `refused: ${itemOf('error', answer)?.name ?? 'for no reason that the contract names'}`
+    return `refused: ${itemOf('error', answer)?.name ?? 'unknown error'}`
   if (made === undefined) return sentences[called.name]({ answer, event: Buffer.from(execResult.logs?.[0]?.[2] ?? []) })
   addresses.set(made.contractName, createdAddress)
   return `${made.contractName} is at ${createdAddress}`
 }
 
-/** The function or error that the first four bytes name. */
+/** The function or error with this four-byte selector. */
 function itemOf(type, bytes) {
   const selectorOf = ({ name, inputs }) =>
     keccak_256(Buffer.from(`${name}(${inputs.map((input) => input.type).join(',')})`)).subarray(0, 4)

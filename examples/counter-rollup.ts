@@ -1,10 +1,10 @@
 // A rollup whose whole state is one number. It trusts no node: a light client proves that it has every message of its
-// namespace, in order and without others. So everyone who runs it has the same number after the same block.
+// namespace, in order and with nothing added. So every replica has the same number after the same block.
 //
 // npx node examples/counter-rollup.ts --genesis .diseq/node0/genesis.json --node http://127.0.0.1:8080
 // npx diseq send --namespace counter --unique "add 5"
 //
-// Equal messages count as one message: without --unique the second "add 5" would add nothing.
+// Identical messages are deduplicated: without --unique the second "add 5" would add nothing.
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { LightClient, trustGenesis } from 'diseq/light'
@@ -14,7 +14,7 @@ const { values } = parseArgs({
     genesis: { type: 'string', default: '.diseq/node0/genesis.json' },
     node: { type: 'string', multiple: true, default: ['http://127.0.0.1:8080'] },
     namespace: { type: 'string', default: 'counter' },
-    /** Ends after this block. */
+    /** Exits after this block. */
     until: { type: 'string' },
   },
 })

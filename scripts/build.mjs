@@ -76,7 +76,7 @@ export async function build() {
   )
   if (status !== 0) {
     rmSync(declarations, { recursive: true, force: true })
-    console.error('The build failed: see the errors of the compiler above.')
+    console.error('The build failed: see the compiler errors above.')
     process.exit(1)
   }
   const own = filesIn(sources).filter((path) => path.endsWith('.ts') && !path.startsWith(page))

@@ -14,7 +14,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP']
 export async function installWhatIsMissing() {
   if (isInstalled()) return
   const wanted = neededFiles()
-  console.error(`Installing ${wanted.length} packages with npm ci, once: a minute or two …`)
+  console.error(`Installing ${wanted.length} packages with npm ci (first run only; takes a minute or two) …`)
   // Errors only. npm would otherwise warn that the machine's Node is older than the one it is about to install.
   const args = ['ci', '--loglevel=error', '--no-audit', '--no-fund', '--no-progress']
   const npmScript = process.env.npm_execpath
@@ -32,7 +32,7 @@ export async function installWhatIsMissing() {
   const stop = (signal) => {
     npm.once('exit', () => {
       progress.end()
-      console.error('Stopped. The next start installs anew.')
+      console.error('Stopped. The next start will reinstall.')
       process.exit(128 + constants.signals[signal])
     })
     npm.kill('SIGKILL')
@@ -40,15 +40,15 @@ export async function installWhatIsMissing() {
   for (const signal of signals) process.on(signal, stop)
   const count = setInterval(() => {
     const there = wanted.filter((path) => existsSync(path)).length
-    const next = there === wanted.length ? '; npm fetches Node and builds DISEQ' : ''
-    progress.show(`${there} of ${wanted.length} packages are there${next}`)
+    const next = there === wanted.length ? '; npm is fetching Node and building DISEQ' : ''
+    progress.show(`${there} of ${wanted.length} packages installed${next}`)
   }, 500)
   const [status] = await once(npm, 'close').catch(({ message }) => [message])
   clearInterval(count)
   for (const signal of signals) process.off(signal, stop)
   progress.end()
   if (status !== 0) {
-    console.error(`npm ci failed (${status}; see above); run it by hand once the cause is mended.`)
+    console.error(`npm ci failed (${status}; see above); fix the cause, then run it manually.`)
     process.exit(typeof status === 'number' ? status : 1)
   }
 }
@@ -80,7 +80,7 @@ function packagesOf(path) {
   try {
     return JSON.parse(readFileSync(path, 'utf8')).packages
   } catch (error) {
-    console.error(`${path} is unreadable (${error.message}); installing anew.`)
+    console.error(`${path} is unreadable (${error.message}); reinstalling.`)
     return undefined
   }
 }

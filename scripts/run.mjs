@@ -16,7 +16,7 @@ const args = given.includes('#') ? given.slice(0, given.indexOf('#')) : given
 // npm keeps options for itself, and passes only their values on.
 if (task === 'start' && args[0]?.startsWith('-') === false) {
   console.error(
-    `npm kept an option for itself and left "${args[0]}"; write -- before all options: npm start -- --base-http-port 8180`,
+    `npm consumed an option and passed on only "${args[0]}"; put -- before all options: npm start -- --base-http-port 8180`,
   )
   process.exit(2)
 }

@@ -16,7 +16,7 @@ const pageBlocks = 20
 export function findCometbft(program: string): Found {
   const version = outputOf(program, ['version'])
   if (version === undefined)
-    return { absent: `cometbft: there is no working program "${program}" (--cometbft PATH names another)` }
+    return { absent: `cometbft: cannot run "${program}" (choose another with --cometbft PATH)` }
   return {
     contender: {
       name: 'cometbft',

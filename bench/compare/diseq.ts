@@ -41,6 +41,6 @@ async function chainOf(node: string): Promise<{ readonly height: number; readonl
   // Counts all messages since the node's start, which was for this run.
   const metrics = await (await fetch(`${node}/metrics`)).text()
   const [, count] = /^diseq_chain_messages_total (\d+)$/m.exec(metrics) ?? []
-  if (count === undefined) throw new Error(`${node} does not tell how many messages it has`)
+  if (count === undefined) throw new Error(`${node} does not report its message count`)
   return { height, messages: Number(count) }
 }

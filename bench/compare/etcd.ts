@@ -18,7 +18,7 @@ const afterKeys = 'n'
 export function findEtcd(program: string): Found {
   const version = outputOf(program, ['--version'])
   if (version === undefined)
-    return { absent: `etcd: there is no working program "${program}" (--etcd PATH names another)` }
+    return { absent: `etcd: cannot run "${program}" (choose another with --etcd PATH)` }
   return {
     contender: {
       name: 'etcd',

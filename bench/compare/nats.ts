@@ -25,7 +25,7 @@ const retryAfterMs = 50
 export function findNats(program: string): Found {
   const version = outputOf(program, ['--version'])
   if (version === undefined)
-    return { absent: `nats: there is no working program "${program}" (--nats PATH names another)` }
+    return { absent: `nats: cannot run "${program}" (choose another with --nats PATH)` }
   if (!takesConfig(program))
     return { absent: `nats: ${version} does not know "sync_interval: always" (2.10 and later do)` }
   return {

@@ -1,5 +1,5 @@
-# One node in a container, validator or not; docs/install.md has the steps. NODE_HOME: its home, made by "diseq init",
-# which must belong to user 1000.
+# A validator or follower in a container; see docs/install.md. NODE_HOME is its home, created by "diseq init".
+# It must be owned by user 1000.
 #   NODE_HOME=./home docker compose -f config/docker/compose.yaml up -d
 name: diseq-node
 
@@ -7,16 +7,16 @@ services:
   node:
     image: diseq
     restart: unless-stopped
-    # Time to close its database.
+    # Allow time to close the database.
     stop_grace_period: 20s
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     ports:
-      # Peers come from everywhere.
+      # Peer-to-peer, on all interfaces.
       - "9080:9080"
-      # The API is for this machine.
+      # The HTTP API, for local access only.
       - "127.0.0.1:8080:8080"
     volumes:
-      - ${NODE_HOME:?the home of the node is needed}:/data
+      - ${NODE_HOME:?set NODE_HOME to the home directory of the node}:/data

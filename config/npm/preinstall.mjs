@@ -1,5 +1,5 @@
-// Ends `npm install -g` under a Node that could not run the command; npm itself only warns. A clone brings its own Node, and
-// a program may want the client for browsers alone, so other installs go on.
+// Aborts `npm install -g` on a Node that is too old for the CLI; npm itself only warns. A clone installs its own Node, and
+// a program may need only the browser client, so other installs proceed.
 import { readFileSync } from 'node:fs'
 
 const { engines } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))

@@ -1,4 +1,4 @@
-# What an operator should be told. docs/run/watch.md says what to do for each.
+# Alerting rules for DISEQ nodes. docs/run/watch.md has the remedy for each.
 groups:
   - name: diseq-chain
     rules:
@@ -7,20 +7,20 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is down"
       - alert: DiseqChainStalled
-        # Messages wait, and nothing becomes final: a quorum is missing or cannot talk.
+        # Messages are pending but nothing is finalized: a quorum is offline or partitioned.
         expr: diseq_pool_messages > 0 and increase(diseq_chain_final_height[2m]) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} holds messages, and no block became final for two minutes"
+          summary: "{{ $labels.instance }} has pending messages, but no block has been finalized for two minutes"
       - alert: DiseqNoQuorum
         expr: diseq_network_connected_power < diseq_network_quorum_power
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is connected to less power than a quorum"
+          summary: "{{ $labels.instance }} is not connected to a quorum"
       - alert: DiseqNodeBehind
         expr: diseq_sync_blocks_behind > 10
         for: 2m
@@ -32,32 +32,32 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is not ready; /health/ready says why"
+          summary: "{{ $labels.instance }} is not ready; see /health/ready"
       - alert: DiseqSlowFinality
         expr: >-
           histogram_quantile(0.9, sum by (le, instance) (rate(diseq_batch_finality_seconds_bucket[5m]))) > 10
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Batches take {{ $value | humanizeDuration }} to be final on {{ $labels.instance }}"
+          summary: "Time to finality is {{ $value | humanizeDuration }} on {{ $labels.instance }}"
 
   - name: diseq-validators
     rules:
       - alert: DiseqNotSigning
-        # It should vote and does not: its signing record is missing, older than the database, or waits after an import.
+        # A validator is not voting: its signing record is missing or stale, or it is waiting after an import.
         expr: diseq_node_info{validator!="none"} * on (instance) group_left () diseq_node_signing == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is validator {{ $labels.validator }} and signs nothing"
+          summary: "{{ $labels.instance }} is validator {{ $labels.validator }} but is not signing"
       - alert: DiseqKeyUsedElsewhere
-        # It stopped signing by itself, and stays silent until its operator decides.
+        # Double-sign protection has stopped the node from signing until its operator intervenes.
         expr: diseq_node_key_used_elsewhere == 1
         labels: { severity: critical }
         annotations:
-          summary: "Another process signs with the validator key of {{ $labels.instance }}"
+          summary: "Another process is signing with the validator key of {{ $labels.instance }}"
       - alert: DiseqClockOff
-        # Honest machines differ by less than the ten seconds from which on a node warns.
+        # A node warns at an offset of ten seconds, which synchronized clocks never reach.
         expr: diseq_node_warning{code=~"clock-.*"} == 1
         for: 1m
         labels: { severity: warning }
@@ -68,7 +68,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The genesis of {{ $labels.instance }} has a wrong time ({{ $labels.code }})"
+          summary: "The genesis time of {{ $labels.instance }} is implausible ({{ $labels.code }})"
       - alert: DiseqPeerOpen
         expr: diseq_node_warning{code="open-peer"} == 1
         for: 1m
@@ -79,25 +79,25 @@ groups:
         expr: diseq_node_warning{code="delays-near-bound"} == 1
         labels: { severity: warning }
         annotations:
-          summary: "Messages of {{ $labels.instance }} take more than half of the delay that genesis allows"
+          summary: "Network delays at {{ $labels.instance }} exceed half of the delay bound"
       - alert: DiseqDelaysAboveBound
-        # Two blocks of one height could become final.
+        # The chain could fork.
         expr: diseq_node_warning{code="delays-above-bound"} == 1
         labels: { severity: critical }
         annotations:
-          summary: "Messages of {{ $labels.instance }} take longer than genesis allows"
+          summary: "Network delays at {{ $labels.instance }} exceed the delay bound"
       - alert: DiseqOutdated
         expr: diseq_node_warning{code="outdated"} == 1
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} runs a release that does not know the chain's rules"
+          summary: "{{ $labels.instance }} runs a release that does not support the chain's protocol version"
       - alert: DiseqForked
         expr: diseq_chain_forked == 1
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} met two final blocks of one height and has stopped"
+          summary: "{{ $labels.instance }} has detected a fork and halted"
       - alert: DiseqSignatureRefused
-        # The guard against signing twice had to hold: two processes with one key, or a bug.
+        # Double-sign protection was triggered: two processes with one key, or a bug.
         expr: increase(diseq_consensus_signatures_refused_total[10m]) > 0
         labels: { severity: critical }
         annotations:
@@ -106,7 +106,7 @@ groups:
         expr: diseq_consensus_evidence_validators > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} holds evidence against {{ $value }} validators; see /v1/evidence"
+          summary: "{{ $labels.instance }} has double-signing evidence against {{ $value }} validators; see /v1/evidence"
       - alert: DiseqValidatorAbsent
         expr: >-
           rate(diseq_consensus_missed_commitments_total[5m])
@@ -120,7 +120,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Views of {{ $labels.instance }} end without a block more than once in twenty seconds"
+          summary: "Views fail more than once every twenty seconds on {{ $labels.instance }}"
 
   - name: diseq-resources
     rules:
@@ -129,7 +129,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The pool of {{ $labels.instance }} is over 80 % full; soon it answers 503"
+          summary: "The pool of {{ $labels.instance }} is over 80% full; new messages will soon be rejected with 503"
       - alert: DiseqDiskNearlyFull
         expr: diseq_storage_free_bytes < 2 * 1024 ^ 3 or diseq_storage_days_left < 3
         for: 1m
@@ -149,7 +149,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is held up for {{ $value | humanizeDuration }} at a time: too little CPU"
+          summary: "{{ $labels.instance }} has an event loop lag of {{ $value | humanizeDuration }}; it may be short of CPU"
       - alert: DiseqHeapGrows
         expr: nodejs_heap_size_used_bytes > 1.5e9
         for: 5m
@@ -161,9 +161,9 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A peer of {{ $labels.instance }} has the gossip score {{ $value }}"
+          summary: "A peer of {{ $labels.instance }} has a gossip score of {{ $value }}"
       - alert: DiseqServerErrors
         expr: sum by (instance, route) (rate(diseq_http_requests_total{status="500"}[5m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} answers 500 on {{ $labels.route }}; its log says why"
+          summary: "{{ $labels.instance }} returns 500 on {{ $labels.route }}; see its log"

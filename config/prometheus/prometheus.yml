@@ -1,4 +1,4 @@
-# Scrapes the four nodes of compose.yaml. For a network of your own, list its nodes' HTTP addresses as targets.
+# Scrapes the four nodes of compose.yaml. For your own network, list its nodes' HTTP addresses as targets.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

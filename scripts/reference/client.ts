@@ -4,9 +4,9 @@ import { type Declaration, declarationsOf, exportsOf, type Member } from './decl
 import { cell, notice } from './text.ts'
 
 const rooms = [
-  ['diseq/client', 'client', 'Sends messages and reads the chain.'],
-  ['diseq/light', 'light', 'Follows the chain and trusts no node.'],
-  ['diseq/verify', 'proofs', 'Checks proofs, without a network.'],
+  ['diseq/client', 'client', 'Submit messages and read the chain.'],
+  ['diseq/light', 'light', 'Follow the chain without trusting any node.'],
+  ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 
 export function clientReference(): string {
@@ -24,15 +24,7 @@ export function clientReference(): string {
       ...options.map(optionsText),
     ].join('\n\n')
   })
-  return `${notice}
-
-# Client API reference
-
-The package works in Node and in browsers; \`import … from 'diseq'\` gives \`diseq/client\` and \`diseq/verify\` together.
-[programs.md](programs.md) shows how to use them. Types are in the package.
-
-${sections.join('\n\n')}
-`
+  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports both \`diseq/client\` and \`diseq/verify\`.\nThe [client guide](programs.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
 }
 
 function classText({ name, comment, members }: Declaration): string {
@@ -43,7 +35,7 @@ function classText({ name, comment, members }: Declaration): string {
 function optionsText({ name, base, members }: Declaration): string {
   if (base.startsWith('Partial<'))
     return `### ${name}\n\n${table(['option', ''], [...members, ...httpOptions()])}`
-  const others = base === '' ? '' : `Those of \`${base}\`, and:\n\n`
+  const others = base === '' ? '' : `All of \`${base}\`, plus:\n\n`
   return `### ${name}\n\n${others}${table(['option', ''], members)}`
 }
 

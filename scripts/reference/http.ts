@@ -1,4 +1,5 @@
 // Makes docs/http.md from the OpenAPI document of a node.
+import { formOfPattern } from '../../src/api/schemas/patterns.ts'
 import { capital, cell, notice, sentence } from './text.ts'
 
 interface Schema {
@@ -6,6 +7,10 @@ interface Schema {
   readonly type?: string | readonly string[]
   readonly enum?: readonly unknown[]
   readonly format?: string
+  readonly pattern?: string
+  readonly minimum?: number
+  readonly maximum?: number
+  readonly maxItems?: number
   readonly description?: string
   readonly properties?: Readonly<Record<string, Schema>>
   readonly required?: readonly string[]
@@ -19,6 +24,8 @@ interface Operation {
   readonly parameters?: readonly {
     readonly name: string
     readonly in: string
+    readonly required?: boolean
+    readonly schema: Schema
     readonly description?: string
   }[]
   readonly requestBody?: { readonly content: Content }
@@ -40,7 +47,7 @@ const everywhere = [
 const titles: Readonly<Record<string, string>> = { original: 'For clients of the original DISEQ' }
 const intros: Readonly<Record<string, string>> = {
   original:
-    'The original DISEQ is an earlier program, in Rust, for the same purpose ([differences](protocol.md#differences-from-the-original)). These are its routes, so that programs written for it work here too.',
+    'The original DISEQ is an earlier implementation in Rust ([differences](protocol.md#differences-from-the-original)). These routes keep its clients working.',
 }
 
 export function httpReference({ tags, paths, components }: Description): string {
@@ -56,24 +63,7 @@ export function httpReference({ tags, paths, components }: Description): string 
     return `## ${titles[name] ?? capital(name)}\n\n${intro}\n\n${routes.map(routeText).join('\n')}`
   })
   const objects = Object.entries(components.schemas).map(([name, schema]) => objectText(name, schema))
-  return `${notice}
-
-# HTTP API
-
-Every node serves these routes at its address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` has the same for programs that make
-clients. For Node and browsers there is [a client](client.md).
-
-Requests and replies are JSON. Bytes are in base64, hashes and keys in hex, times in milliseconds since 1970. An error is a
-[\`Problem\`](#problem): its \`code\` is for programs, its \`detail\` for people. Any route can answer 400 \`bad-url\` and \`invalid-parameter\`,
-429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`. Routes that take a body can also answer 400 \`invalid-json\`, 408 \`request-timeout\`,
-413 \`body-too-large\`, 415 \`unsupported-media-type\` and 422 \`invalid-body\`.
-
-${groups.join('\n')}
-## Objects
-
-A field with a question mark can be missing.
-
-${objects.join('\n')}`
+  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. An error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\nFields marked with \`?\` are optional.\n\n${objects.join('\n')}`
 }
 
 function routeText({ route, operation }: { route: string; operation: Operation }): string {
@@ -85,9 +75,9 @@ function routeText({ route, operation }: { route: string; operation: Operation }
       : [`${status} ${own.map((code) => `\`${code}\``).join(', ')}`]
   })
   const rows = [
-    ...parameters.map(({ name, in: place, description: meaning = '' }) => {
-      const shown = place === 'path' ? `{${name}}` : `?${name}=`
-      return [`\`${shown}\``, meaning]
+    ...parameters.map(({ name, in: place, required, schema, description: meaning = '' }) => {
+      const shown = place === 'path' ? `\`{${name}}\`` : `\`?${name}=\`${required ? ' (required)' : ''}`
+      return [shown, `${valuesOf(schema)} ${meaning}`.trim()]
     }),
     ...(requestBody === undefined ? [] : [['body', contentText(requestBody.content)]]),
     ...Object.entries(responses)
@@ -100,8 +90,16 @@ function routeText({ route, operation }: { route: string; operation: Operation }
   ].filter(([, meaning]) => meaning !== '')
   const text = `${sentence(summary)} ${description}`.trim()
   const [only = []] = rows
-  if (rows.length === 1 && only[0] === '200') return `### ${route}\n\n${text} Answers: ${only[1]}\n`
+  if (rows.length === 1 && only[0] === '200') return `### ${route}\n\n${text} Response: ${only[1]}\n`
   return `### ${route}\n\n${text}\n\n${table(rows)}`
+}
+
+/** The values that a parameter allows, as a sentence; empty for free text. */
+function valuesOf({ enum: values, pattern, minimum, maximum, maxItems }: Schema): string {
+  if (values !== undefined) return `${values.map((value) => `\`${value}\``).join(' or ')}.`
+  if (pattern !== undefined) return capital(sentence(formOfPattern.get(pattern) ?? `matches \`${pattern}\``))
+  if (maximum !== undefined) return `An integer from ${minimum ?? 0} to ${maximum}.`
+  return maxItems === undefined ? '' : `Up to ${maxItems} values.`
 }
 
 function contentText(content: Content = {}): string {
@@ -114,7 +112,8 @@ function objectText(name: string, { description, properties = {}, required = [] 
   const fields = Object.entries(properties).map(([field, schema]) => ({
     name: `\`${field}${required.includes(field) ? '' : '?'}\``,
     type: typeOf(schema),
-    meaning: schema.description ?? '',
+    // Ranges matter only in what clients send.
+    meaning: `${name.endsWith('Input') ? valuesOf(schema) : ''} ${schema.description ?? ''}`.trim(),
   }))
   // Names that explain themselves share a line.
   const plain = fields.filter(({ meaning }) => meaning === '')
@@ -130,14 +129,15 @@ function objectText(name: string, { description, properties = {}, required = [] 
 
 /** The type in few words. Objects without a name show their fields. */
 function typeOf(schema: Schema): string {
-  const { $ref, type, enum: values, items, anyOf, properties, format } = schema
+  const { $ref, type, enum: values, items, maxItems, anyOf, properties, format } = schema
   if ($ref !== undefined) {
     const name = $ref.split('/').at(-1) ?? ''
     return `[${name}](#${name.toLowerCase()})`
   }
   if (values !== undefined) return values.map((value) => `\`${JSON.stringify(value)}\``).join(', ')
   if (anyOf !== undefined) return anyOf.map(typeOf).join(' or ')
-  if (items !== undefined) return `list of ${typeOf(items)}`
+  if (items !== undefined)
+    return `list of ${maxItems === undefined ? '' : `up to ${maxItems} `}${typeOf(items)}`
   if (properties !== undefined) return `{ ${Object.keys(properties).join(', ')} }`
   const names = [type ?? 'any value']
     .flat()

@@ -4,16 +4,16 @@ import { makeInstruments } from '../../src/node/metrics/instruments.ts'
 import { cell, notice } from './text.ts'
 
 const groups = [
-  ['node', 'The node'],
-  ['chain', 'The chain'],
+  ['node', 'Node'],
+  ['chain', 'Chain'],
   ['batch', 'Time to finality'],
-  ['consensus', 'Votes and leaders'],
-  ['pool', 'Messages that wait'],
+  ['consensus', 'Consensus'],
+  ['pool', 'Pool'],
   ['network', 'Peers'],
-  ['sync', 'Catching up'],
-  ['storage', 'The disk'],
+  ['sync', 'Block sync'],
+  ['storage', 'Storage'],
   ['http', 'HTTP'],
-  ['delay', 'Delays, in the synchronous fault model'],
+  ['delay', 'Delays (synchronous fault model)'],
 ] as const
 
 export function metricsReference(): string {
@@ -29,15 +29,7 @@ export function metricsReference(): string {
   })
   const missing = metrics.length - grouped.reduce((total, { rows }) => total + rows.length, 0)
   if (missing > 0) throw new Error(`${missing} metrics belong to no group of the page`)
-  return `${notice}
-
-# Metrics reference
-
-A node serves these at \`/metrics\`, with figures of its process and of libp2p besides. \`config/prometheus\` and \`config/grafana\` have
-alerts and dashboards that use them ([watch a node](watch.md)). Names that end in \`_total\` only rise. Names that end in \`_seconds\` without
-being an age or a time of day are histograms.
-
-${grouped.map(({ text }) => text).join('\n')}`
+  return `${notice}\n\n# Metrics reference\n\nA node serves these metrics at \`/metrics\`, along with process and libp2p metrics. \`config/prometheus\` and \`config/grafana\` contain alerts\nand dashboards that use them (see [Monitoring](watch.md)). Names that end in \`_total\` are counters. Names that end in \`_seconds\` are\nhistograms, except for ages and timestamps.\n\n${grouped.map(({ text }) => text).join('\n')}`
 }
 
 interface Metric {

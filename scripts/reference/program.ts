@@ -22,35 +22,16 @@ export async function commandReference(): Promise<string> {
   }
   const program = await makeProgram({ terminal, exitCode: exitCodes.done })
   const sections = program.commands.flatMap((command) => sectionsOf(command, 'diseq'))
-  return `${notice}
-
-# CLI reference
-
-Commands print results to standard output and everything else to standard error. An error is one line that says what was wrong, where,
-and what to do. Every command takes two options that the tables below leave out: \`--json\` prints results for programs, and
-\`--log-level debug\` adds the stack of an error.
-
-| exit code | meaning |
-| --- | --- |
-| 0 | done |
-| 1 | failed |
-| 2 | wrong usage |
-
-Files and standard input may be in UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and with any line ends. Hex may be in
-either case and begin with \`0x\`. Text in another encoding is refused with its line. \`send --file\` sends bytes unchanged.
-
-\`source <(diseq completion bash)\` completes commands in your shell; \`zsh\` and \`fish\` work too.
-
-${sections.join('\n')}`
+  return `${notice}\n\n# CLI reference\n\nCommands print results to standard output and everything else to standard error. An error is one line that says what went wrong, where,\nand what to do. Every command accepts two options that the tables below omit: \`--json\` prints machine-readable results, and\n\`--log-level debug\` adds stack traces to errors.\n\n| exit code | meaning |\n| --- | --- |\n| 0 | success |\n| 1 | failure |\n| 2 | usage error |\n\nFiles and standard input may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and with any line endings. Hex is\ncase-insensitive and may start with \`0x\`. Text in another encoding is rejected with its line number. \`send --file\` sends raw bytes.\n\n\`source <(diseq completion bash)\` enables shell completion; \`zsh\` and \`fish\` are supported too.\n\n${sections.join('\n')}`
 }
 
 /** Options of every command, which the page explains once. */
 const commonFlags = ['--help', '--json', '--log-level']
 /** Commands that take options of the node's config, which have a page of their own. */
 const configRows: Readonly<Record<string, string>> = {
-  start: 'each option of the [configuration](configuration.md)',
+  start: 'any [configuration](configuration.md) option',
   devnet:
-    'for all nodes: an option of the [configuration](configuration.md), if `diseq devnet --help` lists it',
+    'applied to all nodes: any [configuration](configuration.md) option that `diseq devnet --help` lists',
 }
 
 function sectionsOf(command: Command, before: string): string[] {
@@ -84,7 +65,7 @@ function descriptionOf({ description, mandatory, defaultValue, envVar, argChoice
     ...(mandatory ? ['required'] : []),
     ...(argChoices === undefined ? [] : [`one of ${argChoices.join(', ')}`]),
     ...(defaultValue === undefined || defaultValue === '' ? [] : [`default: ${String(defaultValue)}`]),
-    ...(envVar === undefined ? [] : [`or the variable ${envVar}`]),
+    ...(envVar === undefined ? [] : [`environment: ${envVar}`]),
   ]
   return notes.length === 0 ? description : `${description} (${notes.join('; ')})`
 }
@@ -102,13 +83,5 @@ export function configurationReference(): string {
     const form = type.isList === true ? `list of ${type.form}` : type.form
     return `${heading}| ${names} | ${cell(`\`${form}\``)} | \`${shown.replaceAll('\n', ' ')}\` | ${cell(description)} |\n`
   })
-  return `${notice}
-
-# Configuration reference
-
-A node reads its options from \`config.yaml\` in its home, then from environment variables, then from the flags of \`diseq start\`. Later
-sources take precedence, and an error names any unknown or invalid option. Commas or blanks separate the items of a list in one text.
-[config/config.yaml](../config/config.yaml) has all options with their defaults. The limits that decide the validity of messages and
-blocks are in genesis, because all nodes need the same.
-${parts.join('')}`
+  return `${notice}\n\n# Configuration reference\n\nA node reads its options from \`config.yaml\` in its home, then from environment variables, then from the flags of \`diseq start\`. Later\nsources take precedence, and an unknown or invalid option is an error. In a single string, separate list items with commas or whitespace.\n[config/config.yaml](../config/config.yaml) lists all options with their defaults. Limits that determine the validity of messages and\nblocks are in the genesis file, because all nodes must agree on them.\n${parts.join('')}`
 }

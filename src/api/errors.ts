@@ -6,7 +6,7 @@ import type { Socket } from 'node:net'
 import type { ErrorObject } from 'ajv'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
 import type { SubmitRefusal } from './ports.ts'
-import { patterns } from './schemas/patterns.ts'
+import { formOfPattern } from './schemas/patterns.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -14,15 +14,6 @@ declare module 'fastify' {
     errorStyle?: 'text' | 'problem'
   }
 }
-
-/** Descriptions of the parameters' patterns. */
-const formOfPattern = new Map<string, string>([
-  [patterns.hash, '64 lowercase hex digits'],
-  [patterns.number, 'a non-negative integer'],
-  [patterns.positive, 'a positive integer'],
-  [patterns.position, 'a height, or a position such as 12/3'],
-  [patterns.heightOrId, 'a height, "latest" or a block id of 64 lowercase hex digits'],
-])
 
 const problemType = 'application/problem+json; charset=utf-8'
 

@@ -68,17 +68,17 @@ export class Client {
     this.#withSets = options.withSets !== false
   }
 
-  /** Number of nodes that it knows. */
+  /** Number of configured nodes. */
   get nodeCount(): number {
     return this.#http.nodes.length
   }
 
-  /** The state of a node: its chain, how far it is, and whether it signs. */
+  /** A node's status: its chain, its height, and whether it is signing. */
   status(): Promise<NodeStatus> {
     return this.#get<NodeStatus>('/v1/status', 'finalHeight')
   }
 
-  /** Peers to which a node is connected. */
+  /** A node's connected peers. */
   async peers(): Promise<readonly PeerReply[]> {
     return (await this.#get<{ readonly peers: readonly PeerReply[] }>('/v1/peers', 'peers')).peers
   }
@@ -89,10 +89,11 @@ export class Client {
     return reply.status === 404 ? undefined : blockFromJson(bodyOf<BlockJson>(reply, 'messages'))
   }
 
-  /** Every final block from `from` on (by default from now on), once and in order, until `signal` aborts. Continues
-   *  with another node if one ends. With `namespace`, only the blocks with messages of it, and only these messages.
-   *  @throws ClientError if a node refuses the request, if none answers at the start, or if their answers cannot be
-   *  read; `other-chain` if a node has another chain than the followed one. */
+  /** Yields every final block from `from` (default: the next one), exactly once and in order, until `signal` aborts.
+   *  Fails over to another node if the connection ends. With `namespace`, yields only that namespace's messages and
+   *  skips blocks without any.
+   *  @throws ClientError if a node rejects the request, none is reachable at the start, or their responses are
+   *  malformed; `other-chain` if a node is on a different chain. */
   stream(options: FollowOptions = {}): AsyncGenerator<FollowedBlock> {
     return followBlocks(this.#http, options)
   }
@@ -107,7 +108,7 @@ export class Client {
     return readLog(this.#http, namespace, options)
   }
 
-  /** One page of `read`, by default of at most 100 messages. */
+  /** One page of `read`, with at most 100 messages by default. */
   readPage(namespace: string, options: ReadOptions = {}): Promise<LogPage> {
     return readPage(this.#http, namespace, options)
   }
@@ -117,14 +118,14 @@ export class Client {
     return listNamespaces(this.#http, query)
   }
 
-  /** Messages that wait on the node, oldest first. */
+  /** A node's pending messages, oldest first. */
   async pool(limit: number): Promise<PoolReply> {
     return poolFromJson(await this.#get<PoolJson>(`/v1/pool?limit=${limitText(limit)}`, 'messages'))
   }
 
-  /** State of a message; undefined if no node knows it. With eras a message can stand in several blocks: the place is the
-   *  newest one, or that in the block at `height`; undefined if this block does not have it. With `withData` the state of a
-   *  final message also has its data and other fields. */
+  /** A message's state; undefined if no node knows it. With eras a message can appear in several blocks: the position
+   *  is the latest one, or the one in block `height` (undefined if that block does not contain it). With `withData`, a
+   *  final message's state also includes its data and other fields. */
   async message(
     id: string,
     { height, withData = false }: { readonly height?: number | undefined; readonly withData?: boolean } = {},
@@ -151,15 +152,15 @@ export class Client {
     )
   }
 
-  /** Proof of a final message's place, which verifies with the genesis file alone; undefined if the message is not final. With `withTrie` it
-   *  also proves that the latest trie has the message's data. With `height` it proves the place in that block, and not
-   *  the newest. `VerifiedClient` verifies such proofs. */
+  /** Proof of a final message's position, verifiable with only the genesis file; undefined if the message is not final.
+   *  With `withTrie` it also proves that the latest trie contains the message's data. With `height` it proves the
+   *  position in that block instead of the latest. `VerifiedClient` verifies such proofs. */
   proof(id: string, options: MessageProofOptions = {}): Promise<unknown> {
     return this.#getProof({ path: messageProofPath(id, options) })
   }
 
-  /** Proof of all messages of a namespace in consecutive blocks. It may end before `limit` blocks. Undefined if block
-   *  `from` is not final. */
+  /** Proof of a namespace's complete contents in consecutive blocks; it may cover fewer than `limit`. Undefined if
+   *  block `from` is not final. */
   namespaceProof(
     namespace: string,
     range: { readonly from: number; readonly limit?: number },
@@ -167,25 +168,25 @@ export class Client {
     return this.#getProof(namespacePaths(namespace, range))
   }
 
-  /** Proof that the trie has a key (hex), or that it does not, after a given block or the latest. */
+  /** Proof that a key (hex) is present in or absent from the trie, after a given block or the latest. */
   trieProof(key: string, { height }: { readonly height?: number } = {}): Promise<unknown> {
     return this.#getProof({
       path: `/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`,
     })
   }
 
-  /** Proof that the blocks from `from` on have the data of a key (hex), or that they do not. Use it where a chain is too
-   *  long for one proof of absence. It may end before `to`. */
+  /** Proof that a key's data (the key in hex) is present in or absent from the blocks starting at `from`. Use it when a
+   *  chain is too long for one absence proof. It may end before `to`. */
   trieRangeProof(key: string, range: TrieRange): Promise<unknown> {
     return this.#getProof({ path: trieRangePath(key, range) })
   }
 
-  /** Consecutive headers from `from` on, with the finalization of the last. Undefined if block `from` is not final. */
+  /** Consecutive headers starting at `from`, with the last one's finalization. Undefined if block `from` is not final. */
   headerChain(range: { readonly from: number; readonly limit?: number }): Promise<unknown> {
     return this.#getProof({ path: headersPath(range) })
   }
 
-  /** Proofs that validators signed contradicting statements, one for each such validator. */
+  /** Evidence of double-signing: one proof per offending validator. */
   async evidence(): Promise<readonly { readonly validator: number; readonly proof: unknown }[]> {
     const reply = await this.#get<{ evidence: { validator: number; proof: unknown }[] }>(
       '/v1/evidence',
@@ -195,16 +196,16 @@ export class Client {
     return reply.evidence.map(({ validator, proof }) => ({ validator, proof: withLinks(proof, links) }))
   }
 
-  /** The validators of a height, at most two above the last final block; by default the next one. Undefined if the node
-   *  is not that far. */
+  /** The validator set at a height, at most two above the latest final block (default: the next height). Undefined if
+   *  the node has not reached it. */
   async validators({ height }: { readonly height?: number } = {}): Promise<ValidatorsReply | undefined> {
     const path = `/v1/validators${height === undefined ? '' : `?height=${height}`}`
     const reply = await requestJson(this.#http, { path, isElsewhereAsked: true })
     return reply.status === 404 ? undefined : bodyOf<ValidatorsReply>(reply, 'validators')
   }
 
-  /** Signatures of validators for contracts on Ethereum that a block is final; undefined if it is not. `diseq/ethereum`
-   *  makes calls of them. */
+  /** Validators' attestations that a block is final, for Ethereum contracts; undefined if it is not final.
+   *  `diseq/ethereum` turns them into calldata. */
   async attestations(height: number): Promise<AttestationsReply | undefined> {
     const reply = await requestJson(this.#http, {
       path: `/v1/attestations/${height}`,
@@ -213,8 +214,8 @@ export class Client {
     return reply.status === 404 ? undefined : bodyOf<AttestationsReply>(reply, 'attestations')
   }
 
-  /** Signatures of validators for contracts on Ethereum over all messages of a namespace in the blocks from `from` on. The
-   *  range may end before `to`. Undefined if block `from` is not final. */
+  /** Validators' attestations of a namespace's complete contents in the blocks starting at `from`, for Ethereum
+   *  contracts. The range may end before `to`. Undefined if block `from` is not final. */
   async rangeAttestations(
     namespace: string,
     { from, to }: { readonly from: number; readonly to?: number | undefined },
@@ -225,24 +226,25 @@ export class Client {
     return reply.status === 404 ? undefined : bodyOf<RangeAttestationsReply>(reply, 'attestations')
   }
 
-  /** Signed lists above the height `after`, by which contracts on Ethereum follow the validators. */
+  /** Signed attester lists above height `after`, with which Ethereum contracts track the validator set. */
   attesters({ after = 0 }: { readonly after?: number } = {}): Promise<AttestersReply> {
     return this.#get(`/v1/attesters?after=${after}`, 'changes')
   }
 
-  /** Proof of all changes of the validators in blocks above `after`, as the node sent it; undefined if there are none. A
-   *  verifier needs it for proofs that do not carry these changes (`verifySets`). */
+  /** Unverified proof of all validator set changes in blocks above `after`; undefined if there are none. Pass it to
+   *  `verifySets` before verifying proofs that do not include these changes. */
   setChain({ after = 0 }: { readonly after?: number } = {}): Promise<unknown> {
     return this.#getIfThere({ path: setsPath(after) })
   }
 
-  /** The node's genesis file. Trust has to come from elsewhere, because a node could invent one. */
+  /** The node's genesis file. Do not trust it without an independent check: a node could forge one. */
   genesis(): Promise<unknown> {
     return this.#get('/v1/genesis', 'chainId')
   }
 
-  /** Resolves when a message is final, or can no longer be. One that this client sent is resent if its node dropped it.
-   *  @throws ClientError `timeout`, or if no node knows the message. */
+  /** Resolves when a message is final or can no longer become final. If this client sent it and the node dropped it, it
+   *  is resent.
+   *  @throws ClientError on `timeout`, or if no node knows the message. */
   async wait(id: string, { timeoutMs = 60_000 } = {}): Promise<MessageState> {
     const deadline = this.#http.now() + demandDuration('timeoutMs', timeoutMs)
     const node = this.#http.nodes[0] ?? ''
@@ -259,10 +261,10 @@ export class Client {
     throw new ClientError('timeout', `message ${id} is not final yet`, { node, ids: [id as MessageId] })
   }
 
-  /** Sends up to 10,000 messages in one request, all or none of them. Resolves when they are on the node's disk. Waits
-   *  while the node is full. Returns one state for each message, in order. Messages of one namespace become final in this
-   *  order, and after those of calls that resolved before this one began.
-   *  @throws ClientError; with `ids` if a node has the messages but the wait for their blocks failed. */
+  /** Sends up to 10,000 messages in one request, which is accepted or rejected as a whole. Retries while the node is
+   *  full, and resolves once they are on its disk, with one state per message. Messages in one namespace become final
+   *  in this order, and after those of calls that resolved before this one started.
+   *  @throws ClientError; with `ids` if a node accepted the messages but waiting for finality failed. */
   async send(
     messages: readonly OutgoingMessage[] | OutgoingMessage,
     options: SendOptions = {},
@@ -285,9 +287,10 @@ export class Client {
     return states.map((state, at) => (duplicates.has(at) ? { ...state, isDuplicate: true } : state))
   }
 
-  /** Sends a stream of groups in their order; several may share a request. Yields the states of each group, as soon as that
-   *  group and all before it are accepted. @throws ClientError of the first group that fails; no later one is sent after
-   *  a group that no node accepted, unless the client has `isSpread`. */
+  /** Sends a stream of groups in order; several may share a request. Yields each group's states as soon as it and all
+   *  earlier groups are accepted.
+   *  @throws ClientError for the first group that fails. Unless the client has `isSpread`, nothing is sent after a
+   *  group that no node accepted. */
   sendMany(
     groups: AsyncIterable<readonly OutgoingMessage[]> | Iterable<readonly OutgoingMessage[]>,
     options: SendOptions = {},

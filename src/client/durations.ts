@@ -16,7 +16,7 @@ export function timeoutSignal(ms: number): AbortSignal | undefined {
   return ms === Infinity ? undefined : AbortSignal.timeout(Math.min(Math.ceil(ms), timerMaxMs))
 }
 
-/** Resolves after that time, or at once when `signal` aborts. */
+/** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve()

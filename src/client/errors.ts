@@ -48,7 +48,7 @@ export class ClientError extends Error {
   }
 }
 
-/** Whether a node has pruned the requested blocks. Another node may have them. */
+/** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
 export function isPruned(error: ClientError): boolean {
   return error.status === 410
 }

@@ -13,8 +13,8 @@ export interface ProvenGroup {
   readonly messages: readonly ProvenMessage[]
 }
 
-/** Whether the proofs (texts or parsed) show that one final block holds the messages `ids` next to each other, in this
- *  order. Checks the signatures of each proof. */
+/** Verifies that the messages `ids` are adjacent and in this order in one final block. Proofs may be text or parsed;
+ *  the signatures of each are checked. */
 export function verifyGroup({
   trust,
   proofs,

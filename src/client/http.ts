@@ -8,26 +8,26 @@ export interface HttpOptions {
   /** Base addresses without a slash at the end, such as `http://127.0.0.1:8080`. */
   readonly nodes: readonly string[]
   readonly fetch: typeof globalThis.fetch
-  /** Time for one answer with its body, above 0. */
+  /** Timeout for one response, including its body. Must be positive. */
   readonly timeoutMs: number
-  /** Time for which a full or rate-limiting node is tried again, and for which a node that has answered before is
-   *  awaited. */
+  /** How long to retry a node that is full or rate limiting, or that was reachable before and is now down. */
   readonly busyTimeoutMs: number
-  /** Resolves after that time, or at once when `signal` aborts. */
+  /** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
   readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>
   readonly now: () => number
 }
 
 export interface ClientOptions extends Partial<Omit<HttpOptions, 'nodes'>> {
-  /** Addresses of one or more nodes. Reads go to the first that answers. Messages go to one node until it fails, and keep
+  /** URLs of one or more nodes. Reads go to the first that responds. Messages go to one node until it fails, and keep
    *  their order across a failover. */
   readonly nodes: readonly string[]
-  /** Number of nodes that get each message at once; by default 1. With more, a node that drops messages costs no time. */
+  /** Number of nodes to send each message to at once (default: 1). With more, a node that drops messages causes no
+   *  delay. */
   readonly fanout?: number
-  /** Sends to each node in turn, to spread the load. Messages then become final in any order. */
+  /** Sends to the nodes round-robin to spread the load. Order is not preserved. */
   readonly isSpread?: boolean
-  /** Whether proofs carry the changes of the validators, so that they verify with the genesis file alone. By default true,
-   *  except in `NamespaceSequencer`. Verifiers of release 0.1.0 need false once the validators have changed. */
+  /** Whether proofs include validator set changes, so that they verify with only the genesis file. Defaults to true,
+   *  except in `NamespaceSequencer`. Verifiers from release 0.1.0 need false once the validator set has changed. */
   readonly withSets?: boolean
 }
 

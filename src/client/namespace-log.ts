@@ -10,7 +10,7 @@ export interface ReadOptions {
   /** Where to start: a height, or a position such as `'12/3'`. By default the oldest block that the node retains, or the
    *  newest with `order: 'desc'`. */
   readonly from?: number | string | undefined
-  /** Only blocks of this time or later; a number is milliseconds since the Unix epoch. */
+  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
   readonly since?: Date | number | undefined
   /** The last block to read. */
   readonly to?: number | undefined

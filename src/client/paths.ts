@@ -16,9 +16,9 @@ export function setsPath(after: number): string {
 }
 
 export interface MessageProofOptions {
-  /** Also proves that the latest trie has the message's data. */
+  /** Also proves that the latest trie contains the message's data. */
   readonly withTrie?: boolean | undefined
-  /** The block that is meant. By default the newest that has the message: with eras it can stand in several. */
+  /** The block to prove against. Defaults to the latest that contains the message: with eras it can appear in several. */
   readonly height?: number | undefined
 }
 

@@ -6,13 +6,15 @@ import type { MessageState, OutgoingMessage } from './replies.ts'
 import { listOf, maxMessagesPerRequest, mergedBytesMax } from './submission.ts'
 
 export interface SendOptions {
-  /** Resolve when all of them are final (or can no longer be), not when the node has them on disk. */
+  /** Resolve when all messages are final (or can no longer become final), instead of when they are on the node's disk. */
   readonly isFinalAwaited?: boolean
-  /** Time limit for this wait, in milliseconds; none if absent. */
+  /** Timeout for that wait, in milliseconds. Unlimited by default. */
   readonly waitTimeoutMs?: number
-  /** One block takes all of them next to each other, in this order, or none does. `VerifiedClient.group` proves it. */
+  /** Sequence the messages atomically: adjacent and in this order in one block, or not at all. `VerifiedClient.group`
+   *  proves it. */
   readonly isGroup?: boolean
-  /** Called when a node has acknowledged a request, before the wait for finality. Messages sent from then on come after it. */
+  /** Called when a node has acknowledged a request, before waiting for finality. Messages sent afterwards are ordered
+   *  after it. */
   readonly onAccepted?: () => void
   /** The HTTP API's name for `isFinalAwaited`. */
   readonly wait?: boolean | 'final'

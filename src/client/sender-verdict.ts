@@ -24,8 +24,8 @@ export type SenderVerdict =
   | { readonly ok: true; readonly sender: PublicKey; readonly content: Uint8Array }
   | { readonly ok: false; readonly reason: keyof typeof details; readonly detail: string }
 
-/** The sender and content of a signed message in the block of `height`, or why it has no sender. It does not prove that the
- *  message is in that block. Works offline, and never throws for a message of a block or proof. */
+/** The sender and content of a signed message in block `height`, or the reason why it has no valid sender. Does not
+ *  prove that the message is in that block. Works offline, and never throws for a message from a block or proof. */
 export function verifySignedMessage({
   trust,
   message,

@@ -49,9 +49,10 @@ export class NamespaceSequencer {
     this.#verified = new VerifiedClient({ trust, withSets: false, ...http })
   }
 
-  /** Resolves when the transactions are on a node's disk; they become final in the order of the calls. With `isFinalAwaited`
-   *  it waits for that, and resends them if the node drops them. Equal transactions with equal timestamps count once and have
-   *  one id; `send` tells which they are. @throws ClientError */
+  /** Resolves when the transactions are on a node's disk; they become final in call order. With `isFinalAwaited` it
+   *  waits for finality, and resends them if the node drops them. Identical transactions with the same timestamp share
+   *  an id and are sequenced once; `send` reports which they are.
+   *  @throws ClientError */
   async submit(
     transactions: readonly Uint8Array[] | Uint8Array,
     options: SendOptions & { readonly timestamp?: number } = {},
@@ -60,8 +61,8 @@ export class NamespaceSequencer {
     return states.map(({ id }) => id)
   }
 
-  /** As `submit`, with a state for each transaction. `isDuplicate` marks one that adds nothing, because an equal one
-   *  with the same timestamp was sent before. Another timestamp makes it count again. */
+  /** Like `submit`, but returns each transaction's state. `isDuplicate` marks one that was already sent with the same
+   *  timestamp; use another timestamp to sequence it again. */
   send(
     transactions: readonly Uint8Array[] | Uint8Array,
     { timestamp = 0, ...options }: SendOptions & { readonly timestamp?: number } = {},
@@ -73,10 +74,10 @@ export class NamespaceSequencer {
     )
   }
 
-  /** Returns the proven first batch after the block `after` (genesis, or that of a batch); undefined if there is none
-   *  yet.
-   *  @throws ClientError if no node sends a valid proof; `other-chain` if `after` or all nodes belong to another chain
-   *  than the trusted genesis. */
+  /** Returns the first batch after block `after` (genesis, or an earlier batch's block), with its proof; undefined if
+   *  there is none yet.
+   *  @throws ClientError if no node sends a valid proof; `other-chain` if `after` or all nodes belong to a chain other
+   *  than the trusted one. */
   async nextBatch(after: TrustedBlock): Promise<SequencedBatch | undefined> {
     const { namespace } = this.#options
     const proofs: unknown[] = []
@@ -101,8 +102,9 @@ export class NamespaceSequencer {
     }
   }
 
-  /** Whether a batch from any source is the next one after the block `after`. It is refused as `other-validators` if the
-   *  validators have changed since the last call of `nextBatch`, which learns of it, unless its sequencer had `withSets`. */
+  /** Verifies that a batch from any source is the next one after block `after`. Unless its sequencer had `withSets`, it
+   *  is rejected as `other-validators` if the validator set has changed since the last call of `nextBatch`, which
+   *  learns of such changes. */
   verifyBatch(
     batch: Pick<SequencedBatch, 'proofs'>,
     after: TrustedBlock,

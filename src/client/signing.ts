@@ -13,7 +13,7 @@ export interface MessageSender {
   sign(bytes: Uint8Array<ArrayBuffer>): Uint8Array | ArrayBuffer | Promise<Uint8Array | ArrayBuffer>
 }
 
-/** The sender with this 32-byte Ed25519 secret. @throws RangeError for another length. */
+/** Creates a sender from a 32-byte Ed25519 seed. @throws RangeError for any other length. */
 export function senderOfSeed(seed: Uint8Array): MessageSender {
   return createSigner(seed)
 }

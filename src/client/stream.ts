@@ -11,15 +11,15 @@ import { unreachable } from './unreachable.ts'
 import { isPassing } from './waiting.ts'
 
 export interface FollowOptions {
-  /** The first height; by default blocks that become final from now on. */
+  /** The first height. Defaults to the next block to become final. */
   readonly from?: number
-  /** Only blocks of this time or later; a number is milliseconds since the Unix epoch. */
+  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
   readonly since?: Date | number
   /** The stream ends after this height. */
   readonly to?: number
-  /** One or several. */
+  /** One or more namespaces to filter by. */
   readonly namespace?: string | readonly string[]
-  /** The chain of `from`: `genesisHash` of a block or of the status. */
+  /** The chain that `from` refers to: the `genesisHash` of a block or of the status. */
   readonly genesisHash?: string
   /** Ends the stream without an error. */
   readonly signal?: AbortSignal

@@ -39,7 +39,7 @@ import { listOf } from './submission.ts'
 import { askUntil, watchdog } from './waiting.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
-  /** Trust in the network's genesis file (`trustGenesis`), which has to come from another source than these nodes. */
+  /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these nodes. */
   readonly trust: Trust
 }
 
@@ -82,18 +82,18 @@ export class VerifiedClient {
     this.#withSets = options.withSets !== false
   }
 
-  /** Trust in the genesis file, with the validator sets that were proven since. */
+  /** The trusted genesis file and the validator sets proven since. */
   get trust(): Trust {
     return this.#sets.trust
   }
 
-  /** Addresses of its nodes. */
+  /** URLs of the configured nodes. */
   get nodes(): readonly string[] {
     return this.#http.nodes
   }
 
-  /** The place of a final message; undefined if no node has it as final. With eras a message can stand in several blocks:
-   *  `height` asks for the place in that one, and is undefined if no node proves it there. */
+  /** A final message's verified position; undefined if no node has it as final. With eras a message can appear in
+   *  several blocks: `height` selects one, and the result is undefined if no node proves it there. */
   message(id: string, options: MessageProofOptions = {}): Promise<Answer<ProvenMessage> | undefined> {
     const { height } = options
     return this.#ask<ProvenMessage>({ path: messageProofPath(id, options) }, (proof) => {
@@ -103,10 +103,9 @@ export class VerifiedClient {
     })
   }
 
-  /** Messages that one final block holds next to each other, in the order of `ids`, as those of a group are; undefined if
-   *  no node has all of them as final. With `height` only that block counts; it is needed once all of them were sent again
-   *  in later eras.
-   *  @throws ClientError if they are final in other places. */
+  /** Verifies that the messages `ids` are adjacent and in this order in one final block, as a group's are; undefined if
+   *  no node has all of them as final. `height` selects the block, which is necessary if all were resent in later eras.
+   *  @throws ClientError if they are final at other positions. */
   async group(
     ids: readonly string[],
     { height }: { readonly height?: number | undefined } = {},
@@ -129,8 +128,9 @@ export class VerifiedClient {
     })
   }
 
-  /** Resolves with the proof of a message's place once it is final. A message that this client sent is resent if another
-   *  node has not heard of it after 5 s. @throws ClientError `timeout` */
+  /** Resolves with the proof of a message's position once it is final. If this client sent it and another node has not
+   *  seen it after 5 s, it is resent.
+   *  @throws ClientError `timeout` */
   async wait(id: string, { timeoutMs = 60_000, withTrie = false } = {}): Promise<Answer<ProvenMessage>> {
     const deadline = this.#http.now() + demandDuration('timeoutMs', timeoutMs)
     const watch = watchdog(this.#http, { rescue: this.#outbox.rescueOf(id), deadline })
@@ -147,7 +147,7 @@ export class VerifiedClient {
     })
   }
 
-  /** All messages of a namespace in consecutive blocks from `from` on, at least one block; undefined if that block is
+  /** A namespace's complete contents in one or more consecutive blocks starting at `from`; undefined if that block is
    *  not final yet. */
   async namespace(namespace: string, range: VerifiedRange): Promise<Answer<ProvenNamespace> | undefined> {
     const { from, to, trusted, node } = range
@@ -159,8 +159,8 @@ export class VerifiedClient {
     return this.#ask(paths, check, node === undefined ? this.nodes : [node])
   }
 
-  /** Whether data is in the trie of a final header: the latest one of the answering node, or that of `height`, which
-   *  may be one of the 64 before. `block.header.stateHeight` is the block after which the trie had this state. */
+  /** Whether data is in the trie of a final header: the responding node's latest, or the one at `height`, which may be
+   *  up to 64 blocks older. `block.header.stateHeight` is the block after which the trie had this state. */
   data(
     data: Uint8Array,
     { height }: { readonly height?: number } = {},
@@ -170,7 +170,7 @@ export class VerifiedClient {
     return this.#ask({ path }, (proof) => verifyTrie({ trust: this.trust, proof, key, height }))
   }
 
-  /** Final headers from `from` on, at least one; undefined if that block is not final yet. */
+  /** One or more final headers starting at `from`; undefined if that block is not final yet. */
   async headers(range: VerifiedRange): Promise<Answer<ProvenHeaders> | undefined> {
     const { from, to, trusted, node } = range
     this.#demandOwn(trusted)
@@ -180,8 +180,9 @@ export class VerifiedClient {
     return this.#ask({ path }, check, node === undefined ? this.nodes : [node])
   }
 
-  /** An `expiresAt` for a signed message: 4,096 above a proven final height. A node that could claim a higher one could
-   *  hold the message back and have it count much later. @throws ClientError if no node proves its height. */
+  /** An `expiresAt` for a signed message: 4,096 above a proven final height. The proof stops a node from inflating the
+   *  height, holding the message back and having it sequenced much later.
+   *  @throws ClientError if no node proves its height. */
   async expiry(): Promise<number> {
     const { nodes } = this
     const heights: number[] = []
@@ -210,9 +211,9 @@ export class VerifiedClient {
     return Math.max(...heights) + signedLifeBlocks / 2
   }
 
-  /** Sends messages and returns the first valid signed receipt for exactly these. `validator` is the index of the
-   *  node's validator; undefined if it is not one. Keeps their order as `Client.send` does.
-   *  @throws ClientError of the last node, if none gives a receipt. */
+  /** Sends messages and returns the first valid signed receipt for exactly these messages. `validator` is the node's
+   *  validator index, or undefined for a follower. Preserves order like `Client.send`.
+   *  @throws ClientError from the last node, if none returns a receipt. */
   async send(messages: readonly OutgoingMessage[] | OutgoingMessage): Promise<Answer<ReceiptReply>> {
     const list = listOf(messages)
     const { sha256 } = this.trust

@@ -20,15 +20,15 @@ import {
 import type { BlockId, Height } from '../types/index.ts'
 
 export interface LightClientOptions extends ClientOptions {
-  /** Trust in the network's genesis file (`trustGenesis`). */
+  /** The result of `trustGenesis` for the network's genesis file. */
   readonly trust: Trust
-  /** Block from which to continue, such as an earlier `tip`; by default that at which the trust begins. */
+  /** The block to resume from, such as an earlier `tip`. Defaults to the block at which `trust` starts. */
   readonly checkpoint?: TrustedBlock
-  /** Headers in one request. */
+  /** Headers per request. */
   readonly pageBlocks?: number
-  /** Time between two requests when there is nothing new. */
+  /** Polling interval while there are no new blocks. */
   readonly pollMs?: number
-  /** Time between two comparisons of a block with another node. */
+  /** Interval between cross-checks of a block with another node. */
   readonly crossCheckMs?: number
   /** Called with the reason when a node is skipped. */
   readonly onFailure?: (error: ClientError) => void
@@ -80,29 +80,29 @@ export class LightClient {
     this.#tip = checkpoint ?? trust.checkpoint ?? genesisBlock(trust)
   }
 
-  /** Trust in the genesis file, with the validator sets that were proven since. */
+  /** The trusted genesis file and the validator sets proven since. */
   get trust(): Trust {
     return this.#client.trust
   }
 
-  /** The last proven block. Another light client can continue from it as `checkpoint`. Callers that follow get blocks
-   *  one by one and may be some blocks behind it. */
+  /** The latest verified block; another light client can resume from it as `checkpoint`. The `follow` methods yield
+   *  blocks one at a time and may lag behind it. */
   get tip(): TrustedBlock {
     return this.#tip
   }
 
-  /** The tip with the validator set after it: to store, or to give to somebody who begins there (`trustCheckpoint`). */
+  /** The tip and the validator set after it, to store or to share as a starting point (`trustCheckpoint`). */
   get checkpoint(): CheckpointJson {
     return checkpointAt(this.trust, this.#tip)
   }
 
-  /** Two final blocks of one height, if the client met them. */
+  /** Evidence of a fork (two final blocks at one height), if the client has seen one. */
   get evidence(): ForkJson | undefined {
     return this.#evidence
   }
 
-  /** Returns the next final headers and moves the tip to the last of them; none if no node has more.
-   *  @throws ForkError; ClientError if no node gives a valid answer. */
+  /** Returns the next final headers and advances the tip to the last; empty if no node has more.
+   *  @throws ForkError; ClientError if no node gives a valid response. */
   async nextHeaders(): Promise<readonly ProvenHeader[]> {
     const range = { from: this.#tip.height + 1, limit: this.#options.pageBlocks, trusted: this.#tip }
     const answer = await this.#fromAny((node) => this.#client.headers({ ...range, node }))
@@ -111,7 +111,7 @@ export class LightClient {
     return answer.headers
   }
 
-  /** As `nextHeaders`, with all messages of a namespace in these blocks. */
+  /** Like `nextHeaders`, with a namespace's complete contents in these blocks. */
   async nextBlocks(namespace: string): Promise<readonly NamespaceBlock[]> {
     const range = { from: this.#tip.height + 1, limit: this.#options.pageBlocks, trusted: this.#tip }
     const answer = await this.#fromAny((node) => this.#client.namespace(namespace, { ...range, node }))
@@ -120,13 +120,14 @@ export class LightClient {
     return answer.blocks
   }
 
-  /** Every final header after the tip, once and in order, until `signal` aborts. Asks again for ever when nodes do not
-   *  answer. @throws ForkError; ClientError `other-chain` if the nodes that answer have another chain */
+  /** Yields every final header after the tip, exactly once and in order, until `signal` aborts. Retries indefinitely
+   *  while nodes are unreachable.
+   *  @throws ForkError; ClientError `other-chain` if the nodes that respond are on another chain */
   followHeaders(signal?: AbortSignal): AsyncGenerator<ProvenHeader> {
     return this.#follow(() => this.nextHeaders(), signal)
   }
 
-  /** Every block after the tip with all its messages of a namespace, also blocks without any.
+  /** Yields every block after the tip with all its messages in a namespace, including blocks that have none.
    *  @throws as `followHeaders` */
   followNamespace(namespace: string, signal?: AbortSignal): AsyncGenerator<NamespaceBlock> {
     return this.#follow(() => this.nextBlocks(namespace), signal)

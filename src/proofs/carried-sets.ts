@@ -7,8 +7,8 @@ import { demand, otherGenesisHint, ProofRefused, type Verdict, verdictOf } from 
 import { followLinks } from './sets.ts'
 import { newestOf, type Trust } from './trust.ts'
 
-/** The trust with the validator sets that `proof` (text or parsed) carries, for `isOutgrown` or the names of signers. It
- *  does not verify the rest of the proof. */
+/** Extends the trust with the validator sets in `proof` (text or parsed), for `isOutgrown` or to name signers. Does not
+ *  verify the rest of the proof. */
 export function trustOfProof({
   trust,
   proof,

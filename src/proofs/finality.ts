@@ -23,8 +23,8 @@ export interface ProvenMessage {
   readonly trie?: ProvenKey
 }
 
-/** Whether `proof` (text or parsed) shows that a message is final, and at which place. With `id`, it has to be that
- *  message. Takes at most a quorum of signature checks and never throws on JSON. */
+/** Verifies that a message is final, and returns its position. `proof` may be text or parsed. With `id`, it must be for
+ *  that message. Checks at most a quorum of signatures, and never throws on JSON input. */
 export function verifyFinality({
   trust,
   proof,

@@ -30,8 +30,8 @@ export interface ProvenFork {
   readonly signersOfBoth: readonly ValidatorIndex[]
 }
 
-/** Whether `proof` (text or parsed) shows consecutive final headers. If given, they have to cover exactly these
- *  heights, and continue from `trusted`. */
+/** Verifies a chain of consecutive final headers (text or parsed). If a range or `trusted` is given, they must cover
+ *  exactly those heights and continue from that block. */
 export function verifyHeaders({
   trust,
   proof,
@@ -47,7 +47,7 @@ export function verifyHeaders({
   })
 }
 
-/** Whether `proof` (text or parsed) shows two final blocks of one height. */
+/** Verifies evidence of a fork (text or parsed): two final blocks at one height. */
 export function verifyFork({
   trust,
   proof,

@@ -40,8 +40,8 @@ export interface ProvenNamespace {
   readonly block: FinalBlockHeader
 }
 
-/** Whether `proof` (text or parsed) shows all messages of a namespace in a range of blocks. If given, it has to be this
- *  namespace, exactly these heights, and a continuation of `trusted`. */
+/** Verifies a namespace's complete contents in a range of blocks. `proof` may be text or parsed. If a namespace, range
+ *  or `trusted` is given, it must be for that namespace and exactly those heights, and continue from that block. */
 export function verifyNamespace({
   trust,
   proof,

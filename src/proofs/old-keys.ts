@@ -1,9 +1,9 @@
 // Judges whether the keys of an earlier validator set could forge a second history (protocol §3.8).
 import { newestOf, type Trust, type TrustedSet } from './trust.ts'
 
-/** Whether a quorum of an earlier set has left, or weighs no more than the power that may lie today. Nothing then keeps
- *  its keys honest, and a client that was away over that change should begin at a checkpoint from somebody they know. With
- *  unequal powers it may be said somewhat too early, never too late. */
+/** Whether a long-range attack is possible: a quorum of an earlier set has left, or now holds no more than the
+ *  tolerated faulty voting power, so nothing keeps its keys honest. A client that was offline during that change should
+ *  start from a trusted checkpoint. With unequal voting power this may report true early, but never late. */
 export function isOutgrown(trust: Pick<Trust, 'sets'>): boolean {
   const today = newestOf(trust)
   return trust.sets.some(

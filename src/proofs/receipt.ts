@@ -34,8 +34,8 @@ export function encodeReceiptBody({ time, finalHeight, ids }: ReceiptBody): Uint
   return writer.finish()
 }
 
-/** Whether `receipt` (text or parsed) is signed by the node that it names. If `node` is given, it has to be that node's
- *  key. */
+/** Verifies that `receipt` (text or parsed) is signed by the node that it names. If `node` is given, it must be that
+ *  node's key. */
 export function verifyReceipt({
   trust,
   receipt,

@@ -23,8 +23,8 @@ export interface ProvenSets {
   readonly trust: Trust
 }
 
-/** Whether `proof` (text or parsed) shows the sets that followed the newest one of this trust. Its `trust` verifies
- *  proofs of their heights too. */
+/** Verifies the validator sets that followed the latest trusted one. `proof` may be text or parsed. The returned
+ *  `trust` also verifies proofs at their heights. */
 export function verifySets({
   trust,
   proof,
@@ -64,8 +64,8 @@ export function followLinks(trust: Trust, links: readonly unknown[], from: numbe
   return known
 }
 
-/** Trust that begins at a checkpoint (text or parsed), which is believed as it is: only take it from somebody whom you
- *  would also ask for the genesis file. */
+/** Creates trust that starts at a checkpoint (text or parsed). The checkpoint is not verified, so take it only from a
+ *  source that you would trust for the genesis file. */
 export function trustCheckpoint({
   trust,
   checkpoint,
@@ -88,7 +88,7 @@ export function trustCheckpoint({
   })
 }
 
-/** A checkpoint at a proven block, to store or to give to somebody. */
+/** Creates a checkpoint at a verified block, to store or share. */
 export function checkpointAt(trust: Trust, { height, id, time }: TrustedBlock): CheckpointJson {
   const { from, set } = setAt(trust, height + 1) ?? newestOf(trust)
   const block = { genesis: trust.genesis.hash, height, id, time }

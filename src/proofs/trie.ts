@@ -40,13 +40,13 @@ export interface ProvenKeyInRange {
   readonly block: FinalBlockHeader
 }
 
-/** Key of data in the trie, in hex. @throws TypeError for anything but bytes. */
+/** The trie key of `data`, in hex. @throws TypeError for anything but bytes. */
 export function dataKey(data: Uint8Array): Hash {
   return bytesToHex(keyOfData(demandBytes(data))) as Hash
 }
 
-/** Whether `proof` (text or parsed) shows that the trie of a final header has a key, and with which data, or that it
- *  does not have it. If given, it has to be `key` (hex) and the header at `height`. */
+/** Verifies that a key is absent from the trie of a final header, or present with the returned data. `proof` may be
+ *  text or parsed. If `key` (hex) or `height` is given, it must be for that key and header. */
 export function verifyTrie({
   trust,
   proof,
@@ -66,8 +66,9 @@ export function verifyTrie({
   })
 }
 
-/** Whether `proof` (text or parsed) shows that a range of blocks has the data of a key, or that it does not. If given,
- *  it has to be `key` (hex). Absence has to cover the blocks `from` and `to`; inclusion has to overlap their range. */
+/** Verifies that a key's data is present in or absent from a range of blocks. `proof` may be text or parsed. If `key`
+ *  (hex) is given, it must be for that key. Absence must cover blocks `from` and `to`; inclusion must overlap their
+ *  range. */
 export function verifyTrieRange({
   trust,
   proof,

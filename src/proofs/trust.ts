@@ -55,8 +55,8 @@ export interface TrustOptions {
   readonly verifySignature?: (signed: SignedBytes) => boolean
 }
 
-/** Trusts a genesis file, given as text, as bytes or already parsed, or returns the reason why it is none. Never throws,
- *  for any text. */
+/** Trusts a genesis file, given as text, bytes or parsed JSON, or returns the reason why it is invalid. Never throws on
+ *  any text. */
 export function trustGenesis(file: string | Uint8Array | object, options: TrustOptions = {}): Decoded<Trust> {
   const hands = { sha256, verifySignature, ...options }
   const keys: KeyRules = { isValidPublicKey, isValidVrfKey }

@@ -39,8 +39,9 @@ const readers: { readonly [kind in ProofKind]: (trust: Trust, value: unknown) =>
 }
 const kinds = Object.keys(readers) as readonly ProofKind[]
 
-/** Returns what `proof` (text or parsed) proves to a user who trusts this genesis, or the check that failed. Never
- *  throws on JSON. Its work is bounded by the proof's size and one quorum of signatures for each final header in it. */
+/** Verifies a proof of any kind (text or parsed) against the trusted genesis, and returns what it proves or the check
+ *  that failed. Never throws on JSON input. Its work is bounded by the proof's size and one quorum of signatures per
+ *  final header. */
 export function verifyProof({
   trust,
   proof,

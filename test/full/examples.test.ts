@@ -64,9 +64,9 @@ test('the examples run', async (t) => {
     const args = ['--genesis', genesis, ...nodes, '--receipts', receipts, '--until', String(finalHeight)]
     const auditor = run(t, 'auditor', args)
     assert.equal(await auditor.ended, 0, auditor.output)
-    assert.match(auditor.output, /^line 2: no receipt \(malformed\)$/m)
+    assert.match(auditor.output, /^line 2: invalid receipt \(malformed\)$/m)
     for (const id of kept.ids) assert.match(auditor.output, new RegExp(`^${id}: final, \\d+/\\d+$`, 'm'))
-    assert.match(auditor.output, /one chain, 2 of 2 messages looked after$/m)
+    assert.match(auditor.output, /one chain, 2 of 2 acknowledged messages accounted for$/m)
   })
 
   await t.test('every command of the README runs as it stands there', async (t) => {

@@ -31,7 +31,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
       height: {
         type: 'string',
         pattern: patterns.heightOrId,
-        description: 'A height, "latest", or a block id. Block 0 is the genesis block.',
+        description: 'Block 0 is the genesis block.',
       },
     }),
     response: {

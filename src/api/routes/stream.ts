@@ -46,7 +46,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
           type: 'array',
           items: namespaceText,
           maxItems: maxNamespaces,
-          description: 'Only messages in this namespace (repeatable).',
+          description: 'Only messages in these namespaces; repeat the parameter for each.',
         },
         pending: {
           type: 'string',

@@ -37,5 +37,5 @@ test('an option that npm kept for itself is explained, before anything is instal
   const script = fileURLToPath(new URL('../../../scripts/run.mjs', import.meta.url))
   const { status, stderr } = spawnSync(process.execPath, [script, 'start', '9000'], { encoding: 'utf8' })
   assert.equal(status, 2)
-  assert.match(stderr, /left "9000"; write -- before all options: npm start -- --/)
+  assert.match(stderr, /passed on only "9000"; put -- before all options: npm start -- --/)
 })
