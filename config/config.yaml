@@ -139,6 +139,10 @@
 # validator set change (docs/ethereum.md). (DISEQ_ATTEST)
 #attest: off
 
+# Whether this validator releases its key shares of sealed messages after their deadline
+# (docs/sealed-messages.md). With off, it counts as a failed validator for them. (DISEQ_ANSWER_SEALED)
+#answerSealed: on
+
 # --- Resource usage ---
 
 # Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all

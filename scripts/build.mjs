@@ -44,6 +44,7 @@ const entries = [
   'ethereum/index.d.ts',
   'light/index.d.ts',
   'proofs/index.d.ts',
+  'sealed/index.d.ts',
 ]
 
 /** Whether dist/ matches the sources. */

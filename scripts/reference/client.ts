@@ -6,6 +6,7 @@ import { cell, notice } from './text.ts'
 const rooms = [
   ['diseq/client', 'client', 'Submit messages and read the chain.'],
   ['diseq/light', 'light', 'Follow the chain without trusting any node.'],
+  ['diseq/sealed', 'sealed', 'Seal messages until a deadline, and open them ([guide](sealed-messages.md)).'],
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 

@@ -9,6 +9,7 @@ const groups = [
   ['batch', 'Time to finality'],
   ['consensus', 'Consensus'],
   ['pool', 'Pool'],
+  ['sealed', 'Sealed messages'],
   ['network', 'Peers'],
   ['sync', 'Block sync'],
   ['storage', 'Storage'],

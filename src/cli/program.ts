@@ -19,6 +19,7 @@ const commands = {
   block: async () => (await import('./commands/block.ts')).addBlockCommand,
   pool: async () => (await import('./commands/pool.ts')).addPoolCommand,
   follow: async () => (await import('./commands/follow.ts')).addFollowCommand,
+  open: async () => (await import('./commands/open.ts')).addOpenCommand,
   proof: async () => (await import('./commands/proof.ts')).addProofCommand,
   verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
   attest: async () => (await import('./commands/attest.ts')).addAttestCommand,

@@ -211,6 +211,13 @@ export class VerifiedClient {
     return Math.max(...heights) + signedLifeBlocks / 2
   }
 
+  /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail are
+   *  skipped. */
+  async updateTrust(): Promise<Trust> {
+    await Promise.all(this.nodes.map((node) => this.#sets.learn(node)))
+    return this.trust
+  }
+
   /** Sends messages and returns the first valid signed receipt for exactly these messages. `validator` is the node's
    *  validator index, or undefined for a follower. Preserves order like `Client.send`.
    *  @throws ClientError from the last node, if none returns a receipt. */

@@ -14,6 +14,8 @@ export type SigningKind =
   | SetSignatureKind
   | 'batch'
   | 'message'
+  | 'sealed'
+  | 'complaint'
   | 'receipt'
   | 'validator-record'
   | 'validator-node'

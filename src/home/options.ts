@@ -170,6 +170,10 @@ const options = {
     description:
       'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change (docs/ethereum.md).',
   }),
+  answerSealed: option(oneOf(['off', 'on']), 'on', signing, {
+    description:
+      'Whether this validator releases its key shares of sealed messages after their deadline (docs/sealed-messages.md). With off, it counts as a failed validator for them.',
+  }),
   history: option(oneOf(['all', 'eras']), 'all', machine, {
     description:
       'Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all but the last two eras; a new node uses state sync.',

@@ -6,6 +6,7 @@ import {
   type Signer,
   sha256,
   verifySignature,
+  x25519,
 } from '../crypto/native/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import type { Hash } from '../types/index.ts'
@@ -19,6 +20,9 @@ const pkcs8 = /^302e020100300506032b657004220420([0-9a-f]{64})$/
 const hexKey = /(?<![\p{L}\p{N}])(?:0x)?([0-9a-f]{64})(?![\p{L}\p{N}])/giu
 /** What mail programs, lists, tables and spreadsheets put around a name. */
 const decoration = /^[\s>*•|,;:="'`“”„‘’<–—-]+|[\s>*|,;:="'`“”„‘’<–—-]+$/g
+
+/** The fast primitives, for a `Trust`. */
+export const nativeCrypto = { sha256, verifySignature, x25519 }
 
 /** Native cryptography for the signed messages of a chain. */
 export function senderTrustOf(hash: Hash) {

@@ -12,6 +12,7 @@ import { NodeMetrics } from './metrics/node-metrics.ts'
 import { type OpenChain, openChain } from './open-chain.ts'
 import { sharesOf } from './open-files.ts'
 import { type NodeOptions, type OpenHome, openHome } from './open-home.ts'
+import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
 import { viewsOf } from './views/node-views.ts'
@@ -118,6 +119,17 @@ class Node implements RunningNode {
     const parts = this.#parts
     if (old !== undefined) endRepairWhenDone(old, { replica, log })
     parts.add(indexNamespaces({ index: home.namespaces, store, replica, log }))
+    if (config.answerSealed === 'on') {
+      const opener = new Opener({
+        ...{ genesis, replica, store, log, clock: systemClock, onFatal: home.fail },
+        ...{ votingKey: role.keys.votingKey, open: role.open, count: home.metrics.countSealedCalls() },
+      })
+      const unsubscribe = replica.onFinal((event) => opener.onFinal(event))
+      parts.add(() => {
+        unsubscribe()
+        opener.stop()
+      })
+    }
     for (const part of [replica, network])
       await parts.start(
         () => part.start(),

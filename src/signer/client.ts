@@ -169,7 +169,7 @@ export class SignerClient {
     this.#warnedAt = Number.NEGATIVE_INFINITY
     log.info({ votingKey: introduction.votingKey }, 'connected to the signer')
     this.#met.resolve(introduction)
-    for (const [id, { question }] of this.#asked) this.#send(id, question)
+    for (const [id, waiting] of this.#asked) this.#put(id, waiting)
   }
 
   #lost(reason: string): void {
@@ -192,14 +192,25 @@ export class SignerClient {
     if (this.#isClosed) return Promise.reject(new Error('the connection to the signer is closed'))
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId
-      this.#asked.set(id, { question, height, resolve: resolve as (answer: unknown) => void, reject })
+      const waiting = { question, height, resolve: resolve as (answer: unknown) => void, reject }
+      this.#asked.set(id, waiting)
       const [oldest] = this.#asked
       if (this.#asked.size > askedMax && oldest !== undefined) {
         this.#asked.delete(oldest[0])
         oldest[1].reject(new Error('too many requests are waiting for the signer'))
       }
-      if (this.#isGreeted) this.#send(id, question)
+      if (this.#isGreeted) this.#put(id, waiting)
     })
+  }
+
+  /** Checked for each connection, because the signer may have been downgraded since the question was first asked. */
+  #put(id: number, { question, reject }: Waiting): void {
+    if (question.ask !== 'open' || this.#introduction?.canOpen === true) {
+      this.#send(id, question)
+      return
+    }
+    this.#asked.delete(id)
+    reject(new Error('the signer is of an earlier release: upgrade it'))
   }
 
   #send(id: number, question: Question): void {

@@ -20,7 +20,7 @@ export interface SignerLog {
   error(fields: object, text: string): void
 }
 
-export interface SignerDeskOptions extends Omit<Introduction, 'entries'> {
+export interface SignerDeskOptions extends Omit<Introduction, 'entries' | 'canOpen'> {
   readonly record: SigningRecord
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
@@ -29,6 +29,8 @@ export interface SignerDeskOptions extends Omit<Introduction, 'entries'> {
   readonly attestingKey?: Answer<'card'> & {
     readonly sign: (kind: Asked<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>
   }
+  /** Decrypts the validator's shares of sealed messages. */
+  readonly open?: (requests: Asked<'open'>['requests']) => Promise<Answer<'open'>>
   /** Whether the validator's voting key made this signature. */
   readonly isOwn: (signed: SignedPayload) => boolean
   readonly log: SignerLog
@@ -98,6 +100,7 @@ export class SignerDesk {
     vouch: async ({ peer }) => this.#options.vouch(peer),
     card: async () => ({ address: this.#attestingKey.address, card: this.#attestingKey.card }),
     attest: async ({ kind, bytes }) => this.#attestingKey.sign(kind, bytes),
+    open: async ({ requests }) => this.#options.open?.(requests) ?? requests.map(() => null),
     state: async () => null,
   }
 
@@ -126,7 +129,7 @@ export class SignerDesk {
     }
     if (!client.isKnown) log.info({ node: client.name }, 'node connected')
     client.isKnown = true
-    return { votingKey, vrfKey, entries: record.entries().map(payloadOf) }
+    return { votingKey, vrfKey, entries: record.entries().map(payloadOf), canOpen: true }
   }
 
   /** Several nodes may find out how the gap ends. The first one's answer counts. */

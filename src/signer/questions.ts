@@ -1,5 +1,6 @@
 // The questions that a node asks the keys of its validator: one row for each, with its fields and its answer. desk.ts has a
 // function of the same name that answers it.
+import type { SharesOrComplaint } from '../codec/index.ts'
 import type { GapEnd, RefusalCode, SigningRequest } from '../storage/index.ts'
 import type { Hash, PeerId, PublicKey, SignedKind, SignedPayload, TimeMs } from '../types/index.ts'
 
@@ -23,6 +24,8 @@ export interface Introduction {
   readonly vrfKey: string
   /** All signatures of the current heights. */
   readonly entries: readonly SignedPayload[]
+  /** Absent in signers of earlier releases, which close the connection at the question `open`. */
+  readonly canOpen?: boolean
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -70,6 +73,17 @@ export const questions = {
   attest: row<{ readonly kind: (typeof statementKinds)[number]; readonly bytes: Uint8Array }, Uint8Array>(
     ({ kind, bytes }) => statementKinds.some((each) => each === kind) && bytes instanceof Uint8Array,
   ),
+  /** The validator's shares of the sealed messages in these calls, for its points `first` to `first + count − 1`. */
+  open: row<
+    {
+      readonly requests: readonly {
+        readonly call: Uint8Array
+        readonly first: number
+        readonly count: number
+      }[]
+    },
+    readonly (SharesOrComplaint | null)[]
+  >(({ requests }) => isListOf(requests, isOpenRequest) && (requests as unknown[]).length <= 16),
   /** The state comes with every answer. */
   state: row<object, null>(() => true),
 } as const
@@ -94,6 +108,13 @@ function isListOf(value: unknown, isItem: (item: unknown) => boolean): boolean {
 function isRequest(value: unknown): boolean {
   const { kind, bytes } = (value ?? {}) as Fields
   return signedKinds.includes(kind as SignedKind) && bytes instanceof Uint8Array
+}
+
+function isOpenRequest(value: unknown): boolean {
+  const { call, first, count } = (value ?? {}) as Fields
+  return (
+    call instanceof Uint8Array && isCount(first) && isCount(count) && Number(first) + Number(count) <= 256
+  )
 }
 
 function isPayload(value: unknown): boolean {

@@ -51,6 +51,11 @@ test('it agrees on who sent each signed message', options, () => {
   assert.equal(status, 0, output)
 })
 
+test('it seals the same bytes, and computes the same answers', options, () => {
+  const { status, output } = python(runner, '--sealed', path('../vectors/sealed-messages.json'))
+  assert.equal(status, 0, output)
+})
+
 test('it makes the same keys for Ethereum, and finds the same signers', options, () => {
   const { status, output } = python(runner, '--ethereum', path('../vectors/ethereum.json'))
   assert.equal(status, 0, output)

@@ -20,7 +20,9 @@ test('programs of the manual send, follow and verify, and the simulator runs', a
   await manual.follow('docs/programs.md')
   await manual.follow('docs/signed-messages.md')
   await manual.follow('docs/reading.md')
+  await manual.follow('docs/sealed-messages.md')
   await manual.follow('docs/reliability.md')
+  await manual.follow('docs/auction.md')
 })
 
 test('two companies keep an audit log, and an auditor checks it', {

@@ -208,7 +208,7 @@ test('browser entry points import nothing bundled, and programs compile with Typ
   skip,
   timeout: 600_000,
 }, () => {
-  for (const room of ['client', 'ethereum', 'light', 'proofs'])
+  for (const room of ['client', 'ethereum', 'light', 'proofs', 'sealed'])
     for (const file of readdirSync(join(shipped, 'dist', room)))
       assert.doesNotMatch(
         readFileSync(join(shipped, 'dist', room, file), 'utf8'),

@@ -4,11 +4,13 @@
     vectors.py --genesis FILE     test/vectors/genesis.json
     vectors.py --signatures FILE  test/vectors/ed25519-strict.json
     vectors.py --senders FILE     test/vectors/signed-messages.json
+    vectors.py --sealed FILE      test/vectors/sealed-messages.json, with a second implementation of docs/protocol.md, section 9
     vectors.py --ethereum FILE    test/vectors/ethereum.json, with a second implementation of docs/ethereum.md
 """
 import hashlib
 import hmac
 import json
+import math
 import struct
 import sys
 from pathlib import Path
@@ -85,6 +87,67 @@ def check_senders(path):
         if found != vector['result']:
             wrong.append(vector['name'])
     print('%d signed messages; wrong: %s' % (len(content['vectors']), wrong or 'none'))
+    return 1 if wrong else 0
+
+
+# --- Sealed messages ----------------------------------------------------------------------------------------------
+
+
+def scalar_of(seed):
+    return int.from_bytes(hashlib.sha512(seed).digest()[:32], 'little') & (2**254 - 8) | 2**254
+
+
+def agreement(seed, key):
+    """X25519, computed on the Edwards curve."""
+    _, y, z, _ = point_mul(scalar_of(seed), point_decode(key))
+    return ((z + y) * pow(z - y, P - 2, P) % P).to_bytes(32, 'little')
+
+
+def field_times(a, b):
+    return 0 if b == 0 else (a if b & 1 else 0) ^ field_times((a << 1) ^ (0x11B if a & 0x80 else 0), b >> 1)
+
+
+def xor(a, b):
+    return bytes(x ^ y for x, y in zip(a, b))
+
+
+def check_sealed(path):
+    vectors, wrong = parse_json(text_of(path))['vectors'], []
+    for vector in vectors:
+        genesis, secret, content, encoded, block = (
+            bytes.fromhex(vector[name]) for name in ('genesisHash', 'secret', 'content', 'message', 'blockId')
+        )
+        terms = struct.pack('>IQ', vector['setNumber'], vector['opensAt'])
+
+        def K(label, *parts):
+            return H(b'diseq/1/seal-' + label + b'\0' + genesis + terms + b''.join(parts))
+
+        unit = math.gcd(*(each['power'] for each in vector['validators']))
+        total = sum(each['power'] for each in vector['validators']) // unit
+        faulty = (total - 1) // (3 if vector['faultModel'] == 'byzantine' else 2)
+        key = point_encode(point_mul(scalar_of(K(b'key', secret)), BASE))
+        coefficients = [secret] + [K(b'coefficient', secret, bytes([k])) for k in range(1, faulty + 1)]
+        data, point, answers = text_bytes('diseq/1/sealed') + terms + key + bytes([total]), 0, []
+        for index, each in enumerate(vector['validators']):
+            # From the validator's side: the sender uses its own seed and the voting key.
+            agreed, shares = agreement(bytes.fromhex(each['votingSeed']), key), b''
+            for point in range(point + 1, point + 1 + each['power'] // unit):
+                share = bytes(32)
+                for term in reversed(coefficients):
+                    share = xor(term, [field_times(byte, point) for byte in share])
+                data += xor(share, K(b'share', agreed, key, bytes([point]))) + K(b'check', key, bytes([point]), share)
+                shares += share
+            answer = text_bytes('diseq/1/answer') + H(encoded) + block + struct.pack('>HB', index, 1) + shares
+            answers.append(answer.hex() if shares else None)
+        padded = struct.pack('>I', len(content)) + content + bytes(-(len(content) + 4) % 256)
+        data += struct.pack('>I', len(padded)) + xor(padded, hashlib.shake_256(K(b'body', secret)).digest(len(padded)))
+        whole = decode_message(encoded, 65536)['data']
+        sender, sealed = (whole[15:47], whole[111:]) if 'senderSeed' in vector else (bytes(32), whole)
+        unsigned = encoded[: -len(whole) - 4] + struct.pack('>I', len(data)) + data
+        is_signed = signature_holds(key, b'diseq/1/sealed\0' + genesis + sender + H(unsigned), sealed[-64:])
+        if sealed[:-64] != data or not is_signed or answers != vector['answers']:
+            wrong.append(vector['name'])
+    print('%d sealed messages; wrong: %s' % (len(vectors), wrong or 'none'))
     return 1 if wrong else 0
 
 
@@ -219,6 +282,7 @@ CHECKS = {
     '--genesis': check_genesis_files,
     '--signatures': check_signatures,
     '--senders': check_senders,
+    '--sealed': check_sealed,
     '--ethereum': check_ethereum,
 }
 

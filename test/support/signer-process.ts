@@ -8,6 +8,8 @@ export class SignerProcess {
   readonly home: string
   /** Value of the option `signer` for nodes on this machine. */
   readonly socket: string
+  /** The `diseq` command that `start` runs. */
+  program = commandFile
   readonly #scope: TestScope
   #child: Child | undefined
 
@@ -22,7 +24,7 @@ export class SignerProcess {
     const child = spawn(
       this.#scope,
       process.execPath,
-      [commandFile, 'signer', '--home', this.home, ...args],
+      [this.program, 'signer', '--home', this.home, ...args],
       {
         stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
         env: { ...childEnvironment, ...environment },

@@ -27,7 +27,8 @@ const openRooms = new Set(['home', 'membership', 'check', 'node'])
 /** Entries of a room besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(idle-time|waiting)\.ts$/,
-  client: /^durations\.ts$/,
+  client: /^(durations|replies)\.ts$/,
+  sealed: /^scheme\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain|recent-map)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
@@ -41,7 +42,7 @@ const entries: Readonly<Record<string, RegExp>> = {
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|codec|quorum|proofs|client|light|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots)\.ts$/
+  /^(types|codec|quorum|proofs|client|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots)\.ts$/
 
 interface Import {
   readonly from: string

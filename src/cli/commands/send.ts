@@ -10,6 +10,7 @@ import {
   newCommand,
   nodeAddress,
   noteIdleOptions,
+  timeOption,
 } from '../command.ts'
 import { exitCodes, UsageError } from '../errors.ts'
 import { formatText, plural } from '../format.ts'
@@ -30,7 +31,9 @@ interface Options extends CommonOptions {
   readonly timestamp?: number
   readonly expiresAt?: number
   readonly sign?: string
+  readonly opensAt?: number
   readonly genesis?: string
+  readonly checkpoint?: string
 }
 
 /** From this number on the command shows its progress. */
@@ -39,7 +42,11 @@ const u32Max = 0xffff_ffff
 
 export function addSendCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'send', 'submit messages, and print their ids')
-  noteIdleOptions(command, context, { waitTimeout: ['wait'], genesis: ['sign'] })
+  noteIdleOptions(command, context, {
+    waitTimeout: ['wait'],
+    genesis: ['sign', 'opensAt'],
+    checkpoint: ['opensAt'],
+  })
   command
     .argument(
       '[data...]',
@@ -85,14 +92,23 @@ export function addSendCommand(program: Command, context: Context): void {
       '--sign <file>',
       'sign each message with this key ("diseq sender-key"); implies --unique unless --timestamp is given',
     )
-    .option('--genesis <file>', "with --sign: the network's genesis file, from a trusted source")
+    .option(
+      '--opens-at <time>',
+      'seal each message until this time, such as 2030-03-01T12:00Z; "diseq open" reads them afterwards',
+      timeOption,
+    )
+    .option('--checkpoint <file>', 'with --opens-at: take the validators from this trusted checkpoint')
+    .option(
+      '--genesis <file>',
+      "with --sign or --opens-at: the network's genesis file, from a trusted source",
+    )
     .action((data: readonly string[], options: Options) => send(data, options, context))
 }
 
 async function send(data: readonly string[], options: Options, context: Context): Promise<void> {
   const { terminal } = context
   const nodes = options.node ?? [defaultNode(terminal.env)]
-  const { fanout = 1, sign } = options
+  const { fanout = 1, sign, opensAt } = options
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
   const client = new PatientClient({ nodes, fanout, isSpread: options.spread === true })
@@ -101,10 +117,15 @@ async function send(data: readonly string[], options: Options, context: Context)
     arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal),
     toMessage,
   )
+  const sealing =
+    opensAt === undefined
+      ? undefined
+      : new (await import('./send/sealing.ts')).Sealing({ ...options, nodes, opensAt })
   const groups =
-    sign === undefined
+    sealing?.groups(unsigned) ??
+    (sign === undefined
       ? unsigned
-      : (await import('./send/signing.ts')).signedGroups(unsigned, { ...options, nodes, sign })
+      : (await import('./send/signing.ts')).signedGroups(unsigned, { ...options, nodes, sign }))
   const isFinalAwaited = options.wait === true
   const waitTimeoutMs = 1_000 * options.waitTimeout
   const duplicates = new Named()
@@ -115,7 +136,12 @@ async function send(data: readonly string[], options: Options, context: Context)
   try {
     for await (const states of client.sendMany(groups, { isFinalAwaited, waitTimeoutMs })) {
       for (const state of states) {
-        terminal.print(options.json ? JSON.stringify(state) : lineOf(state))
+        const { placement, problem } = (state.state === 'final' && (await sealing?.check(state))) || {}
+        terminal.print(options.json ? JSON.stringify({ ...state, placement }) : lineOf(state))
+        if (problem !== undefined) {
+          terminal.note(`diseq: ${problem}`)
+          context.exitCode = exitCodes.failed
+        }
         count += 1
         if (state.isDuplicate === true) duplicates.add(String(count))
         if (state.state === 'pending') open.add(state.id)

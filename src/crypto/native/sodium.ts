@@ -6,6 +6,7 @@ import { createRequire } from 'node:module'
 export interface Sodium {
   crypto_core_ed25519_add(out: Uint8Array, p: Uint8Array, q: Uint8Array): void
   crypto_core_ed25519_sub(out: Uint8Array, p: Uint8Array, q: Uint8Array): void
+  crypto_scalarmult(out: Uint8Array, scalar: Uint8Array, p: Uint8Array): void
   crypto_scalarmult_ed25519_noclamp(out: Uint8Array, scalar: Uint8Array, p: Uint8Array): void
   crypto_scalarmult_ed25519_base_noclamp(out: Uint8Array, scalar: Uint8Array): void
   crypto_core_ed25519_scalar_reduce(out: Uint8Array, scalar: Uint8Array): void

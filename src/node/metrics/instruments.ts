@@ -149,6 +149,11 @@ function chainInstruments({ gauge, counter, histogram }: Make) {
 function poolInstruments({ gauge, counter }: Make) {
   return {
     // The pool
+    sealedCalls: counter(
+      'diseq_sealed_calls_total',
+      'Requests to open a sealed message: answered with shares or a complaint, ignored, or dropped (full queue, outdated signer)',
+      ['outcome'],
+    ),
     poolBatches: gauge('diseq_pool_batches', 'Pending batches'),
     poolMessages: gauge('diseq_pool_messages', 'Pending messages'),
     poolBytes: gauge('diseq_pool_size_bytes', 'Size of the pool in bytes'),

@@ -111,6 +111,13 @@ export class NodeMetrics {
     return ({ isSynced, ms }) => write.observe({ file, sync: String(isSynced) }, ms / 1000)
   }
 
+  /** Returns a function that counts calls for sealed messages. */
+  countSealedCalls(): (outcome: string, count: number) => void {
+    const { sealedCalls } = this.#instruments
+    for (const outcome of ['shares', 'complaint', 'ignored', 'dropped']) sealedCalls.inc({ outcome }, 0)
+    return (outcome, count) => sealedCalls.inc({ outcome }, count)
+  }
+
   onReply({ method, route, status, seconds }: ReplyTime): void {
     const { requests, requestTime } = this.#instruments
     requests.inc({ method, route, status: String(status) })

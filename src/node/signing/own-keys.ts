@@ -17,6 +17,7 @@ import {
 import type { Genesis, SignedKind } from '../../types/index.ts'
 import type { ReceiptSigner } from '../views/proof-maker.ts'
 import { attestingKeyOf } from './attesting-key.ts'
+import { type OpeningKey, openingKeyOf } from './opening-key.ts'
 
 /** The part of an identity that every node has in its own process. */
 export interface NodeBasis {
@@ -29,6 +30,7 @@ export interface Role {
   readonly keys: Keys
   /** Gets the key for contracts on Ethereum; undefined if a signer refuses that. */
   readonly attestingKey: () => Promise<AttestingKey | undefined>
+  readonly open: OpeningKey
   readonly signing?: AnySigning
   readonly problem?: SigningProblem
   /** Shows other nodes that this one works for a validator whose node key is another. Returns the end of that. */
@@ -81,6 +83,7 @@ export async function openSigning(options: {
   const { genesis, keys } = identity
   const own = keysOf(identity)
   const attestingKey = async () => attestingKeyOf(keys.votingSeed, genesis.hash)
+  const open = openingKeyOf(keys.votingSeed, genesis.hash)
   const signer = createSigner(keys.votingSeed)
   const sign = (kind: SignedKind, bytes: Uint8Array) =>
     signer.sign(signingInput({ kind, genesisHash: genesis.hash, bytes }))
@@ -103,7 +106,7 @@ export async function openSigning(options: {
   })
   if (problem !== undefined) {
     log.error({ code: problem.code, path }, problem.reason)
-    return { keys: own, attestingKey, problem }
+    return { keys: own, attestingKey, open, problem }
   }
   if (record.halted !== undefined) log.error({ path }, usedElsewhere)
   else if (record.gap !== undefined) {
@@ -112,7 +115,7 @@ export async function openSigning(options: {
       "the signing record may be incomplete; signing is paused until peers report this validator's previous signatures",
     )
   }
-  return { keys: own, attestingKey, signing: new Signing({ record, votingKey, sets, log }) }
+  return { keys: own, attestingKey, open, signing: new Signing({ record, votingKey, sets, log }) }
 }
 
 /** The error of a home that was exported. */

@@ -58,6 +58,7 @@ export async function reachSigner(options: {
         )
         return undefined
       }),
+    open: (requests) => signer.ask('open', { requests }),
     signing: new SharedSigning({ signer, votingKey, sets, entriesMax, entries, log }),
     present: (network) => {
       const present = async () => {

@@ -29,12 +29,15 @@ import {
 } from '../../storage/index.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
 import { attestingKeyOf } from './attesting-key.ts'
+import { openingKeyOf } from './opening-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
 
 /** Nodes ask for another one in time (remote-signer.ts). */
 const voucherMs = 86_400_000
 /** Refused nodes that the log names, once each: they try again four times a second. */
 const strangersMax = 100
+/** Block time may be this far ahead of the signer's clock without delaying sealed messages. */
+const clockSkewMaxMs = 2_000
 
 export interface SignerOptions {
   readonly home: string
@@ -113,6 +116,8 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       votingKey,
       vrfKey: vrf.publicKey,
       ...(options.attests === true ? { attestingKey: attestingKeyOf(votingSeed, genesisHash) } : {}),
+      // The signer has no blocks. Its own clock keeps a compromised node from reading bids long before their deadline.
+      open: openingKeyOf(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
         const until = Date.now() + voucherMs

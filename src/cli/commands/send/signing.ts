@@ -1,10 +1,17 @@
 // `diseq send --sign`: signs each group of messages just before it is sent.
-import { type OutgoingMessage, signedLifeBlocks, signMessage, VerifiedClient } from '../../../client/index.ts'
+import {
+  type MessageSender,
+  type OutgoingMessage,
+  type SenderTrust,
+  signedLifeBlocks,
+  signMessage,
+  VerifiedClient,
+} from '../../../client/index.ts'
 import { readSenderKey, senderTrustOf } from '../../../home/senders.ts'
 import { UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 
-interface SigningOptions {
+export interface SigningOptions {
   readonly nodes: readonly string[]
   readonly sign: string
   readonly genesis?: string
@@ -14,8 +21,23 @@ interface SigningOptions {
 
 export async function* signedGroups(
   groups: AsyncIterable<readonly OutgoingMessage[]>,
-  { nodes, sign, genesis, timestamp, expiresAt: chosen }: SigningOptions,
+  options: SigningOptions,
 ): AsyncGenerator<readonly OutgoingMessage[]> {
+  const { trust, sender, expiry } = signingOf(options)
+  for await (const group of groups) {
+    const expiresAt = await expiry()
+    yield await Promise.all(
+      group.map((message) => signMessage({ trust, sender, message: { ...message, expiresAt } })),
+    )
+  }
+}
+
+/** Call `expiry` for each group, because standard input may stay open for longer than a message lives. @throws UsageError */
+export function signingOf({ nodes, sign, genesis, timestamp, expiresAt: chosen }: SigningOptions): {
+  readonly trust: SenderTrust
+  readonly sender: MessageSender
+  readonly expiry: () => Promise<number>
+} {
   // A node that could name the chain would get signatures for any other chain that knows the key.
   if (genesis === undefined)
     throw new UsageError('--sign requires --genesis, because a signature is valid on only one chain')
@@ -25,9 +47,7 @@ export async function* signedGroups(
     )
   const sender = readSenderKey(sign)
   const client = new VerifiedClient({ nodes, trust: readTrust(genesis) })
-  const trust = senderTrustOf(client.trust.genesis.hash)
-  for await (const group of groups) {
-    // Asked for each group, because standard input may stay open for longer than a message lives.
+  const expiry = async () => {
     const usual = await client.expiry()
     const latest = usual + signedLifeBlocks / 2
     const expiresAt = chosen ?? usual
@@ -35,8 +55,7 @@ export async function* signedGroups(
       throw new UsageError(
         `--expires-at ${expiresAt}: a signed message lives for at most ${signedLifeBlocks} blocks, so the latest is now ${latest}`,
       )
-    yield await Promise.all(
-      group.map((message) => signMessage({ trust, sender, message: { ...message, expiresAt } })),
-    )
+    return expiresAt
   }
+  return { trust: senderTrustOf(client.trust.genesis.hash), sender, expiry }
 }

@@ -1,0 +1,18 @@
+// What `diseq send --opens-at` and `diseq open` trust.
+import { nativeCrypto } from '../home/senders.ts'
+import type { Trust } from '../proofs/index.ts'
+import { UsageError } from './errors.ts'
+import { addSets, readTrust } from './genesis-trust.ts'
+
+export function sealingTrustOf({
+  genesis,
+  checkpoint,
+}: {
+  readonly genesis?: string
+  readonly checkpoint?: string
+}): Trust & typeof nativeCrypto {
+  // A node that could name the validators would name its own keys, and read the message.
+  if (genesis === undefined)
+    throw new UsageError('--opens-at requires --genesis, because the message is encrypted for its validators')
+  return { ...addSets(readTrust(genesis), checkpoint === undefined ? [] : [checkpoint]), ...nativeCrypto }
+}

@@ -1,0 +1,199 @@
+// Answers calls for sealed messages with this validator's key shares (docs/protocol.md, Z4 to Z6). It keeps nothing on disk and
+// never reads its own clock: a call carries the whole message, and its block's time says whether the deadline has passed.
+import { decodeCall, encodeAnswer, encodeMessage, setOfGenesis } from '../codec/index.ts'
+import { sha256Hex } from '../crypto/native/index.ts'
+import type { FinalEvent, Replica } from '../replica/index.ts'
+import type { Clock, Log } from '../replica/ports.ts'
+import { type Committee, committeeOf, isFor, peekSealed } from '../sealed/scheme.ts'
+import type { ChainStore } from '../storage/index.ts'
+import type { BlockId, Genesis, Message, MessageId, PublicKey } from '../types/index.ts'
+import type { OpeningKey } from './signing/opening-key.ts'
+
+export interface OpenerOptions {
+  readonly genesis: Genesis
+  readonly votingKey: PublicKey
+  readonly open: OpeningKey
+  readonly replica: Pick<Replica, 'submit' | 'bestKnownHeight' | 'sets'>
+  readonly store: Pick<ChainStore, 'readSets'>
+  readonly clock: Clock
+  readonly log: Log
+  /** For metrics. */
+  readonly count: (outcome: 'shares' | 'complaint' | 'ignored' | 'dropped', count: number) => void
+  readonly onFatal: (error: unknown) => void
+}
+
+interface Call {
+  /** Of the sealed message. */
+  readonly id: MessageId
+  readonly namespace: string
+  readonly data: Uint8Array
+  readonly blockId: BlockId
+}
+
+/** Calls in older blocks were answered long ago, or will be repeated. */
+const behindMax = 64
+const queuedMaxBytes = 16 * 1024 * 1024
+/** Charged for each queued call, so that small ones are bounded too. */
+const entryBytes = 512
+/** Of all validators together. */
+const answersPerSecond = 2_000
+/** Calls in one question to the key. Votes wait behind it at a remote signer. */
+const callsPerStep = 16
+const retryMs = 1_000
+const warnEveryMs = 60_000
+
+export class Opener {
+  readonly #options: OpenerOptions
+  /** By namespace. They take turns, so a flood in one does not hold up the auctions of the others. */
+  readonly #queues = new Map<string, Map<MessageId, Call>>()
+  #queuedBytes = 0
+  /** By set number. */
+  #committees = new Map<number, Committee | string>()
+  #isWorking = false
+  #isStopped = false
+  #cancelPause: (() => void) | undefined
+  #warnedAtMs = -Infinity
+
+  constructor(options: OpenerOptions) {
+    this.#options = options
+  }
+
+  /** Only queues, because consensus waits for this. Signatures are checked later, at a bounded rate. */
+  onFinal({ height, final: { block }, messages }: Pick<FinalEvent, 'height' | 'final' | 'messages'>): void {
+    const { replica, votingKey, onFatal } = this.#options
+    if (replica.sets.placeOf(votingKey) === undefined || height + behindMax < replica.bestKnownHeight) return
+    for (const { message } of messages) {
+      const called = decodeCall(message.data)
+      // Checked before queueing: otherwise a call that does not count would replace one that does.
+      if (called?.namespace === undefined || called.namespace !== message.namespace) continue
+      if ((peekSealed(called)?.opensAt ?? Infinity) > block.header.time) continue
+      const id = sha256Hex(encodeMessage(called)) as string as MessageId
+      const queue = this.#queues.get(called.namespace) ?? new Map<MessageId, Call>()
+      if (!queue.has(id)) this.#queuedBytes += message.data.length + entryBytes
+      // A copy, because a view would keep its whole batch in memory.
+      queue.set(id, {
+        id,
+        namespace: called.namespace,
+        data: new Uint8Array(message.data),
+        blockId: block.id,
+      })
+      this.#queues.set(called.namespace, queue)
+    }
+    this.#trim()
+    if (!this.#isWorking && this.#queues.size > 0)
+      this.#work().catch((error: unknown) => this.#isStopped || onFatal(error))
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancelPause?.()
+  }
+
+  async #work(): Promise<void> {
+    const { replica, clock } = this.#options
+    this.#isWorking = true
+    // Lets the next height start first.
+    await this.#pause(0)
+    while (this.#queues.size > 0 && !this.#isStopped) {
+      const startedAtMs = clock.elapsedMs()
+      const calls = this.#take()
+      await this.#submit(await this.#answersTo(calls))
+      const validators = replica.sets.next.powers.filter((power) => power > 0).length
+      await this.#pause(
+        startedAtMs + (1_000 * calls.length * validators) / answersPerSecond - clock.elapsedMs(),
+      )
+    }
+    this.#isWorking = false
+  }
+
+  async #answersTo(calls: readonly Call[]): Promise<Message[]> {
+    const { replica, votingKey, open, count } = this.#options
+    await this.#loadCommittees()
+    const validator = replica.sets.placeOf(votingKey) ?? -1
+    const due = calls.flatMap((call) => {
+      const called = decodeCall(call.data)
+      const sealed = called && peekSealed(called)
+      const committee = sealed && this.#committees.get(sealed.setNumber)
+      if (called === undefined || sealed === undefined || typeof committee !== 'object') return []
+      const { first = 0, count = 0 } = committee.members[validator] ?? {}
+      const isOurs = count > 0 && isFor(committee, { ...sealed, sizeBytes: encodeMessage(called).length })
+      return isOurs ? { ...call, request: { call: call.data, first, count } } : []
+    })
+    count('ignored', calls.length - due.length)
+    if (due.length === 0) return []
+    const replies = await open(due.map(({ request }) => request)).catch((error: Error) => this.#warn(error))
+    return due.flatMap(({ id, blockId, namespace }, at) => {
+      const reply = replies?.[at]
+      if (reply === undefined || reply === null) {
+        count(replies === undefined ? 'dropped' : 'ignored', 1)
+        return []
+      }
+      count('shares' in reply ? 'shares' : 'complaint', 1)
+      return { namespace, timestamp: 0, data: encodeAnswer({ ...reply, id, blockId, validator }) }
+    })
+  }
+
+  /** Competes for the pool as one more client, and waits while it is full. */
+  async #submit(answers: readonly Message[]): Promise<void> {
+    while (answers.length > 0 && !this.#isStopped) {
+      const result = await this.#options.replica.submit(answers, { client: 'sealed messages' })
+      if (result.kind === 'accepted' || result.code !== 'pool-full') return
+      await this.#pause(retryMs)
+    }
+  }
+
+  /** `Sets` forgets old validator sets, and a bid may name any. */
+  async #loadCommittees(): Promise<void> {
+    const { genesis, replica, store } = this.#options
+    if (this.#committees.has(replica.sets.next.set.number)) return
+    const sets = [setOfGenesis(genesis), ...(await store.readSets()).map(({ set }) => set)]
+    this.#committees = new Map(sets.map((set) => [set.number, committeeOf(set, genesis.faultModel)]))
+  }
+
+  /** The oldest call of each namespace in turn. */
+  #take(): Call[] {
+    const calls: Call[] = []
+    // The iteration also visits the entries that it moves to the end.
+    for (const [namespace, queue] of this.#queues) {
+      if (calls.length === callsPerStep) break
+      const [call] = queue.values()
+      if (call === undefined) continue
+      calls.push(call)
+      this.#remove(call)
+      if (this.#queues.delete(namespace)) this.#queues.set(namespace, queue)
+    }
+    return calls
+  }
+
+  /** Drops the oldest calls of the busiest namespaces. Readers repeat theirs. */
+  #trim(): void {
+    if (this.#queuedBytes <= queuedMaxBytes) return
+    for (const queue of [...this.#queues.values()].sort((a, b) => b.size - a.size))
+      for (const call of queue.values()) {
+        if (this.#queuedBytes <= queuedMaxBytes) return
+        this.#remove(call)
+        this.#options.count('dropped', 1)
+      }
+  }
+
+  #remove({ namespace, id, data }: Call): void {
+    const queue = this.#queues.get(namespace)
+    queue?.delete(id)
+    if (queue?.size === 0) this.#queues.delete(namespace)
+    this.#queuedBytes -= data.length + entryBytes
+  }
+
+  /** Never resolves once this has stopped. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (!this.#isStopped) this.#cancelPause = this.#options.clock.schedule(Math.max(0, ms), resolve)
+    })
+  }
+
+  #warn({ message: reason }: Error): undefined {
+    const { clock, log } = this.#options
+    if (clock.elapsedMs() - this.#warnedAtMs < warnEveryMs || this.#isStopped) return
+    this.#warnedAtMs = clock.elapsedMs()
+    log.warn({ reason }, 'cannot help to open sealed messages')
+  }
+}

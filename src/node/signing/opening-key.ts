@@ -1,0 +1,28 @@
+// A validator's voting key in its role for sealed messages. It stays in the process that has the voting seed.
+import { decodeCall, type SharesOrComplaint } from '../../codec/index.ts'
+import { createSigner, sha256, verifySignature, x25519 } from '../../crypto/native/index.ts'
+import { answerFor, type Points, verifySealed } from '../../sealed/scheme.ts'
+import type { Hash } from '../../types/index.ts'
+
+/** Answers each call for these points; null if its message is not a validly signed sealed one. Rejects if a remote signer is
+ *  unreachable or too old. */
+export type OpeningKey = (
+  requests: readonly (Points & { readonly call: Uint8Array })[],
+) => Promise<readonly (SharesOrComplaint | null)[]>
+
+/** @param mayOpen a further condition on the deadline. */
+export function openingKeyOf(
+  votingSeed: Uint8Array,
+  hash: Hash,
+  mayOpen: (opensAt: number) => boolean = () => true,
+): OpeningKey {
+  const trust = { genesis: { hash }, sha256, verifySignature, x25519 }
+  const { sign } = createSigner(votingSeed)
+  return async (requests) =>
+    requests.map(({ call, ...points }) => {
+      const message = decodeCall(call)
+      const sealed = message && verifySealed(trust, message)
+      if (sealed === undefined || !mayOpen(sealed.opensAt)) return null
+      return answerFor(trust, sealed, { points, votingSeed }, sign)
+    })
+}

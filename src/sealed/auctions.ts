@@ -1,0 +1,210 @@
+// A reader's state: the bids of one namespace by deadline, and the calls that they still need (docs/protocol.md, Z8 and Z9).
+// It does no I/O and reads no clock.
+import { signedLifeBlocks } from '../client/index.ts'
+import {
+  decodeAnswer,
+  decodeCall,
+  decodeEnvelope,
+  encodeCall,
+  messageIdOf,
+  sealedKindOf,
+} from '../codec/index.ts'
+import type { NamespaceBlock, NamespaceMessage, Trust } from '../proofs/index.ts'
+import type { Header, Message, MessageId, TimeMs } from '../types/index.ts'
+import { callOverheadBytes, peekSealed, type SealingTrust, verifySealed } from './scheme.ts'
+import { committeeAt, placementIn } from './seal.ts'
+import { type Outcome, Tally } from './tally.ts'
+
+/** A sealed message that became final before its deadline. */
+export type Bid = Outcome & {
+  readonly id: MessageId
+  readonly height: number
+  readonly index: number
+  /** Public key; absent unless it is a valid signed message. */
+  readonly sender?: string
+}
+
+/** All bids with one deadline, in chain order. */
+export interface Round {
+  readonly opensAt: number
+  readonly bids: readonly Bid[]
+}
+
+export interface AuctionRules {
+  /** Whether bids for this deadline count in a block of this time. */
+  readonly counts: (opensAt: TimeMs, blockTime: TimeMs) => boolean
+  readonly senders?: ((key: string, height: number) => boolean) | undefined
+}
+
+interface Callable {
+  /** Monotonic time of the next call; undefined before the first. */
+  callAtMs?: number
+}
+
+interface HeldBid extends Callable {
+  readonly place: Omit<Bid, keyof Outcome>
+  readonly message: Message
+  readonly sizeBytes: number
+  readonly tally: Tally
+  readonly auction: Auction
+}
+
+/** Its own call is the empty one. */
+interface Auction extends Callable {
+  readonly opensAt: TimeMs
+  readonly bids: HeldBid[]
+  /** Monotonic time at which this reader first saw that the deadline had passed. */
+  dueAtMs?: number
+}
+
+const callAgainMs = 5_000
+/** Limits of one request. As base64 it stays below the 1 MiB that proxies allow by default. */
+const callsMax = 256
+const callsMaxBytes = 640 * 1024
+/** Bound on the bids in memory. Each counts for its size and its bookkeeping. */
+const heldMaxBytes = 256 * 1024 * 1024
+const bookkeepingBytes = 2_048
+
+export class Auctions {
+  readonly #rules: AuctionRules
+  readonly #auctions = new Map<TimeMs, Auction>()
+  readonly #bids = new Map<MessageId, HeldBid>()
+  #heldBytes = 0
+  /** Of the last block. */
+  #time: TimeMs
+
+  constructor(rules: AuctionRules, time: TimeMs) {
+    this.#rules = rules
+    this.#time = time
+  }
+
+  /** The earliest auction so far, complete or not. */
+  get first():
+    | (Round & { readonly dueAtMs: number | undefined; readonly silent: readonly string[] })
+    | undefined {
+    const [auction] = this.#inOrder()
+    if (auction === undefined) return undefined
+    const silent = new Set(auction.bids.filter(isPending).flatMap(({ tally }) => tally.silent))
+    return { ...roundOf(auction), dueAtMs: auction.dueAtMs, silent: [...silent] }
+  }
+
+  /** Makes an auction exist even if nobody bids. */
+  expect(opensAt: TimeMs): Auction {
+    const auction = this.#auctions.get(opensAt) ?? { opensAt, bids: [] }
+    this.#auctions.set(opensAt, auction)
+    return auction
+  }
+
+  /** Takes the next block. @param trust knows its validator set. @throws RangeError if too many bids are held. */
+  add(trust: Trust & SealingTrust, { header, messages }: NamespaceBlock, nowMs: number): void {
+    this.#time = header.time
+    for (const each of messages) {
+      const { data } = each.message
+      const answer = decodeAnswer(data)
+      if (answer !== undefined) {
+        const bid = this.#bids.get(answer.id)
+        if (bid !== undefined && bid.place.height < header.height) bid.tally.add(answer)
+      } else if (sealedKindOf(data) === 'call') this.#noteCall(trust, decodeCall(data), nowMs)
+      else this.#addBid(trust, each, header)
+    }
+  }
+
+  /** Removes and returns the earliest auction if no bid can be added to it and all are decided. */
+  takeComplete(): Round | undefined {
+    const [auction] = this.#inOrder()
+    if (auction === undefined || auction.opensAt > this.#time || auction.bids.some(isPending))
+      return undefined
+    this.#auctions.delete(auction.opensAt)
+    for (const { place, sizeBytes } of auction.bids) {
+      this.#bids.delete(place.id)
+      this.#heldBytes -= sizeBytes + bookkeepingBytes
+    }
+    return roundOf(auction)
+  }
+
+  /** The data of the calls to send now, the longest waiting first.
+   *  @param maxMessageBytes the chain's current limit. One call above it would get the whole request refused. */
+  takeCalls({
+    wallMs,
+    nowMs,
+    maxMessageBytes,
+  }: {
+    wallMs: TimeMs
+    nowMs: number
+    maxMessageBytes: number
+  }): Uint8Array[] {
+    const wanted: (Auction | HeldBid)[] = []
+    for (const auction of this.#inOrder()) {
+      if (auction.opensAt > Math.max(wallMs, this.#time)) break
+      auction.dueAtMs ??= nowMs
+      const bids = auction.bids.filter(
+        (bid) => isPending(bid) && bid.sizeBytes + callOverheadBytes <= maxMessageBytes,
+      )
+      for (const bid of bids) wanted.push(bid)
+      if (bids.length === 0 && auction.opensAt > this.#time) wanted.push(auction)
+    }
+    const ready = wanted.filter(({ callAtMs = nowMs }) => callAtMs <= nowMs)
+    const calls: Uint8Array[] = []
+    let sizeBytes = 0
+    for (const each of ready.sort((a, b) => (a.callAtMs ?? 0) - (b.callAtMs ?? 0)).slice(0, callsMax)) {
+      const call = encodeCall('message' in each ? each.message : undefined)
+      sizeBytes += call.length
+      if (sizeBytes > callsMaxBytes) break
+      each.callAtMs = nowMs + callAgainMs
+      calls.push(call)
+    }
+    return calls
+  }
+
+  #addBid(trust: Trust & SealingTrust, { id, index, message }: NamespaceMessage, header: Header): void {
+    const { counts, senders } = this.#rules
+    const { height, time } = header
+    const opensAt = peekSealed(message)?.opensAt
+    // In a chain with eras anybody can replay an unsigned bid. It still counts once.
+    if (opensAt === undefined || !counts(opensAt, time) || this.#bids.has(id)) return
+    // `verifySealed` checks the sender's signature. This is the other condition of a signed message.
+    const blocksLeft = (message.expiresAt ?? -1) - height
+    const sender =
+      blocksLeft >= 0 && blocksLeft < signedLifeBlocks ? decodeEnvelope(message.data)?.sender : undefined
+    if (senders !== undefined && (sender === undefined || !senders(sender, height))) return
+    const sealed = verifySealed(trust, message)
+    const committee = committeeAt(trust, height)
+    if (sealed === undefined || typeof committee === 'string') return
+    if (placementIn(committee, sealed, header) !== 'placed') return
+    const { sizeBytes } = sealed
+    this.#heldBytes += sizeBytes + bookkeepingBytes
+    if (this.#heldBytes > heldMaxBytes)
+      throw new RangeError(
+        'more than 256 MiB of sealed messages wait to be opened: accept only listed senders',
+      )
+    const auction = this.expect(opensAt)
+    const place = { id, height, index, ...(sender === undefined ? {} : { sender }) }
+    const bid = { place, message, sizeBytes, auction, tally: new Tally(trust, committee, sealed) }
+    auction.bids.push(bid)
+    this.#bids.set(id, bid)
+  }
+
+  #noteCall(trust: Trust, called: Message | undefined, nowMs: number): void {
+    const bid = called && this.#bids.get(messageIdOf(called, trust.sha256))
+    const auction = called === undefined ? this.#inOrder()[0] : bid?.auction
+    if (auction === undefined) return
+    const target: Callable = bid ?? auction
+    // Another reader was first. That delays this one's call only once, so nobody can keep it from calling.
+    if (this.#time >= auction.opensAt) target.callAtMs ??= nowMs + callAgainMs
+    // The call came too early, because this clock is ahead of block time. Each retry waits as long as all before it.
+    else if (target.callAtMs !== undefined)
+      target.callAtMs = Math.min(target.callAtMs, 2 * nowMs - (auction.dueAtMs ?? nowMs))
+  }
+
+  #inOrder(): Auction[] {
+    return [...this.#auctions.values()].sort((a, b) => a.opensAt - b.opensAt)
+  }
+}
+
+function isPending({ tally }: HeldBid): boolean {
+  return tally.outcome.verdict === 'pending'
+}
+
+function roundOf({ opensAt, bids }: Auction): Round {
+  return { opensAt, bids: bids.map(({ place, tally }) => ({ ...place, ...tally.outcome })) }
+}

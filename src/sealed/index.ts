@@ -1,0 +1,13 @@
+// `diseq/sealed`: messages that stay encrypted until a deadline, and auctions made of them (docs/sealed-messages.md).
+export type { Bid, Round } from './auctions.ts'
+export {
+  type AuctionOptions,
+  followRounds,
+  openAuction,
+  PendingError,
+  type RoundsOptions,
+  type SealedReaderOptions,
+  verifyAuction,
+} from './reader.ts'
+export type { X25519 } from './scheme.ts'
+export { type Placement, placementOf, seal } from './seal.ts'

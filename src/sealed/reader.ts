@@ -1,0 +1,221 @@
+// Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
+import { demandDuration, sleep } from '../client/durations.ts'
+import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
+import { LightClient } from '../light/index.ts'
+import {
+  genesisBlock,
+  type NamespaceBlock,
+  type Trust,
+  type TrustedBlock,
+  trustOfProof,
+  type Verdict,
+  verifyNamespace,
+} from '../proofs/index.ts'
+import { type AuctionRules, Auctions, type Bid, type Round } from './auctions.ts'
+import type { X25519 } from './scheme.ts'
+import { committeeAt, demandTime } from './seal.ts'
+
+export interface SealedReaderOptions extends ClientOptions {
+  /** Trust in the network's genesis file (`trustGenesis`) or in a checkpoint. */
+  readonly trust: Trust
+  /** The namespace of the bids. */
+  readonly namespace: string
+  /** Whether a public key may bid in the block at a height. With it, unsigned messages do not count. */
+  readonly senders?: ((key: string, height: number) => boolean) | undefined
+  /** Time after a deadline at which undecided bids cause a `PendingError`; by default no limit. */
+  readonly waitTimeoutMs?: number
+  /** Stops the reader. */
+  readonly signal?: AbortSignal
+  /** Called when a node fails. The reader tries the others, and keeps trying once any has answered. */
+  readonly onFailure?: (error: ClientError) => void
+  /** A native X25519. Opening a bid takes one multiplication for each validator. */
+  readonly x25519?: X25519
+}
+
+export interface AuctionOptions extends SealedReaderOptions {
+  /** The deadline, in milliseconds since the Unix epoch. */
+  readonly opensAt: number
+  /** The first height at which bids count. All readers must use the same. */
+  readonly from: number
+}
+
+export interface RoundsOptions extends SealedReaderOptions {
+  /** Length of a round. Deadlines are its multiples. */
+  readonly everyMs: number
+  /** A bid counts only in a block at most this long before its deadline; by default 10 rounds. All readers must use the same. */
+  readonly windowMs?: number
+  /** Only rounds with a later deadline; by default the current time. To resume, pass the last round's `opensAt`. */
+  readonly after?: number
+}
+
+/** An auction was not decided within `waitTimeoutMs`. Its bids remain binding, and a later reader can still open them. */
+export class PendingError extends Error {
+  override readonly name = 'PendingError'
+  readonly code = 'pending'
+  /** The bids so far. More may follow if no block has reached the deadline yet. */
+  readonly round: Round
+  /** Names of the validators that have not answered for a pending bid. */
+  readonly validators: readonly string[]
+
+  constructor(round: Round, validators: readonly string[]) {
+    const count = round.bids.filter(({ verdict }) => verdict === 'pending').length
+    super(
+      count === 0
+        ? 'no final block has reached the deadline yet: the chain is halted, or this clock is ahead'
+        : `${count} of ${round.bids.length} bids are still sealed: no answer from ${validators.join(', ')}`,
+    )
+    this.round = round
+    this.validators = validators
+  }
+}
+
+const pageBlocks = 200
+const pollMinMs = 20
+const pollMaxMs = 1_000
+const timeouts = { busyTimeoutMs: 2_000, timeoutMs: 10_000 }
+
+/** Waits for the deadline and resolves with all bids of an auction, in chain order. Every reader gets the same list, now or later.
+ *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
+export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
+  const { trust, from, senders, signal } = options
+  const opensAt = demandTime('opensAt', options.opensAt)
+  const first = trust.checkpoint ?? genesisBlock(trust)
+  if (!Number.isSafeInteger(from) || from < 0 || (from <= first.height && first.height > 0))
+    throw new RangeError(`from: expected a height of at least ${first.height + 1}, got ${String(from)}`)
+  const client = new VerifiedClient({ ...timeouts, ...options })
+  const start = from - 1 <= first.height ? first : await blockAt(client, from - 1)
+  if (start === undefined)
+    throw new RangeError(`the auction cannot start at block ${from}: block ${from - 1} is not final`)
+  const auctions = new Auctions({ counts: (time) => time === opensAt, senders }, start.time)
+  auctions.expect(opensAt)
+  for await (const { bids } of read(
+    { ...options, trust: client.trust },
+    { auctions, start, idleMs: pollMaxMs },
+  ))
+    return bids
+  throw signal?.reason
+}
+
+/** Yields each round that has bids, in order, until `signal` aborts. It reads every block once. A round has the same bids for every
+ *  reader, wherever it started. @throws as `openAuction` */
+export async function* followRounds(options: RoundsOptions): AsyncGenerator<Round> {
+  const { everyMs, windowMs = 10 * everyMs, after = Date.now(), senders } = options
+  for (const [name, ms] of Object.entries({ everyMs, windowMs }))
+    if (!Number.isSafeInteger(ms) || ms < 1)
+      throw new RangeError(`${name}: expected a positive integer, got ${ms}`)
+  const firstOpensAt = (Math.floor(demandTime('after', after) / everyMs) + 1) * everyMs
+  const client = new VerifiedClient({ ...timeouts, ...options })
+  const start = await blockBefore(client, options, firstOpensAt - windowMs)
+  // Without the window, a bid sent long ahead would count only for the readers that were already running.
+  const counts: AuctionRules['counts'] = (opensAt, time) =>
+    opensAt % everyMs === 0 && opensAt > after && opensAt - time <= windowMs
+  const auctions = new Auctions({ counts, senders }, start.time)
+  yield* read(
+    { ...options, trust: client.trust },
+    { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs) },
+  )
+}
+
+/** The bids of an auction, offline, from consecutive namespace proofs (text or parsed) that start at its first height.
+ *  @throws RangeError if a proof is invalid or they leave a gap; PendingError if they end too early. */
+export function verifyAuction({
+  proofs,
+  ...options
+}: Pick<AuctionOptions, 'trust' | 'namespace' | 'opensAt' | 'from' | 'senders' | 'x25519'> & {
+  readonly proofs: readonly unknown[]
+}): readonly Bid[] {
+  const { namespace, opensAt, senders, x25519 } = options
+  const auctions = new Auctions({ counts: (time) => time === opensAt, senders }, 0)
+  auctions.expect(demandTime('opensAt', opensAt))
+  let from = Math.max(1, options.from)
+  for (const [at, proof] of proofs.entries()) {
+    const demand = <T extends object>(verdict: Verdict<T>): T => {
+      if (verdict.ok) return verdict
+      throw new RangeError(`proofs[${at}]: ${verdict.reason} ${verdict.detail ?? ''}`.trim())
+    }
+    const { blocks } = demand(verifyNamespace({ trust: options.trust, proof, namespace, from }))
+    const { trust } = demand(trustOfProof({ trust: options.trust, proof }))
+    for (const block of blocks) auctions.add({ ...trust, x25519 }, block, 0)
+    from += blocks.length
+  }
+  const round = auctions.takeComplete()
+  if (round === undefined) throw pendingOf(auctions)
+  return round.bids
+}
+
+async function* read(
+  options: SealedReaderOptions,
+  { auctions, start, idleMs }: { auctions: Auctions; start: TrustedBlock; idleMs: number },
+): AsyncGenerator<Round> {
+  const {
+    namespace,
+    signal,
+    onFailure,
+    x25519,
+    now = () => performance.now(),
+    sleep: pause = sleep,
+  } = options
+  const waitTimeoutMs = demandDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
+  if (options.trust.genesis.faultModel === 'synchronous')
+    throw new RangeError(String(committeeAt(options.trust, Infinity)))
+  const light = new LightClient({ ...options, checkpoint: start, pageBlocks })
+  // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.
+  const caller = new Client({ ...timeouts, ...options, isSpread: options.fanout === undefined })
+  let hasRead = false
+  while (signal?.aborted !== true) {
+    let blocks: readonly NamespaceBlock[] = []
+    try {
+      blocks = await light.nextBlocks(namespace)
+      hasRead = true
+    } catch (error) {
+      if (!(error instanceof ClientError) || !hasRead || error.code === 'other-chain' || isPruned(error))
+        throw error
+    }
+    const trust = { ...light.trust, x25519 }
+    for (const block of blocks) auctions.add(trust, block, now())
+    for (let round = auctions.takeComplete(); round !== undefined; round = auctions.takeComplete())
+      yield round
+    // The answers may be in the next page.
+    if (blocks.length === pageBlocks) continue
+    const maxMessageBytes = trust.sets.at(-1)?.set.limits.maxMessageBytes ?? 0
+    const calls = auctions.takeCalls({ wallMs: Date.now(), nowMs: now(), maxMessageBytes })
+    // The chain ignores a message that it already has. Nobody knows this timestamp early enough to send the call ahead.
+    const timestamp = Number.parseInt(light.tip.id.slice(0, 8), 16)
+    if (calls.length > 0)
+      await caller.send(calls.map((data) => ({ namespace, data, timestamp }))).catch((error: unknown) => {
+        if (!(error instanceof ClientError)) throw error
+        onFailure?.(error)
+      })
+    const { opensAt = Infinity, dueAtMs } = auctions.first ?? {}
+    if (dueAtMs !== undefined && now() - dueAtMs > waitTimeoutMs) throw pendingOf(auctions)
+    const waitMs = dueAtMs === undefined ? opensAt - Date.now() : Math.max(pollMinMs, (now() - dueAtMs) / 10)
+    await pause(Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))), signal)
+  }
+}
+
+function pendingOf({ first }: Auctions): PendingError {
+  const { opensAt = 0, bids = [], silent = [] } = first ?? {}
+  return new PendingError({ opensAt, bids }, silent)
+}
+
+async function blockAt(client: VerifiedClient, height: number): Promise<TrustedBlock | undefined> {
+  const block = (await client.headers({ from: height, to: height }))?.block
+  return block && { height, id: block.id, time: block.time }
+}
+
+/** A proven block from before `time`, found in doubling steps back from the height that a node reports. */
+async function blockBefore(
+  client: VerifiedClient,
+  options: ClientOptions,
+  time: number,
+): Promise<TrustedBlock> {
+  const { checkpoint } = client.trust
+  const { finalHeight } = await new Client({ ...timeouts, ...options }).status()
+  const top = Number.isSafeInteger(finalHeight) ? finalHeight : 0
+  for (let back = 1; top + 1 - back > (checkpoint?.height ?? 0); back *= 2) {
+    const block = await blockAt(client, top + 1 - back)
+    if (block !== undefined && block.time < time) return block
+  }
+  if (checkpoint === undefined || checkpoint.time < time) return checkpoint ?? genesisBlock(client.trust)
+  throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')
+}

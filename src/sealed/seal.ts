@@ -1,0 +1,100 @@
+// A sender's side of sealed messages.
+import { type MessageSender, type OutgoingMessage, signMessage } from '../client/index.ts'
+import { checkMessage } from '../client/replies.ts'
+import { encodeMessage, isHexOf } from '../codec/index.ts'
+import type { Trust } from '../proofs/index.ts'
+import type { Header, Message, PublicKey } from '../types/index.ts'
+import {
+  type Committee,
+  committeeOf,
+  deal,
+  isFor,
+  type SealingTrust,
+  verifySealed,
+  withSealedData,
+} from './scheme.ts'
+
+/** Whether a final message counts as a bid. Otherwise it missed its deadline, met another validator set than it was sealed for,
+ *  or is not a well-formed sealed message. */
+export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid'
+
+/** Encrypts a message's data until `opensAt` (milliseconds since the Unix epoch), for the newest validator set of `trust`: call
+ *  `VerifiedClient.updateTrust` first. With `sender` it also signs the message, as `signMessage` does. To retry, send the result
+ *  again: sealing again makes a second message.
+ *  @throws RangeError without a namespace, for a past time, for too much data, or if the network cannot open sealed messages. */
+export async function seal({
+  trust,
+  message,
+  opensAt,
+  sender,
+}: {
+  readonly trust: Trust & SealingTrust
+  readonly message: OutgoingMessage
+  readonly opensAt: number
+  readonly sender?: MessageSender | undefined
+}): Promise<OutgoingMessage> {
+  checkMessage(message)
+  if (message.namespace === undefined) throw new RangeError('namespace: a sealed message needs one')
+  // Anybody could open it at once. Seconds in place of milliseconds end here too.
+  if (demandTime('opensAt', opensAt) <= Date.now())
+    throw new RangeError(`the deadline ${new Date(opensAt).toISOString()} has passed`)
+  if (sender !== undefined && !isHexOf(sender.publicKey, 32))
+    throw new TypeError('sender.publicKey: expected 64 lower-case hex digits')
+  const committee = committeeAt(trust, Infinity)
+  if (typeof committee === 'string') throw new RangeError(committee)
+  const tooLarge = new RangeError(
+    `${message.data.length} bytes are too many to seal: a sealed message has at most ${committee.maxBytes} bytes, with its key shares and padding`,
+  )
+  if (message.data.length > committee.maxBytes) throw tooLarge
+  const secret = crypto.getRandomValues(new Uint8Array(32))
+  const sealed = deal(trust, committee, { opensAt, secret, content: message.data })
+  const fields = { ...message, timestamp: message.timestamp ?? 0 }
+  const unsigned = withSealedData(trust, fields, {
+    sealed,
+    secret,
+    sender: sender?.publicKey as PublicKey | undefined,
+  })
+  const whole =
+    sender === undefined
+      ? unsigned
+      : await signMessage({ trust, sender, message: { ...unsigned, expiresAt: message.expiresAt ?? 0 } })
+  if (encodeMessage(whole).length > committee.maxBytes) throw tooLarge
+  return whole
+}
+
+/** Whether a sealed message counts in the block with this header. Take both from `VerifiedClient.wait`, and then its `trust`. */
+export function placementOf({
+  trust,
+  message,
+  header,
+}: {
+  readonly trust: Trust
+  readonly message: Message
+  readonly header: Pick<Header, 'height' | 'time'>
+}): Placement {
+  const sealed = verifySealed(trust, message)
+  return sealed === undefined ? 'invalid' : placementIn(committeeAt(trust, header.height), sealed, header)
+}
+
+/** Z4. */
+export function placementIn(
+  committee: Committee | string,
+  sealed: Parameters<typeof isFor>[1],
+  { time }: Pick<Header, 'time'>,
+): Placement {
+  if (typeof committee === 'string' || sealed.setNumber !== committee.set.number) return 'other-validators'
+  if (!isFor(committee, sealed)) return 'invalid'
+  return time < sealed.opensAt ? 'placed' : 'late'
+}
+
+export function committeeAt({ sets, genesis }: Trust, height: number): Committee | string {
+  const known = sets.findLast(({ from }) => from <= height)
+  if (known === undefined) throw new RangeError(`block ${height} is before the trusted checkpoint`)
+  return committeeOf(known.set, genesis.faultModel)
+}
+
+/** @throws RangeError unless it is a time that `Date` can hold. */
+export function demandTime(name: string, time: number): number {
+  if (Number.isInteger(time) && time > 0 && time <= 8.64e15) return time
+  throw new RangeError(`${name}: expected whole milliseconds since the Unix epoch, got ${String(time)}`)
+}

@@ -1,0 +1,71 @@
+// Decides one sealed message from the answers that follow it in the chain (docs/protocol.md, Z7).
+import type { SealedAnswer } from '../codec/index.ts'
+import type { ValidatorIndex } from '../types/index.ts'
+import {
+  type Committee,
+  complaintInput,
+  contentOf,
+  isShare,
+  pointsOf,
+  type Sealed,
+  type SealingTrust,
+} from './scheme.ts'
+import { secretOf } from './shamir.ts'
+
+/** `invalid`: the sender dealt its key shares wrongly. No other answers could have opened it. */
+export type Outcome =
+  | { readonly verdict: 'opened'; readonly content: Uint8Array }
+  | { readonly verdict: 'invalid' | 'pending' }
+
+export class Tally {
+  outcome: Outcome = { verdict: 'pending' }
+  readonly #trust: SealingTrust
+  readonly #committee: Committee
+  readonly #sealed: Sealed
+  /** By point. */
+  readonly #shares = new Map<number, Uint8Array>()
+  readonly #complainers = new Set<ValidatorIndex>()
+  #complainingPower = 0
+
+  constructor(trust: SealingTrust, committee: Committee, sealed: Sealed) {
+    this.#trust = trust
+    this.#committee = committee
+    this.#sealed = sealed
+  }
+
+  /** Names of the validators without a valid answer so far. */
+  get silent(): string[] {
+    const { set, members } = this.#committee
+    const hasAnswered = (index: ValidatorIndex) =>
+      this.#complainers.has(index) || this.#shares.has(members[index]?.first ?? 0)
+    return set.validators.flatMap(({ name, power }, index) => (power === 0 || hasAnswered(index) ? [] : name))
+  }
+
+  /** Takes an answer that names this message, whoever sent it. */
+  add(answer: SealedAnswer): void {
+    const { members, faultyMax, lyingMax } = this.#committee
+    const member = members[answer.validator]
+    if (member === undefined || member.count === 0 || this.outcome.verdict !== 'pending') return
+    if ('complaint' in answer) {
+      if (this.#complainers.has(answer.validator)) return
+      const message = complaintInput(this.#trust, this.#sealed.id)
+      if (!this.#trust.verifySignature({ publicKey: member.votingKey, message, signature: answer.complaint }))
+        return
+      this.#complainers.add(answer.validator)
+      this.#complainingPower += member.count
+      if (this.#complainingPower > lyingMax) this.outcome = { verdict: 'invalid' }
+      return
+    }
+    if (answer.shares.length !== 32 * member.count) return
+    for (const [at, point] of pointsOf(member).entries()) {
+      const share = answer.shares.subarray(32 * at, 32 * at + 32)
+      if (isShare(this.#trust, this.#sealed, point, share)) this.#shares.set(point, share)
+    }
+    if (this.#shares.size <= faultyMax) return
+    const content = contentOf(this.#trust, this.#committee, {
+      sealed: this.#sealed,
+      secret: secretOf(this.#shares),
+    })
+    this.outcome = content === undefined ? { verdict: 'invalid' } : { verdict: 'opened', content }
+  }
+}

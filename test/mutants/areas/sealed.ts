@@ -1,0 +1,93 @@
+// Sealed messages: each mutant removes one rule of docs/protocol.md, section 9.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'answers-by-own-clock',
+    patch: { file: 'node/opener.ts', from: '> block.header.time) continue', to: '> Date.now()) continue' },
+    killedBy: 'validators answer by block time',
+  },
+  {
+    name: 'answers-without-block-id',
+    patch: { file: 'node/opener.ts', from: 'blockId: block.id', to: "blockId: '00'.repeat(32) as BlockId" },
+    killedBy: 'a bidder cannot bury',
+  },
+  {
+    name: 'call-in-any-namespace',
+    patch: { file: 'node/opener.ts', from: ' || called.namespace !== message.namespace', to: '' },
+    killedBy: 'a call in another namespace',
+  },
+  {
+    name: 'signer-ignores-deadline',
+    patch: { file: 'node/signing/opening-key.ts', from: ' || !mayOpen(sealed.opensAt)', to: '' },
+    killedBy: 'gives no share for a deadline',
+  },
+  {
+    name: 'asks-earlier-signer-to-open',
+    patch: { file: 'signer/client.ts', from: 'this.#introduction?.canOpen === true', to: 'true' },
+    killedBy: 'a signer of an earlier release is never asked',
+  },
+  {
+    name: 'only-shares-compared',
+    patch: {
+      file: 'sealed/scheme.ts',
+      from: 'equalBytes(encodeSealed(again), encodeSealed(sealed))',
+      to: 'again.key === sealed.key',
+    },
+    killedBy: 'for any dealing',
+  },
+  {
+    name: 'sealed-sender-not-bound',
+    patch: {
+      file: 'sealed/scheme.ts',
+      from: 'encodeSenderStatement(sender, unsigned,',
+      to: 'encodeSenderStatement(nobody, unsigned,',
+    },
+    killedBy: 'a sealed message with any field changed',
+  },
+  {
+    name: 'outer-signature-unchecked',
+    patch: { file: 'sealed/scheme.ts', from: 'if (envelope !== undefined) {', to: 'if (false) {' },
+    killedBy: 'a sealed message with any field changed',
+  },
+  {
+    name: 'deadline-not-in-keys',
+    patch: { file: 'sealed/scheme.ts', from: '.u64(opensAt)', to: '.u64(0)' },
+    killedBy: 'shares that are moved',
+  },
+  {
+    name: 'sealed-without-padding',
+    patch: { file: 'sealed/scheme.ts', from: 'paddingBytes = 256', to: 'paddingBytes = 1' },
+    killedBy: 'contents of up to 252 bytes',
+  },
+  {
+    name: 'complaints-counted-twice',
+    patch: { file: 'sealed/tally.ts', from: 'if (this.#complainers.has(answer.validator)) return', to: '' },
+    killedBy: 'for any dealing',
+  },
+  {
+    name: 'late-bid-counts',
+    patch: { file: 'sealed/seal.ts', from: 'time < sealed.opensAt', to: 'time <= sealed.opensAt' },
+    killedBy: 'plain, late and other sealed',
+  },
+  {
+    name: 'replayed-bid-counts-twice',
+    patch: { file: 'sealed/auctions.ts', from: ' || this.#bids.has(id)', to: '' },
+    killedBy: 'a bid that is replayed',
+  },
+  {
+    name: 'no-empty-call',
+    patch: { file: 'sealed/auctions.ts', from: 'wanted.push(auction)', to: 'void auction' },
+    killedBy: 'an auction without bids',
+  },
+  {
+    name: 'calls-with-fixed-timestamp',
+    patch: { file: 'sealed/reader.ts', from: 'Number.parseInt(light.tip.id.slice(0, 8), 16)', to: '0' },
+    killedBy: 'a bidder cannot bury',
+  },
+  {
+    name: 'rounds-without-window',
+    patch: { file: 'sealed/reader.ts', from: ' && opensAt - time <= windowMs', to: '' },
+    killedBy: 'rounds follow each other',
+  },
+] satisfies Mutant[]

@@ -1,0 +1,237 @@
+// Auctions as readers see them, against bidders who cheat.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { senderOfSeed, VerifiedClient } from '../../../src/client/index.ts'
+import { encodeAnswer, encodeCall, messageIdOf } from '../../../src/codec/index.ts'
+import { sha256 } from '../../../src/crypto/native/index.ts'
+import { openingKeyOf } from '../../../src/node/signing/opening-key.ts'
+import type { NamespaceBlock } from '../../../src/proofs/index.ts'
+import { Auctions } from '../../../src/sealed/auctions.ts'
+import {
+  type Bid,
+  followRounds,
+  openAuction,
+  PendingError,
+  verifyAuction,
+} from '../../../src/sealed/index.ts'
+import type { BlockId, Message } from '../../../src/types/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { powerChange } from '../../support/power-change.ts'
+import { blockIdAt } from '../../support/set-changes.ts'
+import { callFor, deadline, World } from './world.ts'
+
+const alice = senderOfSeed(new Uint8Array(32).fill(1))
+const mallory = senderOfSeed(new Uint8Array(32).fill(2))
+const terms = { opensAt: deadline, from: 1 }
+const texts = (bids: readonly Bid[]) =>
+  bids.map((bid) => (bid.verdict === 'opened' ? Buffer.from(bid.content).toString() : bid.verdict))
+
+/** Every failure is a wrong result. */
+async function open(world: World, options: object = {}): Promise<string[]> {
+  world.timeMs = Math.max(world.timeMs, deadline)
+  return openAuction({ ...world.reader(), ...terms, ...options }).then(texts, (error: Error) => [
+    error.message,
+  ])
+}
+
+test('bids open with one validator down, and a later reader gets the same without sending, also offline', async () => {
+  const world = await World.make()
+  world.down.add(3)
+  const wrong = await world.bid('200', {
+    bend: (sealed) => ({ ...sealed, points: sealed.points.toReversed() }),
+  })
+  await world.block(await world.bid('120'), wrong)
+  await world.block(await world.bid('95'))
+  assert.deepEqual(await open(world), ['120', 'invalid', '95'])
+  assert.deepEqual([world.blocks.length, world.count('call'), world.count('answer')], [4, 3, 9])
+  assert.deepEqual(await open(world), ['120', 'invalid', '95'])
+  assert.deepEqual(await open(world, { from: 2 }), ['95'])
+  assert.equal(world.count('call'), 3)
+
+  const proofOf = (from: number, count: number) => world.chain.maker.namespace('lot', { from, count })
+  const offline = async (...proofs: Promise<unknown>[]) =>
+    texts(
+      verifyAuction({
+        ...terms,
+        trust: world.chain.trust,
+        namespace: 'lot',
+        proofs: await Promise.all(proofs),
+      }),
+    )
+  assert.deepEqual(await offline(proofOf(1, 2), proofOf(3, 2)), ['120', 'invalid', '95'])
+  await assert.rejects(offline(proofOf(1, 1), proofOf(3, 2)), /proofs\[1\]: other-range/)
+  await assert.rejects(offline(proofOf(1, 3)), PendingError)
+})
+
+test('plain, late and other sealed messages are no bids', async () => {
+  const world = await World.make()
+  const bid = await world.bid('120')
+  const others = [
+    await world.bid('later', { opensAt: deadline + 1 }),
+    await world.bid('earlier', { opensAt: deadline - 1 }),
+  ]
+  await world.block(bid, { ...bid, timestamp: 1 }, aMessage('121', { namespace: 'lot' }), ...others)
+  world.timeMs = deadline
+  await world.block(await world.bid('122'))
+  assert.deepEqual(await open(world), ['120'])
+})
+
+test('with a list of senders only their validly signed bids count', async () => {
+  const world = await World.make()
+  const distant = await world.bid('replayable', { sender: alice, expiresAt: 8_193 })
+  await world.block(
+    await world.bid('120', { sender: alice }),
+    await world.bid('130', { sender: mallory }),
+    await world.bid('140'),
+    distant,
+  )
+  assert.deepEqual(await open(world, { senders: (key: string) => key === alice.publicKey }), ['120'])
+  const bids = await openAuction({ ...world.reader(), ...terms })
+  assert.deepEqual(
+    bids.map(({ sender }) => sender),
+    [alice.publicKey, mallory.publicKey, undefined, undefined],
+  )
+})
+
+test('an auction without bids ends on an idle chain', async () => {
+  const world = await World.make()
+  assert.deepEqual(await open(world), [])
+  assert.equal(world.blocks.length, 1)
+})
+
+test('a bidder cannot bury the calls or answers for its bid by sending them ahead', async () => {
+  const world = await World.make()
+  const bid = await world.bid('95')
+  const { keys, genesis } = world.chain.builder
+  const answers: Message[] = []
+  for (const [validator, { votingSeed }] of keys.entries()) {
+    const [reply] = await openingKeyOf(
+      votingSeed,
+      genesis.hash,
+    )([{ call: encodeCall(bid), first: validator + 1, count: 1 }])
+    for (const blockId of [blockIdAt(1), '00'.repeat(32) as BlockId]) {
+      const data = encodeAnswer({
+        ...(reply ?? assert.fail()),
+        id: messageIdOf(bid, sha256),
+        blockId,
+        validator,
+      })
+      answers.push({ namespace: 'lot', timestamp: 0, data })
+    }
+  }
+  await world.block(...answers)
+  await world.block(bid, ...[0, 1, 2, 3].map((timestamp) => callFor(bid, { timestamp })))
+  assert.deepEqual(await open(world), ['95'])
+})
+
+test('a reader whose clock is ahead calls again with backoff, and soon after block time has caught up', async () => {
+  const world = await World.make()
+  await world.block(await world.bid('120'))
+  let pauses = 0
+  const reader = world.reader(() => {
+    if (++pauses === 4) world.timeMs = deadline
+  })
+  assert.deepEqual(texts(await openAuction({ ...reader, ...terms, waitTimeoutMs: 4_900 })), ['120'])
+  assert.equal(world.count('call'), 3)
+})
+
+test('bids stay pending without enough validators, and open whenever these are back', async () => {
+  const world = await World.make()
+  await world.block(await world.bid('120'))
+  for (const validator of [0, 2, 3]) world.down.add(validator)
+  assert.deepEqual(await open(world), ['1 of 1 bids are still sealed: no answer from v0, v2, v3'])
+  assert.equal(world.count('call'), 3)
+  world.timeMs += 30 * 86_400_000
+  world.down.delete(2)
+  assert.deepEqual(await open(world), ['120'])
+})
+
+test('each bid is opened by its own validator set, and one that meets a new set does not count', async () => {
+  const world = await World.make()
+  const [early, overtaken] = [await world.bid('old set'), await world.bid('overtaken')]
+  await world.block(early)
+  await world.block(powerChange(world.chain.builder, [2, 1, 1, 0]))
+  await world.block(aMessage('last block of the old set'))
+  const client = new VerifiedClient(world.reader())
+  assert.equal((await client.updateTrust()).sets.at(-1)?.set.number, 1)
+  await world.block(overtaken, await world.bid('new set'))
+  // The old set needs the validator that has left.
+  for (const validator of [1, 2]) world.down.add(validator)
+  assert.deepEqual(await open(world), ['old set', 'new set'])
+})
+
+test('a bid that is replayed in a later era counts once', async () => {
+  const world = await World.make()
+  const message = await world.bid('yes')
+  await world.block(message)
+  const { header, id } = world.blocks[0]?.final.block ?? assert.fail()
+  const messages = [{ index: 0, id: messageIdOf(message, sha256), message }] as NamespaceBlock['messages']
+  const auctions = new Auctions({ counts: () => true }, 0)
+  for (const height of [1, 20_000])
+    auctions.add(world.chain.trust, { id, header: { ...header, height }, messages }, 0)
+  assert.deepEqual(
+    auctions.first?.bids.map(({ height }) => height),
+    [1],
+  )
+})
+
+test('rounds follow each other with every block read once, and readers that start apart agree', async () => {
+  const world = await World.make()
+  const roundAt = (round: number) => ({ opensAt: deadline + 1_000 * round })
+  await world.block(await world.bid('sent too far ahead', roundAt(4)))
+  for (let block = 0; block < 20; block++) await world.block(aMessage(`long ago ${block}`))
+  world.timeMs = deadline - 500
+  await world.block(
+    await world.bid('a', roundAt(0)),
+    await world.bid('c', roundAt(1)),
+    await world.bid('off the grid', roundAt(0.5)),
+  )
+  await world.block(await world.bid('b', roundAt(0)))
+  const follow = async (
+    after: number,
+    onRound: (opensAt: number) => Promise<void> = async () => undefined,
+  ) => {
+    const rounds: string[] = []
+    const reader = world.reader(() => (world.timeMs += 250))
+    for await (const { opensAt, bids } of followRounds({
+      ...reader,
+      everyMs: 1_000,
+      windowMs: 5_000,
+      after,
+      waitTimeoutMs: Infinity,
+    })) {
+      rounds.push(`${(opensAt - deadline) / 1_000}: ${texts(bids)}`)
+      if (opensAt === roundAt(4).opensAt) break
+      await onRound(opensAt)
+    }
+    return rounds
+  }
+  const live = await follow(deadline - 1_000, async (opensAt) => {
+    if (opensAt === deadline) await world.block(await world.bid('d', roundAt(4)))
+  })
+  assert.deepEqual(live, ['0: a,b', '1: c', '4: d'])
+  const starts = world.requests.flatMap((url) => /namespace.*from=(\d+)/.exec(url)?.[1] ?? []).map(Number)
+  assert.deepEqual(
+    starts,
+    starts.toSorted((a, b) => a - b),
+  )
+  assert((starts[0] ?? 0) > 15)
+  assert.deepEqual(await follow(deadline), live.slice(1))
+  assert.deepEqual(await follow(deadline - 59_000), live)
+})
+
+test('a reader survives the outage of its node, and stops at its signal', async () => {
+  const world = await World.make()
+  await world.block(await world.bid('120'))
+  world.timeMs = deadline
+  let pauses = 0
+  const reader = world.reader(() => pauses++)
+  const flaky: typeof fetch = (...request) =>
+    pauses === 1 || pauses === 2 ? Promise.reject(new Error('down')) : (reader.fetch ?? fetch)(...request)
+  assert.deepEqual(texts(await openAuction({ ...reader, ...terms, fetch: flaky })), ['120'])
+  await assert.rejects(
+    openAuction({ ...reader, ...terms, signal: AbortSignal.abort(new Error('enough')) }),
+    /enough/,
+  )
+  await assert.rejects(openAuction({ ...reader, ...terms, from: 100 }), /block 99 is not final/)
+})
