@@ -931,7 +931,7 @@ class Audit:
 def run_audit(arguments):
     parser = argparse.ArgumentParser(prog='diseq-verify audit', description=Audit.__doc__.replace('Follows', 'Checks'))
     parser.add_argument('exports', nargs='+', metavar='EXPORT', help='files with one proof per line, oldest first')
-    parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a source that you trust')
+    parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
     parser.add_argument('--namespace', required=True, metavar='NAME', help='the namespace that the export must be of')
     parser.add_argument('--senders', metavar='FILE', help='list only these senders: a public key and a name per line')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block that the export must contain ("diseq checkpoint")')

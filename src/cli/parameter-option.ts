@@ -8,6 +8,6 @@ export function addParameter(
 ): readonly WantedParameter[] {
   const [, name = '', value = ''] = /^([^=]+)=\s*(\d{1,10})\s*$/.exec(text) ?? []
   if (name === '' || Number(value) > 0xffff_ffff)
-    throw new InvalidArgumentError('A limit and a whole number are needed, such as maxBlockBytes=3000000.')
+    throw new InvalidArgumentError('Expected a parameter and an integer, such as maxBlockBytes=3000000.')
   return [...(before ?? []), { name, value: Number(value) }]
 }

@@ -144,7 +144,7 @@ export class Client {
     const { node, status } = reply
     throw new ClientError(
       'bad-reply',
-      `${node} is too old to ${lacksData ? "return a message's data" : 'look for a message in one block'}`,
+      `${node} is too old to ${lacksData ? "return a message's data" : 'look up a message in a specific block'}`,
       {
         node,
         status,

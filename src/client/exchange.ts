@@ -173,5 +173,5 @@ function problemSentence(body: unknown): string | undefined {
 export function bodyOf<T>({ body, node, status }: Reply, field?: string): T {
   const isObject = typeof body === 'object' && body !== null
   if (isObject && (field === undefined || field in body)) return body as T
-  throw new ClientError('bad-reply', `${node} does not answer as a node does`, { node, status })
+  throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
 }

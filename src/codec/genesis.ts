@@ -136,7 +136,7 @@ export function withHashes(genesis: Omit<Genesis, 'hash' | 'validatorsHash'>, sh
 }
 
 export function newerProtocol(protocol: number): string {
-  return `protocol ${protocol}, and this release knows none after ${protocolNumber}; install the current release`
+  return `protocol ${protocol}, but this release supports only up to protocol ${protocolNumber}; install the latest release`
 }
 
 function readRules(

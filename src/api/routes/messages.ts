@@ -155,7 +155,7 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
         data: {
           type: 'string',
           enum: ['true', 'false'],
-          description: "true: for a final message, also its data, its other fields and its block's time.",
+          description: "If true, also return a final message's data, its other fields and its block's time.",
         },
         height: {
           type: 'string',

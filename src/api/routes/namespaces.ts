@@ -43,11 +43,15 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
       type: 'string',
       pattern: patterns.position,
       description:
-        'Where to start: a height, or a position HEIGHT/INDEX such as `next`. Default: the oldest retained block, or the newest with order=desc.',
+        'Where to start, such as the `next` of an earlier page. Default: the oldest retained block, or the newest with order=desc.',
     },
     to: numberText('The last block to read.'),
     since: sinceParam,
-    order: { type: 'string', enum: ['asc', 'desc'], description: 'desc: newest first.' },
+    order: {
+      type: 'string',
+      enum: ['asc', 'desc'],
+      description: 'Oldest first (the default) or newest first.',
+    },
     limit,
   }
   const page = objectOf({
@@ -62,7 +66,7 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
   })
   const optional = Object.keys(range)
   const common = {
-    summary: "A namespace's messages with their data, in order, a page at a time",
+    summary: "List a namespace's messages with their data, in order, one page at a time",
     tags,
     response: { ...problems(['invalid-parameter', 'pruned', 'not-ready']), 200: json('A page.', page) },
   }
@@ -132,7 +136,7 @@ function addList(scope: FastifyInstance, { ports }: ApiContext): void {
   })
   const schema = {
     operationId: 'listNamespaces',
-    summary: 'Namespaces with their message counts, sorted by UTF-8 bytes',
+    summary: 'List namespaces with their message counts, sorted by UTF-8 bytes',
     description: 'Covers the blocks that this node retains, and trusts the node.',
     tags,
     querystring: objectOf(query, { optional: Object.keys(query) }),

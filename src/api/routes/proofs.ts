@@ -175,7 +175,7 @@ const trieHeight = {
 function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getTrieProof',
-    summary: 'Prove that a key is in the trie, or that it is absent',
+    summary: 'Get a proof that a key is present in or absent from the trie',
     tags,
     params: objectOf({ key: hexHash }),
     querystring: objectOf({ height: trieHeight, sets }, { optional: ['height', 'sets'] }),
@@ -207,7 +207,7 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
 function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
     operationId: 'getTrieRangeProof',
-    summary: 'Prove that a range of blocks has the data of a key, or that it does not',
+    summary: "Get a proof that a key's data is present in or absent from a range of blocks",
     description:
       'The range is widened to whole tries, and limited to the era of the header. A proof of absence may end before `to`; ' +
       'continue after the last height that it proves.',

@@ -52,7 +52,7 @@ export function heightOf(text: string): number {
 export const sinceParam = {
   type: 'string',
   description:
-    'Only blocks of this time or later: RFC 3339 with a time zone, or milliseconds since the Unix epoch. A time after the latest block stands for the next block.',
+    'Only blocks at or after this time: RFC 3339 with a time zone, or milliseconds since the Unix epoch. A time after the latest block selects the next block.',
 } as const
 
 /** @throws ApiError if the text is not what `sinceParam` describes. */

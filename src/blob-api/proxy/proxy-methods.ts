@@ -27,7 +27,7 @@ const retryMs = 100
 const keptHeadersMax = 256
 const warningIntervalMs = 10_000
 /** Errors after which submitted blobs may still become final. The last is how earlier releases word an internal error. */
-const inDoubtErrors = [timedOut, nodeFailed, 'the node failed to answer; its log says why']
+const inDoubtErrors = [timedOut, nodeFailed, "internal error; see the node's log"]
 const noneUp = 'no upstream node is available'
 
 export class ProxyMethods implements CallHandler {

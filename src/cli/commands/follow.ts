@@ -57,7 +57,7 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--since <time>',
-      'start with the first block of this time or later, such as 2030-01-31T12:00:00Z',
+      'start at the first block at or after this time, such as 2030-01-31T12:00:00Z',
       timeOption,
     )
     .option(

@@ -55,7 +55,7 @@ export function indexNamespaces({
     if (!signal.aborted) running ??= work()
   }
   index.onDamage = (error) => {
-    log.warn({ reason: error.message }, 'the namespace index is damaged; rebuilding it from the blocks')
+    log.warn({ reason: error.message }, 'the namespace index is corrupted; rebuilding it from the blocks')
     wake()
   }
   const unsubscribe = replica.onFinal(({ height, messages }) => {
