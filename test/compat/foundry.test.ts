@@ -63,12 +63,11 @@ test("the manual's cast commands deploy, verify and relay, and fail if a step fa
     HOME: folder,
     DISEQ_NODE: node.url,
     ETH_RPC_URL: `http://127.0.0.1:${port}`,
-    ETH_PASSWORD: join(folder, 'password'),
     ACCOUNT: 'relayer',
   }
   /** Runs commands as in a terminal, without `set -e`, and keeps the addresses that they set. */
   const type = async (commands = '', changed = {}) => {
-    const script = `${attesters}${commands}\nstatus=$?; printf '\\n%s %s' "$CONTRACT" "$INBOX"; exit $status`
+    const script = `WALLET=(--account "$ACCOUNT" --password-file password)\n${attesters}${commands}\nstatus=$?; printf '\\n%s %s' "$CONTRACT" "$INBOX"; exit $status`
     const result = await runProgram(t, 'bash', ['-c', script], {
       cwd: folder,
       env: { ...variables, ...changed },
@@ -111,7 +110,7 @@ test("the manual's cast commands deploy, verify and relay, and fail if a step fa
     (await diseq(['attest', '--after', before, '--node', node.url])).out.startsWith('0x'),
   )
 
-  const nonce = 'cast nonce "$(cast wallet address --account "$ACCOUNT")"'
+  const nonce = 'cast nonce "$(cast wallet address --account relayer --password-file password)"'
   const sent = await succeed(nonce)
   for (const commands of [deploy, verify, record, relayChanges, relayBlocks])
     assert.notEqual((await type(commands, { DISEQ_NODE: `http://127.0.0.1:${port + 1}` })).code, 0, commands)
