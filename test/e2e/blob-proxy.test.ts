@@ -1,5 +1,6 @@
-// The blob API through the proxy, in front of fake nodes that stop, lag, prune and refuse.
+// The blob API through the proxy, in front of fake nodes that stop, freeze, lag, prune and refuse.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import type { CallHandler } from '../../src/blob-api/calls.ts'
 import { RpcError } from '../../src/blob-api/errors.ts'
@@ -42,10 +43,12 @@ async function aNode(t: TestContext, { isOtherChain = false } = {}) {
     url: `http://127.0.0.1:${port}`,
     /** Errors by method. */
     refusals: new Map<string, string>(),
+    isFrozen: false,
     async start() {
       const methods = new Methods(chain)
       const answer = methods.answer.bind(methods)
       methods.answer = async (call) => {
+        if (node.isFrozen) await once(call.signal, 'abort')
         const refusal = node.refusals.get(call.method)
         if (refusal !== undefined) throw new RpcError(refusal)
         return answer(call)
@@ -116,6 +119,14 @@ test('a block that one node has pruned, refuses or lacks comes from another, and
   await second.add('three')
   await waitFor('the proxy knows block 3', () => upstreams.tip === 3)
   assert.deepEqual(await read(3), ['three'])
+})
+
+test('a read that a frozen node holds moves to the next node when the health check fails', async (t) => {
+  const { first, read, lines } = await aProxy(t)
+  first.isFrozen = true
+  await first.add('two')
+  assert.deepEqual(await read(1), ['one'])
+  assert.match(lines.join('\n'), /upstream is down.*no response in time/)
 })
 
 test('wrong calls and missing blobs get the same error as from a node', async (t) => {
