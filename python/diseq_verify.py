@@ -17,6 +17,7 @@ import re
 import struct
 import sys
 import unicodedata
+from collections import namedtuple
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -265,6 +266,8 @@ LIMITS = [
 
 
 LIMIT_BOUNDS = [(64, 3 * 2**20), (128, 3 * 2**20), (1, 100_000), (1, 10_000), (128, 3 * 2**20), (2, 26_214)]
+PROTOCOL = 3
+GENESIS_RULES = [('protocol', 2), ('eraBlocks', 4)]
 KEY_KINDS = ['votingKey', 'vrfKey', 'nodeKey']
 BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 
@@ -288,6 +291,12 @@ def demand_genesis(genesis):
     is_synchronous = isinstance(genesis, dict) and genesis.get('faultModel') == 'synchronous'
     if is_synchronous:
         names.append('deltaMs')
+    if isinstance(genesis, dict) and 'protocol' in genesis:
+        names.append('protocol')
+        demand(within(genesis['protocol'], 3, 2**16 - 1) <= PROTOCOL, 'malformed', 'its protocol needs a newer verifier')
+        if 'eraBlocks' in genesis and not is_synchronous:
+            names.append('eraBlocks')
+            within(genesis['eraBlocks'], 8_192, 2**31 - 1)
     chain_id, time, fault_model, limits, validators, *delta = fields(genesis, names)
     is_id = isinstance(chain_id, str) and re.fullmatch('[a-z0-9-]{1,32}', chain_id)
     demand(is_id, 'malformed', 'chainId')
@@ -315,18 +324,22 @@ def demand_genesis(genesis):
 class ValidatorSet:
     """The roll with its powers, in force from a height on."""
 
-    def __init__(self, start, number, validators, data, fault_model):
-        self.start, self.number, self.validators, self.hash = start, number, validators, H(data)
+    def __init__(self, start, number, validators, eras, data, fault_model):
+        self.start, self.number, self.validators, self.eras, self.hash = start, number, validators, eras, H(data)
         self.powers = [each['power'] for each in validators]
         total = sum(self.powers)
         self.faulty = (total - 1) // (3 if fault_model == 'byzantine' else 2)
         self.quorum = total - self.faulty
 
+    def era_start(self, height):
+        first_era, era_blocks = self.eras
+        return height - (height - first_era) % era_blocks if era_blocks and height >= first_era else 1
+
 
 def decode_set(data):
-    """Number and validators of a set after the first."""
+    """Number, validators, and first era with its length, of a set after the first."""
     reader = Reader(data, 'bad-set')
-    demand(reader.text(0, 64) == 'diseq/1/set' and reader.number(2) in (1, 2), 'bad-set', 'label or protocol')
+    demand(reader.text(0, 64) == 'diseq/1/set' and 1 <= reader.number(2) <= PROTOCOL, 'bad-set', 'label or protocol')
     number, first_era, era_blocks = reader.number(4), reader.number(8), reader.number(4)
     demand(number >= 1 and (first_era == 0) == (era_blocks == 0), 'bad-set', 'number or eras')
     limits = [reader.number(4) for _ in LIMITS]
@@ -346,7 +359,7 @@ def decode_set(data):
     convicted = [reader.number(2) for _ in range(reader.number(2))]
     demand(all(a < b for a, b in zip([-1] + convicted, convicted + [count])), 'bad-set', 'convicted')
     reader.end()
-    return number, validators
+    return number, validators, (first_era, era_blocks)
 
 
 class Trust:
@@ -363,8 +376,10 @@ class Trust:
         data += bytes([model]) + (struct.pack('>I', genesis['deltaMs']) if model == 3 else b'')
         data += b''.join(struct.pack('>I', limits[name]) for name in LIMITS)
         encoded = encode_validators(genesis['validators'])
-        self.hash = H(data + encoded)
-        self.sets = [ValidatorSet(1, 0, genesis['validators'], encoded, genesis['faultModel'])]
+        rules = b''.join(genesis[name].to_bytes(size, 'big') for name, size in GENESIS_RULES if name in genesis)
+        self.hash = H(data + encoded + rules)
+        era_blocks = genesis.get('eraBlocks', 0)
+        self.sets = [ValidatorSet(1, 0, genesis['validators'], (1 + era_blocks, era_blocks), encoded, genesis['faultModel'])]
 
     @property
     def newest(self):
@@ -388,9 +403,9 @@ class Trust:
         demand(hex_of(genesis, 32) == self.hash, 'other-chain')
         integer_of(height, MAX_INTEGER), hex_of(block_id, 32), integer_of(time, MAX_INTEGER)
         data, first = base64_of(encoded), self.sets[0]
-        number, validators = (0, first.validators) if H(data) == first.hash else decode_set(data)
+        content = (0, first.validators, first.eras) if H(data) == first.hash else decode_set(data)
         model = self.genesis['faultModel']
-        trust = self.with_sets([ValidatorSet(integer_of(start, height + 1), number, validators, data, model)])
+        trust = self.with_sets([ValidatorSet(integer_of(start, height + 1), *content, data, model)])
         trust.checkpoint_height = height
         return trust
 
@@ -576,25 +591,43 @@ def demand_absent(header, namespace, content):
 
 
 def verify_trie(trust, proof):
-    _, header, finalization, key, nodes = fields(proof, ['type', 'header', 'finalization', 'key', 'proof'])
-    key = hex_of(key, 32)
+    kind, header, finalization, key, nodes = fields(proof, ['type', 'header', 'finalization', 'key', 'proof'])
+    key, is_range = hex_of(key, 32), kind == 'diseq/1/trie-range-proof'
     header = read_header(trust, header)
-    is_absence = isinstance(nodes, dict) and 'absent' in nodes
-    reason = 'not-absent' if is_absence else 'not-in-trie'
-    if is_absence:
-        absent, bits, steps = fields(nodes, ['absent', 'key', 'nodes'])
-        demand(absent is True, 'malformed')
-        demand(byte_list(bits) == key_bits(key), reason, 'another key')
+    if isinstance(nodes, dict) and 'absent' in nodes:
+        data, heads = None, demand_key_absent(header['stateRoot'], key, nodes, is_range)
     else:
         (steps,) = fields(nodes, ['nodes'])
-    end = walk(list_of(steps, 257), header['stateRoot'], key, reason, is_absence)
-    if is_absence:
-        demand(end is None or end[0] != key, reason, 'the key is there')
-    else:
-        demand(end is not None and end[0] == key, reason, 'it ends elsewhere')
+        head, end = walk(steps, header['stateRoot'], key, 'not-in-trie', False)
+        demand(end is not None and end[0] == key, 'not-in-trie', 'it ends elsewhere')
+        data, heads = end[1].hex(), [head]
     read_finality(trust, finalization, header)
-    data = None if is_absence else end[1].hex()
-    return {'key': key.hex(), 'data': data, 'height': header['height'], 'stateHeight': header['stateHeight']}
+    if not is_range:
+        return {'key': key.hex(), 'data': data, 'height': header['height'], 'stateHeight': header['stateHeight']}
+    first = heads[0].first or trust.set_at(header['height']).era_start(header['stateHeight'])
+    return {'key': key.hex(), 'data': data, 'from': first, 'to': heads[-1].last or header['stateHeight']}
+
+
+# A trie of a forest: its edges from the Root as 0 and 1, and its first and last block. A single trie has none of these.
+Head = namedtuple('Head', ['position', 'first', 'last'], defaults=['', 0, 0])
+
+
+def demand_key_absent(state_root, key, nodes, is_range):
+    """The heads of the tries that lack the key."""
+    absent, bits, steps, *earlier = fields(nodes, ['absent', 'key', 'nodes'] + (['earlier'] if 'earlier' in nodes else []))
+    demand(absent is True and earlier != [[]], 'malformed')
+    demand(byte_list(bits) == key_bits(key), 'not-absent', 'another key')
+    heads = []
+    for path in (list_of(earlier[0], 127) if earlier else []) + [steps]:
+        head, end = walk(path, state_root, key, 'not-absent', True)
+        demand(end is None or end[0] != key, 'not-absent', 'the key is there')
+        heads.append(head)
+    for left, right in zip(heads, heads[1:]):
+        before, after = left.position.rstrip('1'), right.position.rstrip('0')
+        demand(before and after == before[:-1] + '1', 'not-absent', 'a trie is left out')
+    is_whole = '1' not in heads[0].position and '0' not in heads[-1].position
+    demand(is_whole or is_range, 'not-absent', 'a trie is left out')
+    return heads
 
 
 def length(size):
@@ -620,23 +653,29 @@ def child_bytes(child):
 
 
 def walk(steps, state_root, key, reason, is_absence):
-    """Where the key's bits lead: (key, data) of a leaf, or None for an empty side."""
-    read = [read_step(step) for step in steps]
+    """The trie's head, and where the key's bits lead in it: (key, data) of a leaf, or None for an empty side."""
+    read = [read_step(step) for step in list_of(steps, 257)]
     demand(read, reason, 'no nodes')
-    is_right, kind, node = read[0]
+    is_right, kind, node = read.pop(0)
     demand(kind == 'Root' and not is_right, reason, 'the first is no root')
     if is_absence and state_root == bytes(32):
-        demand(len(read) == 1 and node == {'hash': None, 'left': None, 'right': None}, reason)
-        return None
-    left, right = child_of(node['left'], reason), child_of(node['right'], reason)
-    demand(left is not None or right is not None, reason)
-    check_hash(node, b'\0' + child_bytes(left) + child_bytes(right), state_root, reason)
+        demand(not read and node == {'hash': None, 'left': None, 'right': None}, reason)
+        return Head(), None
+    left, right = sides_of(node, b'', state_root, reason)
+    head, position = Head(), ''
+    while not head.position and read and read[0][1] == 'Branch' and len(read[0][2]['key']) in (0, 16):
+        is_right, _, node = read.pop(0)
+        left, right = sides_of(node, length(len(node['key'])) + node['key'], right if is_right else left, reason)
+        position += '01'[is_right]
+        if node['key']:
+            head = Head(position, *struct.unpack('>QQ', node['key']))
+    demand(head.position == position, reason, 'a join without a head')
     bits, chosen, bit = key_bits(key), [0], 0
     wanted = right if bits[0] else left
-    if len(read) == 1:
+    if not read:
         demand(wanted is None, reason, 'the side is not empty')
-        return None
-    for is_right, kind, node in read[1:-1]:
+        return head, None
+    for is_right, kind, node in read[:-1]:
         demand(kind == 'Branch' and wanted is not None and is_right == bool(bits[bit]), reason)
         left, right = child_of(node['left'], reason), child_of(node['right'], reason)
         demand(len(node['key']) == 1 and left is not None and right is not None, reason)
@@ -655,7 +694,15 @@ def walk(steps, state_root, key, reason, is_absence):
     check_hash(node, leaf, wanted, reason)
     demand(all(leaf_bits[at] == bits[at] for at in chosen), reason, 'the leaf is off its path')
     demand(key_bits(key_of(data)) == leaf_bits, reason, "the leaf's key is not of its data")
-    return key_of(data), data
+    return head, (key_of(data), data)
+
+
+def sides_of(node, prefix, wanted, reason):
+    """The children of a Root, join or head with this hash."""
+    left, right = child_of(node['left'], reason), child_of(node['right'], reason)
+    demand(left is not None or right is not None, reason)
+    check_hash(node, prefix + b'\0' + child_bytes(left) + child_bytes(right), wanted, reason)
+    return left, right
 
 
 NODE_FIELDS = {
@@ -791,9 +838,9 @@ def follow_links(trust, links, start):
         demand(trust.set_at(header['height']) is trust.newest, 'other-validators', 'an earlier set')
         demand(header['nextValidatorsHash'] != header['validatorsHash'], 'other-set', 'no change')
         demand(H(data) == header['nextValidatorsHash'], 'other-set')
-        number, validators = decode_set(data)
+        content = decode_set(data)
         read_finality(trust, finalization, header)
-        following = ValidatorSet(header['height'] + 1, number, validators, data, trust.genesis['faultModel'])
+        following = ValidatorSet(header['height'] + 1, *content, data, trust.genesis['faultModel'])
         trust = trust.with_sets(trust.sets + [following])
     return trust
 
@@ -808,6 +855,7 @@ VERIFIERS = {
     'diseq/1/finality-proof': verify_finality,
     'diseq/1/namespace-proof': verify_namespace,
     'diseq/1/trie-proof': verify_trie,
+    'diseq/1/trie-range-proof': verify_trie,
     'diseq/1/header-chain': verify_header_chain,
     'diseq/1/receipt': verify_receipt,
     'diseq/1/fork': verify_fork,

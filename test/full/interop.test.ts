@@ -6,11 +6,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { aLocalNetwork } from '../support/local-network.ts'
-import { lacksPython, pythonVerifier } from '../support/python.ts'
+import { lacksPython, pythonVectorRunner, pythonVerifier } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
-const runner = path('../interop/vectors.py')
 const scratch = tempDir()
 
 const options = { skip: lacksPython() }
@@ -22,18 +21,18 @@ function python(...args: string[]): { status: number | null; output: string } {
 
 test('the verifier in Python agrees on every proof vector', options, () => {
   for (const vectors of ['proofs', 'synchronous']) {
-    const { status, output } = python(runner, '--vectors', path(`../vectors/${vectors}.json`))
+    const { status, output } = python(pythonVectorRunner, '--vectors', path(`../vectors/${vectors}.json`))
     assert.equal(status, 0, output)
   }
 })
 
 test('it agrees on every proof of a chain whose validators change', options, () => {
-  const { status, output } = python(runner, '--vectors', path('../vectors/set-proofs.json'))
+  const { status, output } = python(pythonVectorRunner, '--vectors', path('../vectors/set-proofs.json'))
   assert.equal(status, 0, output)
 })
 
 test('it agrees on which genesis files are invalid', options, () => {
-  const { status, output } = python(runner, '--genesis', path('../vectors/genesis.json'))
+  const { status, output } = python(pythonVectorRunner, '--genesis', path('../vectors/genesis.json'))
   assert.equal(status, 0, output)
 })
 
@@ -41,23 +40,27 @@ test(
   'it agrees on signatures with torsion, small orders and encodings that are not canonical',
   options,
   () => {
-    const { status, output } = python(runner, '--signatures', path('../vectors/ed25519-strict.json'))
+    const { status, output } = python(
+      pythonVectorRunner,
+      '--signatures',
+      path('../vectors/ed25519-strict.json'),
+    )
     assert.equal(status, 0, output)
   },
 )
 
 test('it agrees on who sent each signed message', options, () => {
-  const { status, output } = python(runner, '--senders', path('../vectors/signed-messages.json'))
+  const { status, output } = python(pythonVectorRunner, '--senders', path('../vectors/signed-messages.json'))
   assert.equal(status, 0, output)
 })
 
 test('it seals the same bytes, and computes the same answers', options, () => {
-  const { status, output } = python(runner, '--sealed', path('../vectors/sealed-messages.json'))
+  const { status, output } = python(pythonVectorRunner, '--sealed', path('../vectors/sealed-messages.json'))
   assert.equal(status, 0, output)
 })
 
 test('it makes the same keys for Ethereum, and finds the same signers', options, () => {
-  const { status, output } = python(runner, '--ethereum', path('../vectors/ethereum.json'))
+  const { status, output } = python(pythonVectorRunner, '--ethereum', path('../vectors/ethereum.json'))
   assert.equal(status, 0, output)
 })
 

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
 export const pythonVerifier = fileURLToPath(new URL('../../python/diseq_verify.py', import.meta.url))
+export const pythonVectorRunner = fileURLToPath(new URL('../interop/vectors.py', import.meta.url))
 
 /** The reason to skip a test that needs Python, and perhaps a module; false if there is none. */
 export function lacksPython(module = 'sys'): string | false {
