@@ -12,8 +12,8 @@ import { isUnsigned, Sets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
   type AuditOptions,
+  auditIndex,
   auditNamespaces,
-  auditPlaces,
   auditStore,
   ChainStore,
   checkFormat,
@@ -182,10 +182,8 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
       ...halted,
       ...(kept === undefined ? {} : { kept }),
     })
-    if (kept !== undefined) {
-      const blocks = { from: kept.ids, to: height }
-      await auditPlaces({ stored, rebuilt: scratch, blocks, partMessages, onProblem })
-    }
+    const heights = { from: kept?.ids ?? 0, to: step.kind === 'halted' ? height : Number.POSITIVE_INFINITY }
+    await auditIndex({ stored, rebuilt: scratch, heights, onProblem })
     await auditNamespaces({ stored, rebuilt, onProblem })
     await checkTrie({ stored, genesis, rebuilt: replay.trie, onProblem })
     return { height, network }

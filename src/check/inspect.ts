@@ -11,7 +11,6 @@ import { hasNodeKeyAlone } from '../home/keys.ts'
 import { Sets } from '../replica/index.ts'
 import {
   ChainStore,
-  checkFormat,
   findPeers,
   LevelStore,
   messagesOf,
@@ -120,8 +119,7 @@ async function withStore<T>(
   }
   const level = await LevelStore.open(database)
   try {
-    checkFormat(level)
-    return await look(await ChainStore.open({ store: level, genesis }), genesis, level)
+    return await look(await ChainStore.open({ store: level, genesis, isReadOnly: true }), genesis, level)
   } finally {
     await level.close()
   }

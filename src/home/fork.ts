@@ -31,7 +31,7 @@ export async function readFork(home: string): Promise<KnownFork | undefined> {
   if (!existsSync(paths.database)) return { genesis, fork, own: undefined, finalizedTo }
   const level = await LevelStore.open(paths.database)
   try {
-    const store = await ChainStore.open({ store: level, genesis })
+    const store = await ChainStore.open({ store: level, genesis, isReadOnly: true })
     return { genesis, fork, own: store.readFinalization(fork.height)?.blockId, finalizedTo }
   } finally {
     await level.close()

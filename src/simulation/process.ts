@@ -28,6 +28,9 @@ import type { Scheduler } from './world/scheduler.ts'
 import type { SimulatedSigner } from './world/shared-signer.ts'
 import { type CarriedRequest, wireOf } from './world/wire.ts'
 
+/** So few that crashes interrupt the sorting and merging of the message index. */
+const partMessages = 2
+
 /** Values that all nodes of a run share. */
 export interface Common {
   readonly genesis: Genesis
@@ -165,7 +168,7 @@ export class SimulatedProcess {
     const { genesis, settings, schemes, good } = common
     const log = this.#log()
     const hasJoined = await machine.history.takeJoined(genesis)
-    const store = await ChainStore.open({ store: machine.disk.open(), genesis })
+    const store = await ChainStore.open({ store: machine.disk.open(), genesis, partMessages })
     if (hasJoined) events.onJoined(store.tip.height)
     const { checkpoint, forks } = machine.history
     const sets = await Sets.of(genesis, store, checkpoint, machine.knownProtocol)

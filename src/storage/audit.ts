@@ -1,6 +1,6 @@
 // Compares a database key by key with one that was rebuilt from its blocks (`diseq check`). Data that follows from the
 // blocks has to be equal in both. All other data is only in the first, and is checked by its checksum, its key and its
-// signatures. Every key is examined, and unknown kinds are reported.
+// signatures. Every key is examined, and unknown kinds are reported. The message index has its own audit.
 import { decodeEvidence, type FrameContext } from '../codec/index.ts'
 import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/index.ts'
 import { checked } from './checked-store.ts'
@@ -19,9 +19,9 @@ import {
   oldestFormat,
   poolBatchKey,
 } from './keys.ts'
-import { decodeVersion } from './migrations/migrate.ts'
+import { indexKinds } from './message-index/audit.ts'
 import { peersInDatabase } from './peers.ts'
-import { decodeNumber, decodePoolBatch, messagePlaceBytes } from './records.ts'
+import { decodeNumber, decodePoolBatch, decodeVersion } from './records.ts'
 import { readRefusal, readRefusalOrder } from './refused-messages.ts'
 import { readStoredBatch } from './stored-block.ts'
 
@@ -89,6 +89,7 @@ class Audit {
 
   #faultOf(entry: JoinedEntry, kind: KeyKind | undefined): string | undefined {
     const { key, stored } = entry
+    if (indexKinds.some((own) => own === kind) || isEqual(key, metaKeys.indexManifest)) return undefined
     switch (kind) {
       case undefined:
         return 'unknown key for this version of diseq'
@@ -129,10 +130,7 @@ class Audit {
     if (stored === undefined) return 'missing'
     if (rebuilt === undefined) return 'not of this chain'
     if (whole === 'damaged') return 'checksum mismatch'
-    // Older releases kept the newest place of a message alone.
-    const isNewest = kind === 'messagePlace' && stored.length === messagePlaceBytes
-    const due = isNewest ? rebuilt.subarray(0, messagePlaceBytes) : rebuilt
-    return isEqual(stored, due) ? undefined : describeChange(stored, rebuilt)
+    return isEqual(stored, rebuilt) ? undefined : describeChange(stored, rebuilt)
   }
 
   /** Whether both databases have to have it in the same form, although one may have pruned old blocks. */
@@ -154,10 +152,6 @@ class Audit {
       case 'conviction':
         // The rebuilt one does not know which block it was.
         return rebuilt === undefined || stored === undefined || heightIn(rebuilt) > 0
-      case 'messagePlace':
-      case 'messageFilter':
-        // See audit-places.ts.
-        return false
       default:
         return !isEqual(key, metaKeys.firstPart)
     }
@@ -181,12 +175,9 @@ class Audit {
         return heightIn(key.subarray(1)) < haltedAt + 2
       case 'batchPlace':
       case 'blockHeight':
-      case 'messagePlace':
       case 'conviction':
         // Their values begin with the height.
         return rebuilt !== undefined || (stored !== undefined && heightIn(stored) < haltedAt)
-      case 'messageFilter':
-        return rebuilt !== undefined
       case 'meta':
         return !isEqual(key, metaKeys.tip)
       default:

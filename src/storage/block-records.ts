@@ -20,7 +20,6 @@ import type { Batch, Height, Message, MessageId, SequencedMessage } from '../typ
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { batchPlaceKey, blockBatchKey, blockHeightKey, convictionKey, heightKey } from './keys.ts'
-import type { MessageIndex } from './message-index.ts'
 import { encodeBatchPlace, encodeNumber, encodeSkipped, type SkippedMessage, SpanWriter } from './records.ts'
 
 const signatureSize = 64
@@ -55,12 +54,11 @@ export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[
   return messages
 }
 
-/** All entries of a block: the block itself and the indexes into it. A generator makes them one by one, because the garbage
- *  collector would copy a list with an operation for each message several times. */
-export function putBlock(
-  { final, skipped, keepsIds = false }: SequencedBlock,
-  messageIndex: Pick<MessageIndex, 'operationsFor'>,
-): Iterable<WriteOperation> {
+/** The writes of a block and of the indexes into it, and the ids in its sequence, for the index of messages. */
+export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): {
+  readonly operations: readonly WriteOperation[]
+  readonly ids: readonly MessageId[]
+} {
   const { block } = final
   const { height } = block.header
   const { head, batches } = cutFinalBlock(final)
@@ -80,9 +78,8 @@ export function putBlock(
       const batchIds = final.batches.map(({ id }) => id)
       yield put(heightKey('blockIds', height), encodeBlockIds({ batchIds, messageIds: ids }))
     }
-    yield* messageIndex.operationsFor(height, ids, keepsIds)
   }
-  return { [Symbol.iterator]: operations }
+  return { operations: [...operations()], ids }
 }
 
 /** Ids of a block in a chain with eras; undefined if they are not there. @throws StorageError `corrupted`. */

@@ -19,18 +19,18 @@ import type {
 } from '../types/index.ts'
 import { encodeStoredBatch, putBlock, putConvictions, type SequencedBlock } from './block-records.ts'
 import { ChainReader } from './chain-reader.ts'
-import { checked, heightOfBlockKey } from './checked-store.ts'
+import { checked, heightOfBlockKey, putFormat } from './checked-store.ts'
 import { putSealed, unseal } from './checksummed.ts'
 import { corrupted, isDamage, type StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
-import { begin, checkGenesis, readFormat } from './format.ts'
+import { begin, checkFormat, checkGenesis, readFormat } from './format.ts'
 import { FrameIndex, type HeightFrame, openFrame, putFrame } from './frames.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { allOf, formatVersion, heightKey, heightOfKey, metaKeys, oldestFormat, poolBatchKey } from './keys.ts'
-import { MessageIndex } from './message-index.ts'
-import { migrations as knownMigrations } from './migrations/index.ts'
-import { type Migration, migrate } from './migrations/migrate.ts'
+import { allOf, formatVersion, heightKey, heightOfKey, metaKeys, poolBatchKey } from './keys.ts'
+import { entriesOfBlock } from './message-index/entries.ts'
+import { MessageIndex } from './message-index/message-index.ts'
+import { migrateIndex } from './message-index/migration.ts'
 import type { PageRange } from './pages/page-log.ts'
 import { deleteOlder, operationsToBegin } from './pruning.ts'
 import {
@@ -84,20 +84,21 @@ export interface FinalStep extends SequencedBlock {
 export interface ChainStoreOptions {
   readonly store: KeyValueStore
   readonly genesis: Genesis
-  /** The format to read, and the migrations to it. Only tests set them. */
-  readonly format?: { readonly version: number; readonly migrations: readonly Migration[] }
   readonly refusalsMax?: number
-  /** Messages of a full part of the index by id. Only tests set it. */
+  /** Messages from which the log of the index by id is sorted into a run. Only tests set it. */
   readonly partMessages?: number
-  /** Called before each migration, which may take a minute for two million messages. */
-  readonly onMigration?: (migration: Pick<Migration, 'from' | 'name'>) => void
+  /** Leaves a database of an older format as it is. Nothing may be saved then, and no message looked up by id. */
+  readonly isReadOnly?: boolean
+  /** Reports the progress of a migration, from 0 to 100. */
+  readonly onMigration?: (percent: number) => void
 }
 
 export class ChainStore extends ChainReader {
   readonly #frames = new FrameIndex()
   readonly #refusals: RefusalLog
   readonly #evidence: EvidenceLog
-  readonly #messages: MessageIndex
+  /** Undefined in a read-only store. */
+  readonly #messages: MessageIndex | undefined
   /** Told of a damaged value that does not belong to one block, and which only a new database has again. */
   onLost: ((error: StorageError) => void) | undefined
   #tip: Tip
@@ -105,7 +106,7 @@ export class ChainStore extends ChainReader {
 
   private constructor(
     options: ChainStoreOptions,
-    logs: { refusals: RefusalLog; evidence: EvidenceLog; messages: MessageIndex },
+    logs: { refusals: RefusalLog; evidence: EvidenceLog; messages: MessageIndex | undefined },
   ) {
     const { store, genesis } = options
     super(store, genesis)
@@ -118,22 +119,26 @@ export class ChainStore extends ChainReader {
     this.store.onDamage = (key) => this.#onDamage(key)
   }
 
-  /** Opens a store, or begins an empty one. Throws `StorageError`: `format-too-new`, `other-genesis`, `corrupted`. */
+  /** Opens a store, and migrates it or begins an empty one.
+   *  Throws `StorageError`: `format-too-new`, `format-too-old`, `other-genesis`, `corrupted`. */
   static async open(options: ChainStoreOptions): Promise<ChainStore> {
     const { genesis, refusalsMax = defaultRefusalsMax, onMigration = () => undefined } = options
     const store = checked(options.store)
-    const format = options.format ?? { version: formatVersion, migrations: knownMigrations }
     const stored = readFormat(store)
-    if (stored === undefined) await begin(store, genesis, format.version)
-    else if (stored < oldestFormat || stored > formatVersion || options.format !== undefined) {
-      const { version: wanted, migrations } = format
-      await migrate({ store, stored, wanted, migrations, onMigration })
-    }
+    checkFormat(store, Number.POSITIVE_INFINITY)
+    if (stored === undefined) await begin(store, genesis)
     checkGenesis(store, genesis)
 
     const refusals = await RefusalLog.open(store, refusalsMax)
     const evidence = await EvidenceLog.open(store)
-    const messages = await MessageIndex.open(store, options.partMessages)
+    let messages: MessageIndex | undefined
+    if (options.isReadOnly !== true) {
+      // From here on older releases refuse the database.
+      if ((stored ?? formatVersion) < formatVersion)
+        await store.write(putFormat(formatVersion), { sync: true })
+      messages = await MessageIndex.open(store, options.partMessages)
+      await migrateIndex(store, messages, onMigration)
+    }
     const chain = new ChainStore(options, { refusals, evidence, messages })
     for await (const [key] of store.iterate(allOf('frame'))) chain.#frames.add(key)
     return chain
@@ -191,7 +196,7 @@ export class ChainStore extends ChainReader {
     const doneFrames = this.#frames.upTo(height)
     const refusals = step.refusals ?? []
     const { pages, checkpoint } = step.trie
-    const blockOperations = putBlock(step, this.#messages)
+    const { operations: blockOperations, ids } = putBlock(step)
     const others: WriteOperation[] = [
       ...putConvictions(height, step.convicted ?? []),
       ...(step.changedSet === undefined ? [] : putSet({ from: height + 2, set: step.changedSet })),
@@ -201,20 +206,16 @@ export class ChainStore extends ChainReader {
     for (const id of step.removedPoolBatches) others.push({ type: 'del', key: poolBatchKey(id) })
     for (const key of doneFrames) others.push({ type: 'del', key })
     others.push({ type: 'put', key: metaKeys.tip, value: encodeTip(tip) })
-    const operations = {
-      *[Symbol.iterator]() {
-        yield* blockOperations
-        yield* others
-      },
-    }
 
-    if (checkpoint === undefined) {
-      await Promise.all([this.store.write(operations, { sync: true }), this.#appendPages(pages)])
-    } else {
-      await this.#writeCheckpoint(step.trie, checkpoint, operations)
-    }
+    await this.#index.add(entriesOfBlock(height, ids), async (indexOperations) => {
+      const operations = [...blockOperations, ...indexOperations, ...others]
+      if (checkpoint === undefined) {
+        await Promise.all([this.store.write(operations, { sync: true }), this.#appendPages(pages)])
+      } else {
+        await this.#writeCheckpoint(step.trie, checkpoint, operations)
+      }
+    })
     this.#tip = tip
-    this.#messages.added()
     this.#frames.remove(doneFrames)
     this.#refusals.added(refusals)
   }
@@ -229,8 +230,7 @@ export class ChainStore extends ChainReader {
     const count = final.batches.reduce((sum, { messages }) => sum + messages.length, 0)
     if (!isHere || count - skipped.length !== messageCount) return false
     const keepsIds = this.store.has(heightKey('blockIds', height))
-    const operations = putBlock({ final, skipped, keepsIds }, { operationsFor: noOperations })
-    await this.store.write(operations, { sync: true })
+    await this.store.write(putBlock({ final, skipped, keepsIds }).operations, { sync: true })
     return true
   }
 
@@ -283,7 +283,7 @@ export class ChainStore extends ChainReader {
       await this.store.write(await operationsToBegin(this.store, kept), { sync: true })
       this.firstHeight = kept.whole
     }
-    yield* deleteOlder(this.store, this.#messages, kept)
+    yield* deleteOlder(this.store, this.#index, kept)
   }
 
   /** Writes pages and a checkpoint without a block, for a restart that inserts so much that it has to write in
@@ -348,7 +348,12 @@ export class ChainStore extends ChainReader {
 
   /** Newest place of each message in the chain, or in its blocks up to a height; undefined if it is not there. */
   messagePlaces(ids: readonly MessageId[], upTo?: Height): Promise<(MessagePlace | undefined)[]> {
-    return this.#messages.find(ids, upTo)
+    return this.#index.find(ids, upTo)
+  }
+
+  get #index(): MessageIndex {
+    assert(this.#messages !== undefined, 'a read-only store has no index of messages')
+    return this.#messages
   }
 
   /** Recent reason why a message can never be in the chain. Ask `messagePlaces` first. */
@@ -361,8 +366,6 @@ export class ChainStore extends ChainReader {
     await this.store.close()
   }
 }
-
-function* noOperations(): Generator<WriteOperation, void> {}
 
 function checkpointOperations(checkpoint: NewCheckpoint | undefined): WriteOperation[] {
   return checkpoint === undefined ? [] : [putSealed(metaKeys.trieCheckpoint, checkpoint.bytes)]

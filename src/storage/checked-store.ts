@@ -10,8 +10,8 @@ import { corrupted } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
 import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys, type NamespaceKind } from './keys.ts'
-import { encodeVersion } from './migrations/migrate.ts'
 import type { PageLog } from './pages/page-log.ts'
+import { encodeVersion } from './records.ts'
 
 /** Kinds whose values are sealed by those who write them. */
 type SealedKind = 'poolBatch' | 'frame' | 'evidence' | 'refusal' | 'refusalOrder' | 'messageFilter'
@@ -40,6 +40,7 @@ const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, Is
   blockHeight: ({ length }) => length === 8,
   conviction: ({ length }) => length === 8,
   messagePlace: hasBytes(12),
+  indexPage: () => false,
   validatorSet: (value) => decodeAnySet(value, sha256).ok,
   setLink: (value) => value.length === endOfBytes(value, endOfBytes(value, 0)),
 }
@@ -185,6 +186,7 @@ export function heightOfBlockKey(key: Uint8Array): Height | undefined {
 function oldFormOf(key: Uint8Array): IsOldForm | undefined {
   const isOldForm = oldFormOfByte[key[0] ?? 0]
   if (key[0] !== kinds.meta) return isOldForm
+  if (Buffer.compare(metaKeys.indexManifest, key) === 0) return oldForms.indexPage
   return wrappedMeta.some((wrapped) => Buffer.compare(wrapped, key) === 0) ? isOldForm : undefined
 }
 

@@ -18,7 +18,8 @@ import { checked, putFormat } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { batchPlaceKey, blockHeightKey, formatVersion, heightKey, metaKeys } from './keys.ts'
-import { defaultPartMessages, MessageIndex } from './message-index.ts'
+import { type Entries, entriesOfBlock, joinEntries } from './message-index/entries.ts'
+import { defaultPartMessages, MessageIndex } from './message-index/message-index.ts'
 import { encodeBatchPlace, encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
 import { putLinkProof, putSet } from './set-records.ts'
 
@@ -30,8 +31,8 @@ export interface ProvenSet {
   readonly link: Omit<SetLink, 'set'> | undefined
 }
 
-/** Operations of one write. */
-const operationsMax = 10_000
+/** Entries of the message index in one write. */
+const entriesMax = 10_000
 
 export class EraBase {
   readonly #store: KeyValueStore
@@ -89,8 +90,7 @@ export class EraBase {
     const ids = readBlockIds(this.#store, height)
     const skipped = ids === undefined ? undefined : skippedOf(final, { sequence: ids.messageIds, isDue })
     if (skipped === undefined) throw corrupted(`block ${height}`, 'its ids do not match its messages')
-    const noIndex = { operationsFor: function* () {} }
-    await this.#store.write(putBlock({ final, skipped, keepsIds: true }, noIndex), { sync: false })
+    await this.#store.write(putBlock({ final, skipped, keepsIds: true }).operations, { sync: false })
   }
 
   blockIdAt(height: Height): BlockId | undefined {
@@ -135,24 +135,22 @@ export class EraBase {
     await this.#store.write(operations, { sync: true })
   }
 
-  /** By rising height: a part of the index is for consecutive blocks. */
+  /** By rising height: pruning deletes the index's oldest runs. */
   async #indexMessages(first: Height, last: Height): Promise<void> {
     const index = await MessageIndex.open(this.#store, this.#partMessages)
-    let operations: WriteOperation[] = []
-    // Synced, because a loss of power may otherwise take writes before the last one.
-    const write = async () => {
-      const piece = operations
-      operations = []
-      await this.#store.write(piece, { sync: true })
-    }
+    let blocks: Entries[] = []
+    let count = 0
     for (let height = first; height <= last; height += 1) {
       const ids = readBlockIds(this.#store, height)
       if (ids === undefined) throw corrupted(`ids of block ${height}`, 'they are missing')
-      for (const operation of index.operationsFor(height, ids.messageIds)) operations.push(operation)
-      index.added()
-      if (operations.length >= operationsMax) await write()
+      blocks.push(entriesOfBlock(height, ids.messageIds))
+      count += ids.messageIds.length
+      if (count < Math.min(entriesMax, this.#partMessages) && height < last) continue
+      // Synced, because a loss of power may otherwise take writes before the last one.
+      await index.add(joinEntries(blocks), (operations) => this.#store.write(operations, { sync: true }))
+      blocks = []
+      count = 0
     }
-    await write()
   }
 }
 

@@ -5,14 +5,12 @@ import { checksumFault } from './checksummed.ts'
 import { corrupted, StorageError } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { formatVersion, metaKeys, oldestFormat } from './keys.ts'
-import { migrations as knownMigrations } from './migrations/index.ts'
-import { decodeVersion, noLongerRead } from './migrations/migrate.ts'
-import { decodeHash, encodeHash } from './records.ts'
+import { decodeHash, decodeVersion, encodeHash } from './records.ts'
 
 /** Begins an empty database. */
-export async function begin(store: KeyValueStore, genesis: Genesis, version: number): Promise<void> {
+export async function begin(store: KeyValueStore, genesis: Genesis): Promise<void> {
   const operations: WriteOperation[] = [
-    ...putFormat(version),
+    ...putFormat(formatVersion),
     { type: 'put', key: metaKeys.genesis, value: encodeHash(genesis.hash) },
   ]
   await store.write(operations, { sync: true })
@@ -40,17 +38,15 @@ export function checkGenesis(store: KeyValueStore, genesis: Genesis): void {
 /** Far more formats than later releases will have. A larger number is damage, which `diseq check` reports. */
 const laterFormatsMax = 100
 
-/** For readers, which must not migrate a store. Throws `StorageError`: `format-too-old` for an earlier version,
- *  `format-too-new` for a later one, which is not damaged. */
-export function checkFormat(store: KeyValueStore, migrations = knownMigrations): void {
+/** Throws `StorageError`: `format-too-old` for a version that is no longer read, `format-too-new` for a later one.
+ *  @param newest the highest number that is not taken for damage. */
+export function checkFormat(store: KeyValueStore, newest = laterFormatsMax): void {
   const version = readFormat(store) ?? formatVersion
-  if (version > formatVersion && version <= laterFormatsMax) {
+  if (version > formatVersion && version <= newest) {
     const message = `the database has format ${version}, but this version of diseq supports only up to ${formatVersion}; upgrade diseq`
     throw new StorageError('format-too-new', message)
   }
   if (version >= oldestFormat) return
-  const message = migrations.some(({ from }) => from === version)
-    ? `the database has format ${version}; start the node once to migrate it to ${oldestFormat}`
-    : noLongerRead(version)
+  const message = `the database has format ${version}, which this version of diseq no longer supports; start with an empty home`
   throw new StorageError('format-too-old', message)
 }

@@ -1,6 +1,5 @@
 // The disk: the chain's database, and the separate record of signatures.
 export { type AuditOptions, auditStore } from './audit.ts'
-export { auditPlaces } from './audit-places.ts'
 export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
 export { ChainReader } from './chain-reader.ts'
 export {
@@ -21,7 +20,8 @@ export { carryToJoined } from './joined-store.ts'
 export type * from './key-value.ts'
 export { allOf, batchPlaceKey, heightKey, heightOfKey, metaKeys, poolBatchKey } from './keys.ts'
 export { LevelStore } from './level.ts'
-export { defaultPartMessages } from './message-index.ts'
+export { auditIndex } from './message-index/audit.ts'
+export { defaultPartMessages } from './message-index/message-index.ts'
 export { auditNamespaces } from './namespaces/audit.ts'
 export { NamespaceIndex } from './namespaces/namespace-index.ts'
 export { comparePlaces, findPlaces, lastPlace, listNamespaces } from './namespaces/queries.ts'

@@ -18,7 +18,7 @@ export async function carryToJoined({
   const tip = joined.get(metaKeys.tip)
   if (tip === undefined) return false
   const into = await ChainStore.open({ store: joined, genesis })
-  const from = await ChainStore.open({ store: old, genesis })
+  const from = await ChainStore.open({ store: old, genesis, isReadOnly: true })
   await into.saveStep({ evidence: await from.loadEvidence(), batches: await from.loadPool() })
   await into.noteSigningNumber(from.signingNumber)
   // The note is not synced by itself.

@@ -37,6 +37,11 @@ const fields: Record<Exclude<KeyKind, 'meta'>, readonly (readonly [name: string,
   ],
   refusal: [['message', 32]],
   refusalOrder: [['number', 8]],
+  indexPage: [
+    ['level', 1],
+    ['segment', 4],
+    ['page', 4],
+  ],
   // Their keys vary in length.
   namespaceCoverage: [],
   namespaceHead: [],

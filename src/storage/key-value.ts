@@ -19,7 +19,7 @@ export interface KeyRange {
 
 export type KeyValueEntry = readonly [key: Uint8Array, value: Uint8Array]
 
-/** Ordered bytes under keys of at least one byte. Neither side may change keys and values after passing them. Failures
+/** Ordered bytes under keys of at least one byte that do not start with 0xff 0xff. Neither side may change keys and values after passing them. Failures
  *  are `StorageError`s. */
 export interface KeyValueStore {
   /** Log of the trie's pages, beside the keys. */
@@ -32,7 +32,8 @@ export interface KeyValueStore {
    *  resolves: neither the end of the process nor a loss of power undoes it. The operations are read once, before the
    *  call returns. */
   write(operations: Iterable<WriteOperation>, options: { readonly sync: boolean }): Promise<void>
-  /** Entries in key order, as they were when the iteration began. */
+  /** Entries in key order, as they were when the iteration began. A large value that has been replaced or deleted since
+   *  may appear in its present state. */
   iterate(range: KeyRange): AsyncIterable<KeyValueEntry>
   /** Gives the room of deleted keys back to the system. Absent if a store does so by itself. */
   compact?(range: Pick<KeyRange, 'gte' | 'lt'>): Promise<void>

@@ -2,10 +2,11 @@
 // that iteration goes up the heights; ids are their 32 bytes.
 import type { BatchId, BlockId, Height, MessageId, ValidatorIndex, View } from '../types/index.ts'
 
-/** The format that this code writes: every value has a checksum (checked-store.ts). */
-export const formatVersion = 7
-/** The oldest format that this code reads as it is; migrations/ converts older ones. From the first write on it is the
- *  newest. 6 was 5 with kinds that begin with the chain's first request for another validator set. */
+/** The format that this code writes. 8 has the message index in sorted runs (message-index/) and large values in files
+ *  (value-files.ts). 7 gave every value a checksum (checked-store.ts). */
+export const formatVersion = 8
+/** The oldest format that this code reads. 6 was 5 with kinds that begin with the chain's first request for another
+ *  validator set. */
 export const oldestFormat = 5
 
 // Values marked "sealed" end in a checksum (checksummed.ts). All others follow from the blocks, and get one from checked-store.ts.
@@ -34,9 +35,9 @@ export const kinds = {
   // 0x1a had another use before format 4.
   /** validator u16 → height u64 of the block that convicted it. */
   conviction: 0x1b,
-  /** part u32 · message id → height u64 · index u32 (message-index.ts); then the same of each earlier place. */
+  /** Before format 8: part u32 · message id → height u64 · index u32; then the same of each earlier place. */
   messagePlace: 0x1c,
-  /** part u32 → its Bloom filter, once it is full; sealed. */
+  /** Before format 8: part u32 → its Bloom filter, once it is full; sealed. */
   messageFilter: 0x1d,
 
   /** height u64 → the validator set in force from there on (`ValidatorSet.bytes`); none for that of genesis. */
@@ -67,6 +68,9 @@ export const kinds = {
   namespaceHead: 0x51,
   /** length u8 · namespace · height u64 · index u32 → its earlier positions, up to this one. */
   namespaceSegment: 0x52,
+
+  /** level u8 · segment u32 · page u32 → a page of the index of messages by id (message-index/). */
+  indexPage: 0x70,
 } as const
 
 export type KeyKind = keyof typeof kinds
@@ -87,8 +91,10 @@ export const metaKeys = {
   tip: metaKey('tip'),
   /** u64: height of the first whole block, if that is not 1. */
   firstHeight: metaKey('first-height'),
-  /** u64: the first part of the message index, if that is not 0. */
+  /** Before format 8, u64: the first part of the message index, if that is not 0. */
   firstPart: metaKey('first-part'),
+  /** The segments of the message index (message-index/manifest.ts); absent while it is empty. */
+  indexManifest: metaKey('index-manifest'),
   /** u64: the highest number of the signing record on which anything here depends; sealed. */
   signingNumber: metaKey('signing-number'),
   /** The trie's last complete checkpoint (src/trie/checkpoint.ts); absent before the first; sealed. */
@@ -125,31 +131,12 @@ export function messagePlaceKey(part: number, id: MessageId): Uint8Array {
   return key
 }
 
-/** Range of all `messagePlaceKey`s of a part. */
-export function placesOfPart(part: number): { gte: Uint8Array; lt: Uint8Array } {
-  const [gte, lt] = [newKey(kinds.messagePlace, 4), newKey(kinds.messagePlace, 4)]
-  gte.writeUInt32BE(part, 1)
-  lt.writeUInt32BE(part + 1, 1)
-  return { gte, lt }
-}
-
-export function messageFilterKey(part: number): Uint8Array {
-  const key = newKey(kinds.messageFilter, 4)
-  key.writeUInt32BE(part, 1)
+export function indexPageKey(level: number, segment: number, page: number): Uint8Array {
+  const key = newKey(kinds.indexPage, 1 + 4 + 4)
+  key.writeUInt8(level, 1)
+  key.writeUInt32BE(segment, 2)
+  key.writeUInt32BE(page, 6)
   return key
-}
-
-/** Range of all `messagePlaceKey`s of earlier parts. */
-export function placesBefore(part: number): { gte: Uint8Array; lt: Uint8Array } {
-  return { gte: allOf('messagePlace').gte, lt: placesOfPart(part).gte }
-}
-
-/** Ranges of all keys of later parts. */
-export function ofLaterParts(part: number): { gte: Uint8Array; lt: Uint8Array }[] {
-  return [
-    { gte: placesOfPart(part).lt, lt: allOf('messagePlace').lt },
-    { gte: messageFilterKey(part + 1), lt: allOf('messageFilter').lt },
-  ]
 }
 
 export function convictionKey(validator: ValidatorIndex): Uint8Array {

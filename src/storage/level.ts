@@ -1,5 +1,5 @@
-// The store on disk: LevelDB. After a crash LevelDB recovers by itself and drops a write that was cut short. This file
-// detects damage beyond that before LevelDB could replace a damaged database by an empty one.
+// The store on disk: LevelDB, with large values in files (values/). After a crash LevelDB recovers by itself and drops a write
+// that was cut short. This file detects damage beyond that before LevelDB could replace a damaged database by an empty one.
 import { randomInt } from 'node:crypto'
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,6 +9,8 @@ import { lockFailure } from './home-lock.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
 import { PageFiles } from './pages/page-files.ts'
+import { decodeReference, firstListKey } from './values/references.ts'
+import { ValueFiles } from './values/value-files.ts'
 import { WriteGuard } from './write-guard.ts'
 
 /** Entries that an iteration fetches at a time. */
@@ -27,21 +29,36 @@ const writeBufferBytes = { min: 10 * 1024 * 1024, max: 20 * 1024 * 1024 } as con
 /** LevelDB's own. */
 const defaultMaxOpenFiles = 1_000
 
+/** Returned for a value whose file is missing or cut short. It fails its checksum, and is repaired like any other damage. */
+const lostValue = Uint8Array.of(0)
+
 export class LevelStore implements KeyValueStore {
   readonly pages: PageFiles
   /** Bytes of the last writes that this start left out, because a loss of power or a failing disk had damaged them. */
   readonly droppedBytes: number
   readonly #database: Level<Uint8Array, Uint8Array>
+  readonly #values: ValueFiles
   readonly #guard: WriteGuard
   /** Resolves when every write so far has ended, however it did. */
   #written: Promise<unknown> = Promise.resolve()
+  /** Writes that wait for their files or for their turn. */
+  #waitingCount = 0
+  /** Resolves when every sweep of the files so far has ended. */
+  #swept: Promise<void> = Promise.resolve()
+  #isClosing = false
 
   private constructor(
     database: Level<Uint8Array, Uint8Array>,
-    options: { readonly pages: PageFiles; readonly guard: WriteGuard; readonly droppedBytes: number },
+    options: {
+      readonly pages: PageFiles
+      readonly values: ValueFiles
+      readonly guard: WriteGuard
+      readonly droppedBytes: number
+    },
   ) {
     this.#database = database
     this.pages = options.pages
+    this.#values = options.values
     this.droppedBytes = options.droppedBytes
     this.#guard = options.guard
   }
@@ -49,13 +66,16 @@ export class LevelStore implements KeyValueStore {
   /**
    * Opens the database in `directory`, which is made if it is not there, and takes the home's lock (home-lock.ts).
    * Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
-   * `maxOpenFiles`: tables that it may keep open.
+   * `maxOpenFiles`: tables that it may keep open. `fileBytesMax`: size of a file of values; only tests set it.
    * @param onFailure is told of the first write that fails. The store takes no more after it (write-guard.ts).
    */
   static async open(
     directory: string,
     onFailure?: (error: StorageError) => void,
-    { maxOpenFiles = defaultMaxOpenFiles } = {},
+    {
+      maxOpenFiles = defaultMaxOpenFiles,
+      fileBytesMax,
+    }: { maxOpenFiles?: number; fileBytesMax?: number } = {},
   ): Promise<LevelStore> {
     await prepareDirectory(directory)
     // Compression stays on although it hardly shrinks a chain: LevelDB does not verify its checksums here, so a damaged
@@ -74,8 +94,13 @@ export class LevelStore implements KeyValueStore {
     const guard = new WriteGuard(onFailure)
     try {
       const droppedBytes = await droppedAtOpen(directory)
+      const values = await ValueFiles.open(join(directory, 'values'), fileBytesMax).catch(
+        (error: unknown) => {
+          throw openFailure(error, directory)
+        },
+      )
       const pages = await PageFiles.open(pagesDirectory(directory), { guard })
-      return new LevelStore(database, { pages, guard, droppedBytes })
+      return new LevelStore(database, { pages, values, guard, droppedBytes })
     } catch (error) {
       await database.close()
       throw error
@@ -85,7 +110,7 @@ export class LevelStore implements KeyValueStore {
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     try {
-      return plain(this.#database.getSync(key))
+      return this.#valueOf(key, this.#database.getSync(key))
     } catch (error) {
       throw readFailure(error)
     }
@@ -94,10 +119,10 @@ export class LevelStore implements KeyValueStore {
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     this.#assertOpen()
     try {
-      if (keys.length <= syncReadsMax) return keys.map((key) => plain(this.#database.getSync(key)))
+      if (keys.length <= syncReadsMax) return keys.map((key) => this.get(key))
       // The method's type ignores that a key may have no value.
       const values: (Uint8Array | undefined)[] = await this.#database.getMany([...keys])
-      return values.map(plain)
+      return keys.map((key, at) => this.#valueOf(key, values[at]))
     } catch (error) {
       throw readFailure(error)
     }
@@ -105,28 +130,44 @@ export class LevelStore implements KeyValueStore {
 
   async write(operations: Iterable<WriteOperation>, { sync }: { readonly sync: boolean }): Promise<void> {
     this.#assertOpen()
+    if (this.#isClosing) throw new StorageError('closed', 'the store is closed')
     this.#guard.assertWhole()
-    // A chained batch takes operations one by one. This costs a tenth of an array of them (measured with eleven
-    // operations a message: 12 µs against 130).
-    const batch = this.#database.batch()
-    try {
+    const diverted = this.#values.divert([...operations])
+    const writing = this.#write(diverted.operations, { sync, appended: diverted.appended })
+    if (diverted.hasNewFile === true) this.#sweep()
+    await writing
+  }
+
+  async #write(
+    operations: readonly WriteOperation[],
+    { sync, appended }: { readonly sync: boolean; readonly appended?: Promise<unknown> | undefined },
+  ): Promise<void> {
+    const earlier = this.#written
+    const writing = (async () => {
+      // No write may overtake one that waits.
+      if (appended !== undefined || this.#waitingCount > 0) {
+        this.#waitingCount += 1
+        try {
+          await Promise.all([earlier, appended])
+        } finally {
+          this.#waitingCount -= 1
+        }
+        this.#guard.assertWhole()
+      }
+      // A chained batch takes operations one by one. This costs a tenth of an array of them (measured with eleven
+      // operations a message: 12 µs against 130).
+      const batch = this.#database.batch()
       for (const operation of operations) {
         if (operation.type === 'put') batch.put(operation.key, operation.value)
         else batch.del(operation.key)
       }
-    } catch (error) {
-      // The iterable failed, and none of its operations is written.
-      await batch.close()
-      throw error
-    }
-    const earlier = this.#written
-    const writing = batch.write({ sync })
-    this.#written = Promise.allSettled([earlier, writing])
-    try {
-      await writing
-    } catch (error) {
+      await batch.write({ sync })
+    })().catch((error: unknown) => {
       throw this.#guard.fail(writeFailure(error))
-    }
+    })
+    // Without the results, which would otherwise form a chain through all writes.
+    this.#written = Promise.allSettled([earlier, writing]).then(() => undefined)
+    await writing
     // LevelDB writes in this order, so the wait is short. It may succeed behind a write whose failure is not known yet.
     await earlier
     this.#guard.assertWhole()
@@ -134,18 +175,57 @@ export class LevelStore implements KeyValueStore {
 
   async *iterate(range: KeyRange): AsyncGenerator<KeyValueEntry> {
     this.#assertOpen()
+    const lt = Buffer.compare(range.lt, firstListKey) < 0 ? range.lt : firstListKey
+    try {
+      for await (const entries of this.#entriesOf({ ...range, lt }))
+        for (const [key, stored] of entries) {
+          const value = this.#valueOf(key, stored)
+          if (value !== undefined) yield [plain(key), value]
+        }
+    } catch (error) {
+      throw readFailure(error)
+    }
+  }
+
+  async *#entriesOf(range: KeyRange): AsyncGenerator<readonly KeyValueEntry[]> {
     const iterator = this.#database.iterator({ ...range })
     try {
       for (;;) {
         const entries = await iterator.nextv(iterationStep)
         if (entries.length === 0) return
-        for (const [key, value] of entries) yield [plain(key), plain(value)]
+        yield entries
       }
-    } catch (error) {
-      throw readFailure(error)
     } finally {
       await iterator.close()
     }
+  }
+
+  /** Follows a reference. If the key has changed since it was read, and the file is gone, its present value counts. */
+  #valueOf(key: Uint8Array, stored: Uint8Array | undefined): Uint8Array | undefined {
+    const reference = decodeReference(key, stored)
+    if (stored === undefined || reference === undefined) return plain(stored)
+    const value = this.#values.read(key, reference)
+    if (value !== undefined) return plain(value)
+    const present = this.#database.getSync(key)
+    return present !== undefined && Buffer.compare(present, stored) === 0
+      ? lostValue
+      : this.#valueOf(key, present)
+  }
+
+  /** Deletes unused files in the background. Only writers call this, so that a reader changes nothing. */
+  #sweep(): void {
+    const sweep = async () => {
+      const files = this.#values.sweep({
+        get: (key) => this.#database.getSync(key),
+        iterate: (range) => this.#entriesOf(range),
+        write: (operations) => this.#write(operations, { sync: true }),
+        written: () => this.#written.then(() => this.#guard.assertWhole()),
+      })
+      while (!this.#isClosing && (await files.next()).done !== true);
+    }
+    this.#swept = this.#swept
+      .then(sweep)
+      .catch((error: unknown) => void this.#guard.fail(writeFailure(error)))
   }
 
   async compact({ gte, lt }: Pick<KeyRange, 'gte' | 'lt'>): Promise<void> {
@@ -155,11 +235,17 @@ export class LevelStore implements KeyValueStore {
       compactRange(start: Uint8Array, end: Uint8Array, options: { keyEncoding: 'view' }): Promise<void>
     }
     await database.compactRange(gte, lt, { keyEncoding: 'view' })
+    this.#sweep()
+    await this.#swept
   }
 
   async close(): Promise<void> {
-    // Closed last, because the lock belongs to it.
+    this.#isClosing = true
+    await this.#swept
+    await this.#written
+    await this.#values.close()
     await this.pages.close()
+    // Closed last, because the lock belongs to it.
     await this.#database.close()
   }
 
@@ -215,6 +301,7 @@ function damaged(directory: string, reason: string, cause?: unknown): StorageErr
 
 /** LevelDB also refuses all writes after it met a damaged table while merging. */
 function writeFailure(error: unknown): StorageError {
+  if (error instanceof StorageError) return error
   const [code, question] = isCorruption(causeOf(error))
     ? (['corrupted', ''] as const)
     : (['write-failed', `; ${likelyCause(error)}`] as const)

@@ -15,9 +15,8 @@ import {
   heightKey,
   heightOfKey,
   metaKeys,
-  placesBefore,
 } from './keys.ts'
-import type { MessageIndex } from './message-index.ts'
+import type { MessageIndex } from './message-index/message-index.ts'
 import { decodeBatchPlace, decodeNumber, encodeNumber } from './records.ts'
 import { putLinkProof, readLinkProof } from './set-records.ts'
 
@@ -59,21 +58,17 @@ export async function* deleteOlder(
   // From the lowest up, each block with everything of it.
   yield* inPieces(store, operationsOfGone(store, ids))
   yield* inPieces(store, operationsOfContent(store, whole))
-  const part = await messages.firstPartFrom(ids)
-  const operations = messages.operationsToForget(part)
-  if (operations.length > 0) await store.write(operations, { sync: true })
-  messages.forgotten(part)
-  yield* inPieces(store, operationsOfPlaces(store, part))
+  yield* messages.prune(ids)
   for (const range of [
     { gte: allOf('blockHead').gte, lt: heightKey('blockHead', whole) },
     { gte: allOf('blockBatch').gte, lt: blockBatchKey(whole, 0) },
     { gte: allOf('header').gte, lt: heightKey('header', ids) },
     { gte: allOf('spans').gte, lt: heightKey('spans', whole) },
     { gte: allOf('blockIds').gte, lt: heightKey('blockIds', ids) },
+    allOf('indexPage'),
     // Their keys are spread evenly.
     allOf('batchPlace'),
     allOf('blockHeight'),
-    placesBefore(part),
   ]) {
     await store.compact?.(range)
     yield
@@ -88,7 +83,8 @@ async function* inPieces(
   const write = async () => {
     const piece = operations
     operations = []
-    if (piece.length > 0) await store.write(piece, { sync: false })
+    // Synced, because files are deleted once no key refers to them.
+    if (piece.length > 0) await store.write(piece, { sync: true })
   }
   for await (const group of groups) {
     operations.push(...group)
@@ -127,13 +123,6 @@ async function* operationsOfContent(
 ): AsyncGenerator<WriteOperation[], void> {
   for await (const [key] of store.iterate({ ...allOf('blockHead'), lt: heightKey('blockHead', whole) }))
     yield contentKeys(store, heightOfKey(key)).map((gone) => ({ type: 'del', key: gone }))
-}
-
-async function* operationsOfPlaces(
-  store: KeyValueStore,
-  part: number,
-): AsyncGenerator<WriteOperation[], void> {
-  for await (const [key] of store.iterate(placesBefore(part))) yield [{ type: 'del', key }]
 }
 
 function contentKeys(store: KeyValueStore, height: Height): Uint8Array[] {

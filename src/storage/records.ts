@@ -47,8 +47,7 @@ export interface Refusal {
   readonly reason: string
 }
 
-/** Size of one place; a message that came again has several. */
-export const messagePlaceBytes = 12
+const messagePlaceBytes = 12
 const spanBytes = 10
 const skippedBytes = 6
 const reasonMax = 256
@@ -79,28 +78,21 @@ export function decodeHash<T extends Hash>(bytes: Uint8Array, what: string): T {
   return read(what, bytes, (reader) => reader.hex<T>(hashBytes))
 }
 
-export function encodeMessagePlace({ height, index }: MessagePlace): Uint8Array {
-  return new ByteWriter(12).u64(height).u32(index).finish()
+/** Value of `metaKeys.format`: u32, big-endian, in every version. */
+export function encodeVersion(version: number): Uint8Array {
+  return new ByteWriter(4).u32(version).finish()
 }
 
-/** Newest place of a message. */
-export function decodeMessagePlace(bytes: Uint8Array): MessagePlace {
-  return placeIn(bytes, 0)
+export function decodeVersion(bytes: Uint8Array): number {
+  return read('format version', bytes, (reader) => reader.u32())
 }
 
-/** The newest place that is not above a height. With eras a message may come again, and its earlier places follow the
- *  newest one. */
-export function placeUpTo(bytes: Uint8Array, height: Height): MessagePlace | undefined {
-  for (let at = 0; at < bytes.length; at += messagePlaceBytes) {
-    const place = placeIn(bytes, at)
-    if (place.height <= height) return place
-  }
-  return undefined
-}
-
-function placeIn(bytes: Uint8Array, at: number): MessagePlace {
-  const own = bytes.subarray(at, at + messagePlaceBytes)
-  return read('message place', own, (reader) => ({ height: reader.u64(), index: reader.u32() }))
+/** The places of a message in formats 5 to 7, newest first. With eras a message may come again. */
+export function decodeMessagePlaces(bytes: Uint8Array): MessagePlace[] {
+  const length = Math.max(1, Math.floor(bytes.length / messagePlaceBytes))
+  return read('message place', bytes, (reader) =>
+    Array.from({ length }, () => ({ height: reader.u64(), index: reader.u32() })),
+  )
 }
 
 export function encodeBatchPlace({ height, position }: BatchPlace): Uint8Array {

@@ -55,8 +55,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   const store = await ChainStore.open({
     store: database,
     genesis,
-    onMigration: ({ from, name }) =>
-      log.info({ format: from + 1, name }, 'migrating the database to a new format; this may take minutes'),
+    onMigration: (percent) => log.info({ percent }, 'migrating the database; it resumes if interrupted'),
   })
   // The next start makes a new database of its blocks.
   store.onLost = onFailure

@@ -2,12 +2,12 @@
 // new database from the blocks of the old one, each checked as if a peer had sent it; only the damaged ones come from
 // peers. The signing record is another file, which nothing here touches.
 import { existsSync } from 'node:fs'
-import { readdir, rename, rm, stat, statfs } from 'node:fs/promises'
-import { join } from 'node:path'
+import { readdir, rename, rm, statfs } from 'node:fs/promises'
 import { homePaths } from '../../home/home.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import { type ChainStore, OldDatabase, pagesDirectory } from '../../storage/index.ts'
+import { sizeOfFolder } from '../metrics/node-metrics.ts'
 import type { NodeBasis } from '../signing/own-keys.ts'
 
 /** Errors of the storage and the trie that mean damage. Those of the signing record have other codes. */
@@ -45,7 +45,7 @@ export async function prepareRepair({
     log.error(about, 'the database was corrupted again during repair; the disk may be failing')
     return false
   }
-  const [neededBytes, { bavail, bsize }] = [await sizeOf(paths.database), await statfs(paths.database)]
+  const [neededBytes, { bavail, bsize }] = [await sizeOfFolder(paths.database), await statfs(paths.database)]
   if (neededBytes > bavail * bsize) {
     const about = { reason: message, neededBytes, freeBytes: bavail * bsize }
     log.error(about, 'the database is corrupted, and there is not enough disk space to repair it')
@@ -111,10 +111,4 @@ export function endRepairWhenDone(
     end()
     finish()
   })
-}
-
-async function sizeOf(folder: string): Promise<number> {
-  const names = await readdir(folder)
-  const sizes = names.map((name) => stat(join(folder, name)).then(({ size }) => size))
-  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0)
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { checkDatabase } from '../../../src/check/check.ts'
-import { checkFormat, type KeyValueStore, StorageError } from '../../../src/storage/index.ts'
+import { type KeyValueStore, StorageError } from '../../../src/storage/index.ts'
 import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
-import { kinds } from '../../../src/storage/keys.ts'
+import { formatVersion, kinds } from '../../../src/storage/keys.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import {
@@ -71,15 +71,15 @@ const changes: Record<string, (value: Uint8Array) => Uint8Array> = {
 describe('checkDatabase', () => {
   it('finds nothing wrong in a store that has every kind of key', async () => {
     const found = new Set((await entriesOf(full)).map(([key]) => kindOf(key)))
-    // A chain with eras has two more: era-join.test.ts.
-    const due = Object.keys(kinds).filter((kind) => kind !== 'blockIds' && kind !== 'setLink')
+    // A chain with eras has two more: era-join.test.ts. Only older formats have keys for messages.
+    const due = Object.keys(kinds).filter((kind) => !/^(blockIds|setLink|message|namespace)/.test(kind))
     assert.deepEqual([...found].sort(), due.sort())
-    assert.equal((await oneOfEachKind()).length, due.length - 1 + 8)
+    assert.equal((await oneOfEachKind()).length, due.length - 1 + 9)
 
     assert.deepEqual(await problemsOf(full), [])
   })
 
-  it('refuses an older format, and says whether a start brings it to this one', async () => {
+  it('refuses a format that is too old', async () => {
     const older = await copyOf(full)
     await older.write(formatOperations(3))
     await assert.rejects(problemsOf(older), {
@@ -87,13 +87,11 @@ describe('checkDatabase', () => {
       code: 'format-too-old',
       message: /has format 3, .*no longer supports/,
     })
-    const migrations = [{ from: 3, name: 'made up', async *run() {} }]
-    assert.throws(() => checkFormat(older, migrations), { message: /has format 3; start the node once/ })
   })
 
   it('takes the format of a later version for no damage', async () => {
     const later = await copyOf(full)
-    await later.write(formatOperations(8))
+    await later.write(formatOperations(formatVersion + 1))
     await assert.rejects(problemsOf(later), { code: 'format-too-new', message: /upgrade diseq$/ })
   })
 
@@ -110,8 +108,8 @@ describe('checkDatabase', () => {
       for (const [key, value] of chosen) await damaged.write([{ type: 'put', key, value: change(value) }])
 
       assert.deepEqual(
-        placesIn(await problemsOf(damaged)),
-        chosen.map(([key]) => describeKey(key)),
+        placesIn(await problemsOf(damaged)).sort(),
+        chosen.map(([key]) => describeKey(key)).sort(),
       )
     })
 
@@ -129,15 +127,7 @@ describe('checkDatabase', () => {
     const byKind = Map.groupBy(await entriesOf(short), ([key]) => String(kindOf(key)))
     const damaged = await copyOf(short)
     const wanted: string[] = []
-    for (const kind of [
-      'header',
-      'batchPlace',
-      'messagePlace',
-      'poolBatch',
-      'evidence',
-      'frame',
-      'refusal',
-    ]) {
+    for (const kind of ['header', 'batchPlace', 'indexPage', 'poolBatch', 'evidence', 'frame', 'refusal']) {
       const [[key] = [], [, value] = []] = byKind.get(kind) ?? []
       assert(key !== undefined && value !== undefined)
       await damaged.write([{ type: 'put', key, value }])
@@ -178,7 +168,9 @@ describe('checkDatabase', () => {
       (entry) =>
         !isOfBlocks(entry) &&
         !sealed.includes(String(kindOf(entry[0]))) &&
-        !/signing-number|peers|trie-checkpoint|checked-from|format-again/.test(describeKey(entry[0])),
+        !/signing-number|peers|trie-checkpoint|checked-from|format-again|index-manifest/.test(
+          describeKey(entry[0]),
+        ),
     )
     for (const [key] of chosen) await damaged.write([{ type: 'del', key }])
 
@@ -303,7 +295,7 @@ describe('checkDatabase', () => {
     const other = await ChainBuilder.create({ seed: 9 })
 
     const problems = await problemsOf(short, other)
-    assert.ok(problems.some((problem) => problem.startsWith('meta (genesis): changed')))
+    assert.ok(problems.some((problem) => problem.startsWith('meta (genesis): modified')))
   })
 
   it('counts problems beyond a hundred instead of listing them', async () => {

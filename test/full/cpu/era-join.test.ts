@@ -143,7 +143,7 @@ test('nothing that a peer makes up is taken', async () => {
         yield* all.ids(peer, { from: from - 1, count })
       },
     }),
-    'its finalization belongs to another block': (all) => ({
+    'its finalization is of another block': (all) => ({
       async sets(...request) {
         const { firstBlock, links } = await all.sets(...request)
         const [first, second] = links

@@ -26,6 +26,35 @@ export default [
     killedBy: 'one changed bit in a record of the kind',
   },
   {
+    name: 'reference-before-its-value',
+    patch: { file: 'storage/level.ts', from: 'await Promise.all([earlier, appended])', to: 'await earlier' },
+    killedBy: 'survive a loss of power at every step',
+  },
+  {
+    name: 'value-file-unsynced',
+    patch: { file: 'storage/values/value-files.ts', from: 'await file.handle.datasync()\n', to: '' },
+    killedBy: 'survive a loss of power at every step',
+  },
+  {
+    name: 'value-file-deleted-in-use',
+    patch: { file: 'storage/values/value-files.ts', from: '?.file === file)', to: '?.file === -file)' },
+    killedBy: 'keep their file until the last of them is deleted',
+  },
+  {
+    name: 'index-reads-one-page',
+    patch: { file: 'storage/message-index/run.ts', from: 'page < pageCount &&', to: 'page === low &&' },
+    killedBy: 'finds ids that share their prefix across pages',
+  },
+  {
+    name: 'index-changes-overlap',
+    patch: {
+      file: 'storage/message-index/message-index.ts',
+      from: 'while (this.#changing !== undefined) await this.#changing\n',
+      to: '',
+    },
+    killedBy: 'loses nothing if a block and pruning are written at the same time',
+  },
+  {
     name: 'pool-lost-in-repair',
     patch: {
       file: 'storage/old-database.ts',

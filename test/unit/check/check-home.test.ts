@@ -80,10 +80,10 @@ describe('checkHome', async () => {
   it('names a changed value on disk', async () => {
     const { home } = await aHome()
     const store = await LevelStore.open(homePaths(home).database)
-    const [entry] = (await entriesOf(store)).filter(([key]) => kindOf(key) === 'messagePlace')
+    const [entry] = (await entriesOf(store)).filter(([key]) => kindOf(key) === 'indexPage')
     assert(entry !== undefined)
     const [key, value] = entry
-    await store.write([{ type: 'put', key, value: value.with(11, 9) }], { sync: true })
+    await store.write([{ type: 'put', key, value: value.with(11, (value[11] ?? 0) ^ 1) }], { sync: true })
     await store.close()
 
     const { problems } = await checkHome({ home })

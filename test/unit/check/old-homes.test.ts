@@ -1,6 +1,6 @@
 // Homes that released builds wrote open whole. Each fixture is from a network of four: one node was stopped, and later
 // killed with a message in its pool. The same build made the views and proofs. Format 5 is of 813448a, format 6 of 329b430,
-// where a validator had left and eras had begun.
+// where a validator had left and eras had begun, format 7 of 1479cd2.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -14,8 +14,8 @@ import { receiptSignerOf } from '../../../src/node/signing/own-keys.ts'
 import { ProofMaker } from '../../../src/node/views/proof-maker.ts'
 import { loadChain, openStateTrie } from '../../../src/replica/index.ts'
 import { ChainStore, LevelStore, movePeers, PeerFile } from '../../../src/storage/index.ts'
-import { metaKeys } from '../../../src/storage/keys.ts'
-import { decodeVersion } from '../../../src/storage/migrations/migrate.ts'
+import { formatVersion, metaKeys } from '../../../src/storage/keys.ts'
+import { decodeVersion } from '../../../src/storage/records.ts'
 import type { MessageId } from '../../../src/types/index.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
@@ -41,7 +41,7 @@ function unpack(t: TestContext, old: OldHomes, state: 'stopped' | 'killed'): str
   return home
 }
 
-for (const format of [5, 6]) {
+for (const format of [5, 6, 7]) {
   const packed = readFileSync(new URL(`../../data/homes-of-format-${format}.json.gz`, import.meta.url))
   const old = JSON.parse(gunzipSync(packed).toString()) as OldHomes
 
@@ -56,6 +56,9 @@ for (const format of [5, 6]) {
       const last = view.record?.last.map((each) => JSON.stringify(each))
       for (const signature of record?.last ?? []) assert(last?.includes(JSON.stringify(signature)))
       assert.deepEqual(await checkHome({ home }), { problems: [], height: view.tip.height })
+      const level = await LevelStore.open(homePaths(home).database)
+      defer(t, () => level.close())
+      assert.equal(decodeVersion(level.get(metaKeys.format)), format, 'readers do not migrate')
     })
 
     test(`a node goes on with a home of format ${format} that was ${state}: trie, messages and peers`, async (t) => {
@@ -78,6 +81,9 @@ for (const format of [5, 6]) {
       const trie = await openStateTrie({ store })
       // Throws unless each block's root is that of its header.
       await loadChain({ store, genesis, trie })
+      assert.equal(decodeVersion(level.get(metaKeys.format)), formatVersion)
+      await level.close()
+      assert.deepEqual((await checkHome({ home })).problems, [])
     })
   }
 

@@ -16,7 +16,7 @@ import { MemoryStore } from '../../support/memory-store.ts'
 import { powerChange } from '../../support/power-change.ts'
 
 const everything = { gte: Uint8Array.of(0), lt: new Uint8Array(64).fill(0xff) }
-/** Messages of a full part of the index by id. With 67 blocks there is one full part. */
+/** Messages of a full log of the index by id. With 67 blocks there is one run. */
 export const partMessages = 40
 
 /** A node's store with every kind of key in it. */

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import { encodeFinalBlock } from '../../../src/codec/index.ts'
 import { checked } from '../../../src/storage/checked-store.ts'
 import { ChainStore, type FinalStep, StorageError } from '../../../src/storage/index.ts'
-import { formatVersion, heightKey, metaKeys } from '../../../src/storage/keys.ts'
+import { allOf, formatVersion, heightKey, metaKeys } from '../../../src/storage/keys.ts'
 import { PAGE_ROOM_BYTES } from '../../../src/trie/index.ts'
 import type { BlockId, MessageId } from '../../../src/types/index.ts'
 import { pieceOf } from '../../contract/page-log.ts'
@@ -283,28 +283,13 @@ describe('ChainStore.open', () => {
     await assert.rejects(other, { name: 'StorageError', code: 'other-genesis' })
   })
 
-  it('refuses a store of a later format, and migrates one of an earlier', async () => {
+  it('refuses a store of a later format, and one that is too old', async () => {
     const store = new MemoryStore()
-    const migrations = [formatVersion].map((from) => ({
-      from,
-      name: 'made up',
-      async *run() {
-        yield [{ type: 'put', key: Uint8Array.of(0xf0), value: Uint8Array.of(1) } as const]
-      },
-    }))
     await anOpenStore(store)
-    const later = { version: formatVersion + 1, migrations }
-    await assert.rejects(
-      ChainStore.open({ store, genesis, format: { version: formatVersion + 1, migrations: [] } }),
-      {
-        code: 'open-failed',
-      },
-    )
-    await ChainStore.open({ store, genesis, format: later })
-    assert.deepEqual(store.get(Uint8Array.of(0xf0)), Uint8Array.of(1))
-
+    await store.write(formatOperations(formatVersion + 1))
     await assert.rejects(anOpenStore(store), { name: 'StorageError', code: 'format-too-new' })
-    await ChainStore.open({ store, genesis, format: later })
+    await store.write(formatOperations(4))
+    await assert.rejects(anOpenStore(store), { name: 'StorageError', code: 'format-too-old' })
   })
 
   it('reads a store of formats 5 and 6 as it is, and gives every later block checksums', async () => {
@@ -314,17 +299,16 @@ describe('ChainStore.open', () => {
     await chain.saveFinal(step)
     for (const version of [5, 6]) {
       const old = new MemoryStore()
-      const own = [metaKeys.checkedFrom, metaKeys.formatAgain].map(String)
+      const own = [metaKeys.checkedFrom, metaKeys.formatAgain, metaKeys.indexManifest].map(String)
       for await (const [key, value] of checked(made).iterate({
         gte: Uint8Array.of(0),
-        lt: Uint8Array.of(255),
+        lt: allOf('indexPage').gte,
       }))
         if (!own.includes(String(key))) await old.write([{ type: 'put', key, value }])
       await old.write(formatOperations(version))
 
       const opened = await anOpenStore(old)
       assert.deepEqual(await opened.readFinal(1), await chain.readFinal(1))
-      assert.deepEqual(old.get(metaKeys.format), Uint8Array.of(0, 0, 0, version), 'reading changes nothing')
       await opened.saveFinal(next(opened, [second]))
       assert.deepEqual(old.get(metaKeys.format), Uint8Array.of(0, 0, 0, formatVersion))
       const again = await anOpenStore(old)

@@ -139,11 +139,11 @@ async function afterChange([key, value]: readonly [Uint8Array, Uint8Array], at: 
   await disk.write(entries.map(([each, whole]) => ({ type: 'put', key: each, value: whole })))
 }
 
-// namespace-index.test.ts damages the entries of the namespace index.
+// namespace-index.test.ts damages the entries of the namespace index. Only older formats have keys for messages.
 test('the database has every kind of record', () => {
   assert.deepEqual(
     new Set(entries.map(([key]) => kindOf(key))),
-    new Set(Object.keys(kinds).filter((kind) => !kind.startsWith('namespace'))),
+    new Set(Object.keys(kinds).filter((kind) => !/^(namespace|message)/.test(kind))),
   )
 })
 

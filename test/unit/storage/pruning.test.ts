@@ -84,11 +84,8 @@ test('era after era the store stays as large', async () => {
   for (const whole of [21, 31, 41]) {
     await letGo(store, { whole, ids: whole - 4 })
     const content = await contentOf(disk)
-    sizes.push([...content.keys()].filter((key) => !key.startsWith('01')).length)
+    sizes.push([...content.keys()].filter((key) => !/^(01|70)/.test(key)).length)
   }
-  const perEra = (sizes[0] ?? 0) - (sizes[1] ?? 0)
-  assert.ok(
-    perEra > 0 && Math.abs((sizes[1] ?? 0) - (sizes[2] ?? 0) - perEra) <= 2 * partMessages,
-    String(sizes),
-  )
+  const [first = 0, second = 0, third = 0] = sizes
+  assert.ok(first > second && first - second === second - third, String(sizes))
 })

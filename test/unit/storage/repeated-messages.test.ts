@@ -3,13 +3,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkDatabase } from '../../../src/check/check.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
-import { messagePlaceKey } from '../../../src/storage/keys.ts'
+import type { MessageId } from '../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { powerChange } from '../../support/power-change.ts'
 
 const eraBlocks = 4
-const partMessages = 100
+/** Some places are in runs, and the last in the log. */
+const partMessages = 3
 
 test('a message that came again is found at each of its places', async () => {
   const disk = new MemoryStore()
@@ -30,7 +31,7 @@ test('a message that came again is found at each of its places', async () => {
     assert.equal(messageIds[1], id)
   }
   assert(id !== undefined)
-  const ids = [id as Parameters<typeof messagePlaceKey>[1]]
+  const ids = [id as MessageId]
   const [first = 0, second = 0, third = 0] = heights
   const places = async (store: ChainStore) =>
     Promise.all(
@@ -53,10 +54,4 @@ test('a message that came again is found at each of its places', async () => {
     return found.problems.length
   }
   assert.equal(await problems(), 0)
-  const key = messagePlaceKey(0, ids[0] ?? id)
-  const value = disk.get(key) ?? new Uint8Array()
-  await disk.write([{ type: 'put', key, value: value.slice(0, 12) }], { sync: true })
-  assert.equal(await problems(), 0, 'earlier releases kept the newest place alone')
-  await disk.write([{ type: 'put', key, value: value.slice(0, 24) }], { sync: true })
-  assert.equal(await problems(), 1)
 })

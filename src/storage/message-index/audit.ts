@@ -1,0 +1,118 @@
+// Checks the message index for `diseq check`. Its layout depends on the node's history: when it joined, pruned, restarted or
+// migrated. So its content is compared with that of the rebuilt index, not its keys.
+import type { Height } from '../../types/index.ts'
+import { type CheckedStore, checked } from '../checked-store.ts'
+import { unlessDamaged } from '../errors.ts'
+import { describeKey, kindOf } from '../key-names.ts'
+import type { KeyValueStore } from '../key-value.ts'
+import { allOf, type KeyKind, messagePlaceKey, metaKeys } from '../keys.ts'
+import { checksumFault } from '../checksummed.ts'
+import { decodeMessagePlaces } from '../records.ts'
+import { decodeEntries, type Entry } from './entries.ts'
+import { decodeManifest, type Manifest, pageKey, type Segment } from './manifest.ts'
+import { dueMerges } from './merge.ts'
+import { MessageIndex } from './message-index.ts'
+import { oldEntries } from './migration.ts'
+import { runOf } from './run.ts'
+
+/** Kinds of keys that this file checks, besides the manifest. */
+export const indexKinds: readonly KeyKind[] = ['messagePlace', 'messageFilter', 'indexPage']
+
+export interface IndexAuditOptions {
+  readonly stored: KeyValueStore
+  readonly rebuilt: KeyValueStore
+  /** Entries of other heights are not compared. */
+  readonly heights: { readonly from: Height; readonly to: Height }
+  readonly onProblem: (problem: string) => void
+}
+
+/** @throws StorageError if a store fails. */
+export async function auditIndex(options: IndexAuditOptions): Promise<void> {
+  const [stored, rebuilt] = [checked(options.stored), checked(options.rebuilt)]
+  const { heights, onProblem } = options
+  let isReadable = true
+  for await (const [key, fault] of faultsOfKeys(stored)) {
+    onProblem(`${describeKey(key)}: ${fault}`)
+    isReadable = false
+  }
+  if (!isReadable) return
+  const [own, due] = [await MessageIndex.open(stored), await MessageIndex.open(rebuilt)]
+  const report = ({ id, height }: Entry, fault: string) => {
+    if (height >= heights.from && height <= heights.to)
+      onProblem(`message place (message ${id}, height ${height}): ${fault}`)
+  }
+  for await (const entries of allEntries(stored, own))
+    for (const entry of await absentFrom(due, entries)) report(entry, 'not of this chain')
+  const isInOldForm = await oldLookup(stored)
+  for await (const page of due.pages())
+    for (const entry of await absentFrom(own, decodeEntries(page))) {
+      if (isInOldForm(entry)) continue
+      // Older releases kept only the newest place of a message that came again.
+      const [newest] = await own.find([entry.id])
+      if ((newest?.height ?? 0) <= entry.height) report(entry, 'missing')
+    }
+}
+
+/** Keys that are damaged, missing or unknown to the manifest. */
+async function* faultsOfKeys(store: CheckedStore): AsyncGenerator<readonly [key: Uint8Array, fault: string]> {
+  const stored = unlessDamaged(() => store.get(metaKeys.indexManifest))
+  const manifest = stored && decodeManifest(stored)
+  if (manifest === undefined && store.has(metaKeys.indexManifest))
+    yield [metaKeys.indexManifest, 'checksum mismatch']
+  let hasPages = false
+  for (const kind of indexKinds)
+    for await (const [key, value] of store.raw.iterate(allOf(kind))) {
+      // `auditStore` reports keys of a wrong length.
+      if (kindOf(key) !== kind) continue
+      hasPages ||= kind === 'indexPage'
+      const isWhole =
+        kind === 'messageFilter'
+          ? checksumFault(key, value) === undefined
+          : unlessDamaged(() => store.valueOf(key, value)) !== undefined
+      if (!isWhole) yield [key, 'checksum mismatch']
+      else if (kind === 'indexPage' && manifest !== undefined && !isNamed(key, manifest))
+        yield [key, 'not in the manifest']
+    }
+  if (hasPages && !store.has(metaKeys.indexManifest)) yield [metaKeys.indexManifest, 'missing']
+  for (const segment of manifest === undefined ? [] : [manifest.log, ...manifest.runs])
+    for (let page = 0; page < segment.pageCount; page += 1)
+      if (!store.has(pageKey(segment, page))) yield [pageKey(segment, page), 'missing']
+}
+
+/** Pages of an unfinished merge count too. */
+function isNamed(key: Uint8Array, { log, runs, garbage }: Manifest): boolean {
+  const isIn = (segment: Segment) =>
+    Buffer.compare(key, pageKey(segment, 0)) >= 0 &&
+    Buffer.compare(key, pageKey(segment, segment.pageCount)) < 0
+  return isIn(log) || runs.some(isIn) || garbage.some(isIn) || dueMerges(runs).map(runOf).some(isIn)
+}
+
+async function* allEntries(store: CheckedStore, index: MessageIndex): AsyncGenerator<readonly Entry[]> {
+  for await (const page of index.pages()) yield decodeEntries(page)
+  for await (const { entries } of oldEntries(store)) yield entries
+}
+
+/** The entries that a lookup in the index does not find at their place. */
+async function absentFrom(index: MessageIndex, entries: readonly Entry[]): Promise<Entry[]> {
+  const newest = await index.find(entries.map(({ id }) => id))
+  const absent: Entry[] = []
+  for (const [at, entry] of entries.entries()) {
+    const isRepeated = (newest[at]?.height ?? 0) > entry.height
+    const [place] = isRepeated ? await index.find([entry.id], entry.height) : [newest[at]]
+    if (place?.height !== entry.height || place.index !== entry.index) absent.push(entry)
+  }
+  return absent
+}
+
+/** Makes a function that tells whether keys of formats 5 to 7 have an entry's message at its height or above. */
+async function oldLookup(store: CheckedStore): Promise<(entry: Entry) => boolean> {
+  const newestOf = (value: Uint8Array | undefined) => (value && decodeMessagePlaces(value)[0]?.height) ?? 0
+  const lastHeights = new Map<number, Height>()
+  for await (const [key, value] of store.iterate(allOf('messagePlace'))) {
+    const part = Buffer.from(key).readUInt32BE(1)
+    lastHeights.set(part, Math.max(lastHeights.get(part) ?? 0, newestOf(value)))
+  }
+  const parts = [...lastHeights]
+  return ({ id, height }) =>
+    parts.some(([part, last]) => last >= height && newestOf(store.get(messagePlaceKey(part, id))) >= height)
+}

@@ -1,0 +1,86 @@
+// The entry of the message index, the same in its log and in its runs:
+//
+// message id 32 · height u40 · index u24, big-endian
+import type { Height, MessageId } from '../../types/index.ts'
+import type { MessagePlace } from '../records.ts'
+
+export const idBytes = 32
+export const entryBytes = idBytes + 8
+
+/** Entries, or bare ids, one after another. Functions take the offset of one of them. */
+export type Entries = DataView
+
+export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): Entries {
+  return new DataView(buffer, byteOffset, byteLength)
+}
+
+export function bytesOf({ buffer, byteOffset, byteLength }: Entries): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength)
+}
+
+export function countOf(entries: Entries): number {
+  return entries.byteLength / entryBytes
+}
+
+/** @throws RangeError unless every id has 64 hex digits. */
+export function decodeIds(ids: readonly MessageId[]): Entries {
+  const bytes = Buffer.from(ids.join(''), 'hex')
+  if (bytes.length !== ids.length * idBytes) throw new RangeError('an id has 64 hex digits')
+  return viewOf(bytes)
+}
+
+export interface Entry extends MessagePlace {
+  readonly id: MessageId
+}
+
+export function encodeEntries(list: readonly Entry[]): Entries {
+  const decoded = decodeIds(list.map(({ id }) => id))
+  const entries = new DataView(new ArrayBuffer(list.length * entryBytes))
+  list.forEach(({ height, index }, at) => {
+    const start = at * entryBytes
+    for (let word = 0; word < idBytes; word += 4)
+      entries.setInt32(start + word, decoded.getInt32(at * idBytes + word))
+    entries.setUint32(start + idBytes, Math.floor(height / 2 ** 8))
+    entries.setUint32(start + idBytes + 4, (height % 2 ** 8) * 2 ** 24 + index)
+  })
+  return entries
+}
+
+/** Entries of a block's messages, given in sequence. */
+export function entriesOfBlock(height: Height, ids: readonly MessageId[]): Entries {
+  return encodeEntries(ids.map((id, index) => ({ id, height, index })))
+}
+
+export function joinEntries(pieces: readonly Entries[]): Entries {
+  return viewOf(Buffer.concat(pieces.map(bytesOf)))
+}
+
+export function decodeEntries(entries: Entries): Entry[] {
+  return Array.from({ length: countOf(entries) }, (_, number) => {
+    const at = number * entryBytes
+    const id = Buffer.from(entries.buffer, entries.byteOffset + at, idBytes).toString('hex') as MessageId
+    return { id, ...placeAt(entries, at) }
+  })
+}
+
+export function heightAt(entries: Entries, at: number): Height {
+  return entries.getUint32(at + idBytes) * 2 ** 8 + entries.getUint8(at + idBytes + 4)
+}
+
+export function placeAt(entries: Entries, at: number): MessagePlace {
+  return { height: heightAt(entries, at), index: entries.getUint32(at + idBytes + 4) % 2 ** 24 }
+}
+
+export const prefixBytes = 6
+
+/** The first 48 bits of an id, by which runs are sorted. Ids that share them stand side by side in any order; finding
+ *  enough of those to fill a page is infeasible. */
+export function prefixAt(entries: Entries, at: number): number {
+  return entries.getUint32(at) * 2 ** 16 + entries.getUint16(at + 4)
+}
+
+export function isSameId(left: Entries, leftAt: number, right: Entries, rightAt: number): boolean {
+  for (let word = 0; word < idBytes; word += 4)
+    if (left.getInt32(leftAt + word) !== right.getInt32(rightAt + word)) return false
+  return true
+}

@@ -1,0 +1,42 @@
+// The blocked Bloom filter of a run. It spares nearly all reads, because most ids that a node looks up are new. An id is a
+// SHA-256 hash, so its own bytes choose its bits. Ids ground to fill a line only cause reads that find nothing.
+import type { Entries } from './entries.ts'
+
+/** With these, about one id in 500 is a false positive. */
+const bitsPerEntry = 14
+const bitsPerId = 8
+/** All bits of an id are in one cache line. */
+const lineBytes = 64
+const lineBits = 8 * lineBytes
+
+export function filterBytes(entryCount: number): number {
+  return Math.ceil((entryCount * bitsPerEntry) / lineBits) * lineBytes
+}
+
+export function addToFilter(filter: Uint8Array, ids: Entries, at: number): void {
+  const line = lineOf(filter, ids, at)
+  for (let bit = 0; bit < bitsPerId; bit += 1) {
+    const position = positionOf(ids, at, bit)
+    const byte = line + (position >>> 3)
+    filter[byte] = (filter[byte] ?? 0) | (1 << (position & 7))
+  }
+}
+
+/** False only for an id that was not added. */
+export function mayHave(filter: Uint8Array, ids: Entries, at: number): boolean {
+  const line = lineOf(filter, ids, at)
+  for (let bit = 0; bit < bitsPerId; bit += 1) {
+    const position = positionOf(ids, at, bit)
+    if (((filter[line + (position >>> 3)] ?? 0) & (1 << (position & 7))) === 0) return false
+  }
+  return true
+}
+
+/** Rises with the id, so that sorted entries fill the filter from start to end. */
+function lineOf(filter: Uint8Array, ids: Entries, at: number): number {
+  return Math.floor((ids.getUint32(at) / 2 ** 32) * (filter.length / lineBytes)) * lineBytes
+}
+
+function positionOf(ids: Entries, at: number, bit: number): number {
+  return ids.getUint16(at + 4 + 2 * bit) & (lineBits - 1)
+}

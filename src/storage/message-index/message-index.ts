@@ -1,0 +1,302 @@
+// Finds a message's place in the chain by its id. Ids are spread evenly, so as keys of LevelDB they would be sorted again
+// and again. This index is a small log-structured merge tree instead, whose pages are ordinary values of the store:
+//
+// - New entries are appended to a log, which is also a hash table in memory (log-table.ts).
+// - A full log is sorted into a run (run.ts), and runs are merged (merge.ts), so that a lookup has few filters to check.
+//
+// There is no background task. Each change, with its share of merging and deleting and with the new manifest, is part of
+// the caller's atomic write. So the index is in step with the chain after any crash.
+import type { Height, MessageId } from '../../types/index.ts'
+import { type CheckedStore, checked } from '../checked-store.ts'
+import { corrupted } from '../errors.ts'
+import { describeKey } from '../key-names.ts'
+import type { KeyValueStore, WriteOperation } from '../key-value.ts'
+import { allOf, metaKeys } from '../keys.ts'
+import type { MessagePlace } from '../records.ts'
+import {
+  bytesOf,
+  countOf,
+  decodeIds,
+  type Entries,
+  entryBytes,
+  heightAt,
+  idBytes,
+  isSameId,
+  joinEntries,
+  placeAt,
+  prefixAt,
+  viewOf,
+} from './entries.ts'
+import { mayHave } from './filter.ts'
+import { LogTable } from './log-table.ts'
+import { decodeManifest, emptyLog, encodeManifest, type Manifest, pageKey, type Segment } from './manifest.ts'
+import { dueMerges, Merge } from './merge.ts'
+import { entryPageCount, Run, runOf, sortLog } from './run.ts'
+
+/** Entries from which the log is full; the write that reaches the number still belongs to it. A start reads the log. */
+export const defaultPartMessages = 2 ** 17
+
+/** Entries merged for each new one. Each is merged twice, so merges keep up and run half of the time at most. */
+const mergedPerEntry = 4
+/** Least work of a write, so that a chain of small blocks finishes a merge within a few thousand of them. */
+const mergedMin = 1_024
+const deletedMin = 64
+/** Pages that pruning deletes in one write. */
+const deletedByPruning = 2_000
+/** Pages of one read, after which others get their turn. */
+const readPagesMax = 64
+
+/** Writes the operations atomically, together with any of the caller's own. */
+type Write = (operations: readonly WriteOperation[]) => Promise<void>
+
+/** A change that takes effect when it is written. */
+interface Change {
+  readonly operations: WriteOperation[]
+  log: Segment
+  runs: readonly Run[]
+  garbage: readonly Segment[]
+  merge: Merge | undefined
+}
+
+/** A page to read, and the offsets of the ids that it may have. */
+interface Candidate {
+  readonly run: Run
+  readonly key: Uint8Array
+  readonly idsAt: number[]
+}
+
+export class MessageIndex {
+  readonly #store: CheckedStore
+  readonly #partMessages: number
+  readonly #table = new LogTable()
+  #log: Segment
+  #runs: readonly Run[]
+  #garbage: readonly Segment[]
+  #merge: Merge | undefined
+  /** The change that is being written. Each builds on the one before. */
+  #changing: Promise<unknown> | undefined
+
+  private constructor(store: CheckedStore, { log, runs, garbage }: Manifest, partMessages: number) {
+    this.#store = store
+    this.#partMessages = partMessages
+    this.#log = log
+    this.#runs = runs.map((run) => new Run(run, bytesOf(this.#readPage(run, entryPageCount(run)))))
+    this.#garbage = garbage
+  }
+
+  /** Reads the log and the summaries of the runs. @throws StorageError `corrupted`. */
+  static async open(store: KeyValueStore, partMessages = defaultPartMessages): Promise<MessageIndex> {
+    const manifest = await readManifest(checked(store))
+    const index = new MessageIndex(checked(store), manifest, partMessages)
+    for await (const entries of index.#pagesOf(manifest.log)) index.#table.add(entries)
+    return index
+  }
+
+  /** Adds entries. If `write` fails, the index stays as it was. */
+  add(entries: Entries, write: Write): Promise<void> {
+    const count = countOf(entries)
+    if (count === 0) return write([])
+    return this.#inTurn(async () => {
+      const change = this.#beginChange()
+      // First, because it reads the runs and deletes the pages that earlier writes left.
+      this.#advanceMerge(change, Math.max(mergedMin, mergedPerEntry * count))
+      this.#append(change, entries)
+      await this.#commit(change, deletedMin + Math.ceil(count / 8), write)
+      if (change.log.entryCount === 0) this.#table.clear()
+      else this.#table.add(entries)
+      this.#apply(change)
+    })
+  }
+
+  /** Deletes the oldest runs whose entries are all below a height. @yields after each write. */
+  async *prune(height: Height): AsyncGenerator<void, void> {
+    const isPruned = (run: Run | undefined) => run !== undefined && run.segment.lastHeight < height
+    while (isPruned(this.#runs[0]) || this.#garbage.length > 0) {
+      await this.#inTurn(async () => {
+        const change = this.#beginChange()
+        if (isPruned(change.runs[0])) dropOldest(change)
+        await this.#commit(change, deletedByPruning, (operations) =>
+          this.#store.write(operations, { sync: true }),
+        )
+        this.#apply(change)
+      })
+      yield
+    }
+  }
+
+  /** Finds the newest place of each message up to a height, or undefined if the chain does not have it there. */
+  async find(
+    ids: readonly MessageId[],
+    upTo: Height = Number.MAX_SAFE_INTEGER,
+  ): Promise<(MessagePlace | undefined)[]> {
+    const wanted = decodeIds(ids)
+    const places: (MessagePlace | undefined)[] = ids.map(() => undefined)
+    const onFound = (idAt: number, entries: Entries, at: number) => {
+      const height = heightAt(entries, at)
+      if (height <= upTo && height > (places[idAt / idBytes]?.height ?? -1))
+        places[idAt / idBytes] = placeAt(entries, at)
+    }
+    for (let idAt = 0; idAt < wanted.byteLength; idAt += idBytes) this.#table.find(wanted, idAt, onFound)
+    const candidates = this.#runs.flatMap((run) => candidatesIn(run, wanted))
+    do {
+      const some = candidates.splice(-readPagesMax)
+      const pages = await this.#store.getMany(some.map(({ key }) => key))
+      for (const [position, { run, key, idsAt }] of some.entries()) {
+        const page = pages[position]
+        // A merge or pruning has deleted it meanwhile. The write that retires a run deletes none of its pages.
+        if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo)
+        searchPage(this.#demand(key, page), { wanted, idsAt, onFound })
+      }
+    } while (candidates.length > 0)
+    return places
+  }
+
+  /** All entries, page by page and in no order. The index must not change meanwhile. */
+  async *pages(): AsyncGenerator<Entries, void> {
+    for (const { segment } of this.#runs) yield* this.#pagesOf(segment)
+    yield* this.#pagesOf(this.#log)
+  }
+
+  async *#pagesOf(segment: Segment): AsyncGenerator<Entries, void> {
+    const pageCount = entryPageCount(segment)
+    for (let first = 0; first < pageCount; first += readPagesMax) {
+      const length = Math.min(readPagesMax, pageCount - first)
+      const keys = Array.from({ length }, (_, at) => pageKey(segment, first + at))
+      const pages = await this.#store.getMany(keys)
+      for (const [at, key] of keys.entries()) yield this.#demand(key, pages[at])
+    }
+  }
+
+  #readPage(segment: Segment, page: number): Entries {
+    const key = pageKey(segment, page)
+    return this.#demand(key, this.#store.get(key))
+  }
+
+  /** A missing page must never pass for one without the id: the node would take a message twice. */
+  #demand(key: Uint8Array, page: Uint8Array | undefined): Entries {
+    if (page !== undefined) return viewOf(page)
+    this.#store.onDamage?.(key)
+    throw corrupted(describeKey(key), 'it is missing')
+  }
+
+  async #inTurn(action: () => Promise<void>): Promise<void> {
+    while (this.#changing !== undefined) await this.#changing
+    const running = action().finally(() => {
+      this.#changing = undefined
+    })
+    // The caller gets the error.
+    this.#changing = running.catch(() => undefined)
+    await running
+  }
+
+  /** The merge belongs to the change until that is written, so it starts over after a failed write. */
+  #beginChange(): Change {
+    const merge = this.#merge
+    this.#merge = undefined
+    return { operations: [], log: this.#log, runs: this.#runs, garbage: this.#garbage, merge }
+  }
+
+  #append(change: Change, entries: Entries): void {
+    const { log } = change
+    let { lastHeight } = log
+    for (let at = 0; at < entries.byteLength; at += entryBytes)
+      lastHeight = Math.max(lastHeight, heightAt(entries, at))
+    const longer = { ...log, entryCount: log.entryCount + countOf(entries), lastHeight }
+    if (longer.entryCount < this.#partMessages) {
+      change.operations.push({ type: 'put', key: pageKey(log, log.pageCount), value: bytesOf(entries) })
+      change.log = { ...longer, pageCount: log.pageCount + 1 }
+      return
+    }
+    const writer = sortLog(longer, joinEntries([this.#table.entries, entries]))
+    change.operations.push(...writer.takeOperations())
+    change.runs = [...change.runs, writer.run]
+    change.garbage = [...change.garbage, log]
+    change.log = emptyLog(log.number + 1)
+  }
+
+  #advanceMerge(change: Change, entryCount: number): void {
+    const [due] = change.merge === undefined ? dueMerges(segmentsOf(change.runs)) : []
+    if (due !== undefined) change.merge = new Merge(due, (segment, page) => this.#readPage(segment, page))
+    if (change.merge === undefined) return
+    const { inputs, writer } = change.merge
+    change.merge.advance(entryCount)
+    change.operations.push(...writer.takeOperations())
+    if (!writer.isComplete) return
+    const first = change.runs.findIndex(({ segment }) => segment === inputs[0])
+    change.runs = change.runs.toSpliced(first, inputs.length, writer.run)
+    change.garbage = [...change.garbage, ...inputs]
+    change.merge = undefined
+  }
+
+  /** Writes the change, and deletes up to `deletedMax` pages of the segments that earlier changes retired. */
+  #commit(change: Change, deletedMax: number, write: Write): Promise<void> {
+    const { operations, log, runs } = change
+    let left = deletedMax
+    change.garbage = change.garbage.flatMap((segment) => {
+      if (!this.#garbage.includes(segment)) return [segment]
+      let { pageCount } = segment
+      for (; pageCount > 0 && left > 0; left -= 1) {
+        pageCount -= 1
+        operations.push({ type: 'del', key: pageKey(segment, pageCount) })
+      }
+      return pageCount === 0 ? [] : [{ ...segment, pageCount }]
+    })
+    const manifest = encodeManifest({ log, runs: segmentsOf(runs), garbage: change.garbage })
+    return write([...operations, { type: 'put', key: metaKeys.indexManifest, value: manifest }])
+  }
+
+  #apply({ log, runs, garbage, merge }: Change): void {
+    this.#log = log
+    this.#runs = runs
+    this.#garbage = garbage
+    this.#merge = merge
+  }
+}
+
+/** The manifest of a store; that of an empty index if there is none. @throws StorageError `corrupted`. */
+async function readManifest(store: CheckedStore): Promise<Manifest> {
+  const stored = store.get(metaKeys.indexManifest)
+  if (stored !== undefined) return decodeManifest(stored)
+  for await (const _ of store.keys({ ...allOf('indexPage'), limit: 1 }))
+    throw corrupted(describeKey(metaKeys.indexManifest), 'it is missing')
+  return { log: emptyLog(0), runs: [], garbage: [] }
+}
+
+function segmentsOf(runs: readonly Run[]): Segment[] {
+  return runs.map(({ segment }) => segment)
+}
+
+/** Retires the oldest run, and whatever a merge of it has written, also before a restart. */
+function dropOldest(change: Change): void {
+  const segments = segmentsOf(change.runs)
+  const merges = dueMerges(segments).filter(([first]) => first === segments[0])
+  if (change.merge?.inputs[0] === segments[0]) change.merge = undefined
+  change.garbage = [...change.garbage, ...segments.slice(0, 1), ...merges.map(runOf)]
+  change.runs = change.runs.slice(1)
+}
+
+function candidatesIn(run: Run, wanted: Entries): Candidate[] {
+  const byPage = new Map<number, Candidate>()
+  for (let idAt = 0; idAt < wanted.byteLength; idAt += idBytes) {
+    if (!mayHave(run.filter, wanted, idAt)) continue
+    for (const page of run.pagesWith(prefixAt(wanted, idAt))) {
+      const candidate = byPage.get(page) ?? { run, key: pageKey(run.segment, page), idsAt: [] }
+      candidate.idsAt.push(idAt)
+      byPage.set(page, candidate)
+    }
+  }
+  return [...byPage.values()]
+}
+
+function searchPage(
+  page: Entries,
+  search: {
+    readonly wanted: Entries
+    readonly idsAt: readonly number[]
+    readonly onFound: (idAt: number, entries: Entries, at: number) => void
+  },
+): void {
+  for (const idAt of search.idsAt)
+    for (let at = 0; at < page.byteLength; at += entryBytes)
+      if (isSameId(page, at, search.wanted, idAt)) search.onFound(idAt, page, at)
+}

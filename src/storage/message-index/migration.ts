@@ -1,0 +1,71 @@
+// Formats 5 to 7 had a key of the database for each message. This moves them into the index. Each write adds some entries
+// and deletes their old keys, so an interrupted migration continues where it stopped.
+import type { MessageId } from '../../types/index.ts'
+import type { CheckedStore } from '../checked-store.ts'
+import type { WriteOperation } from '../key-value.ts'
+import { allOf, metaKeys } from '../keys.ts'
+import { decodeMessagePlaces } from '../records.ts'
+import { type Entry, encodeEntries, idBytes } from './entries.ts'
+import type { MessageIndex } from './message-index.ts'
+
+/** Old keys of one write. */
+const pieceKeys = 8_192
+
+/** The entries that are still in the old form, in pieces, with their keys. @throws StorageError `corrupted`. */
+export async function* oldEntries(
+  store: CheckedStore,
+): AsyncGenerator<{ readonly keys: readonly Uint8Array[]; readonly entries: readonly Entry[] }, void> {
+  let piece = { keys: [] as Uint8Array[], entries: [] as Entry[] }
+  for await (const [key, value] of store.iterate(allOf('messagePlace'))) {
+    const id = Buffer.from(key.subarray(-idBytes)).toString('hex') as MessageId
+    piece.keys.push(key)
+    for (const place of decodeMessagePlaces(value)) piece.entries.push({ id, ...place })
+    if (piece.keys.length < pieceKeys) continue
+    yield piece
+    piece = { keys: [], entries: [] }
+  }
+  if (piece.keys.length > 0) yield piece
+}
+
+/** Does nothing if there are no old keys. The store must have format 8 already: an older release would open the rest of its
+ *  index, and miss ids. @param onProgress is called with 0, then with each further tenth in percent. */
+export async function migrateIndex(
+  store: CheckedStore,
+  index: MessageIndex,
+  onProgress: (percent: number) => void,
+): Promise<void> {
+  const [first, last] = [await endKey(store, false), await endKey(store, true)]
+  if (first === undefined || last === undefined) return
+  onProgress(0)
+  // First, because the old entries tell that the migration is unfinished.
+  const others = [metaKeys.firstPart]
+  for await (const key of store.keys(allOf('messageFilter'))) others.push(key)
+  await store.write(others.map(del), { sync: true })
+  let reported = 0
+  for await (const { keys, entries } of oldEntries(store)) {
+    await index.add(encodeEntries(entries), (operations) =>
+      store.write([...operations, ...keys.map(del)], { sync: true }),
+    )
+    const share =
+      (positionOf(keys.at(-1) ?? last) - positionOf(first)) / (positionOf(last) - positionOf(first))
+    const percent = 10 * Math.floor(10 * share)
+    if (percent > reported && percent < 100) onProgress(percent)
+    reported = percent
+  }
+  await store.compact({ gte: allOf('messagePlace').gte, lt: allOf('messageFilter').lt })
+  onProgress(100)
+}
+
+async function endKey(store: CheckedStore, reverse: boolean): Promise<Uint8Array | undefined> {
+  for await (const key of store.keys({ ...allOf('messagePlace'), reverse, limit: 1 })) return key
+  return undefined
+}
+
+/** A key's part and the start of its id, as one number. Parts are about equally large, and ids are spread evenly. */
+function positionOf(key: Uint8Array): number {
+  return Buffer.from(key).readUIntBE(1, 6)
+}
+
+function del(key: Uint8Array): WriteOperation {
+  return { type: 'del', key }
+}

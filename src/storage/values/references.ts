@@ -1,0 +1,72 @@
+// What the database stores about values that are in files (value-files.ts): a reference under the value's own key, and for
+// each append a list of its keys, which tells whether anything still refers to the file.
+import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, seal } from '../checksummed.ts'
+import type { WriteOperation } from '../key-value.ts'
+import { kinds } from '../keys.ts'
+
+/** Values of one lane share files. They are written once and deleted in about the same order, so whole files fall free. */
+export type Lane = number
+
+export interface Reference {
+  readonly file: number
+  readonly offset: number
+  readonly length: number
+}
+
+const laneKinds: ReadonlySet<number | undefined> = new Set([
+  kinds.blockHead,
+  kinds.blockBatch,
+  kinds.spans,
+  kinds.blockIds,
+  kinds.poolBatch,
+])
+
+/** Lane of a key: its kind, and for the message index the level. Undefined if its value always stays in the database. */
+export function laneOf([kind = 0, level = 0]: Uint8Array): Lane | undefined {
+  if (kind === kinds.indexPage) return kind * 0x100 + level
+  return laneKinds.has(kind) ? kind * 0x100 : undefined
+}
+
+/** file u32 · offset u32 · length u32 · checksum. No value of a lane has this size. */
+const referenceBytes = 16
+/** Differs from that of values, so that neither passes for the other. */
+const referenceChecksum: Checksum = (key, value) => ~checksumOf(key, value) >>> 0
+
+export function encodeReference(key: Uint8Array, { file, offset, length }: Reference): Uint8Array {
+  const bytes = Buffer.alloc(12)
+  for (const [at, field] of [file, offset, length].entries()) bytes.writeUInt32BE(field, 4 * at)
+  return seal(key, bytes, referenceChecksum)
+}
+
+/** Undefined if the stored bytes are the value itself. A damaged reference counts as one, and fails its checksum. */
+export function decodeReference(key: Uint8Array, stored: Uint8Array | undefined): Reference | undefined {
+  if (stored?.length !== referenceBytes || laneOf(key) === undefined) return undefined
+  if (checksumFault(key, stored, referenceChecksum) !== undefined) return undefined
+  const view = new DataView(stored.buffer, stored.byteOffset)
+  return { file: view.getUint32(0), offset: view.getUint32(4), length: view.getUint32(8) }
+}
+
+/** Keys from here on are those of the lists, and hidden from the store's users. */
+export const firstListKey = Uint8Array.of(0xff, 0xff)
+
+/** 0xff 0xff · file u32 · offset u32 of the append. */
+export function listKey(file: number, offset: number): Uint8Array {
+  const key = Buffer.concat([firstListKey], firstListKey.length + 8)
+  key.writeUInt32BE(file, 2)
+  key.writeUInt32BE(offset, 6)
+  return key
+}
+
+/** Each key is preceded by its length, u8. */
+export function putList(key: Uint8Array, keys: readonly Uint8Array[]): WriteOperation {
+  return putSealed(key, Buffer.concat(keys.flatMap((each) => [Uint8Array.of(each.length), each])))
+}
+
+/** Undefined if the list is damaged. */
+export function decodeList(key: Uint8Array, stored: Uint8Array): Uint8Array[] | undefined {
+  if (checksumFault(key, stored) !== undefined) return undefined
+  const keys: Uint8Array[] = []
+  for (let at = 0; at < stored.length - checksumBytes; at += 1 + (stored[at] ?? 0))
+    keys.push(stored.subarray(at + 1, at + 1 + (stored[at] ?? 0)))
+  return keys
+}
