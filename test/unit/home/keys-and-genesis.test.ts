@@ -2,10 +2,12 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { genesisToJson, setOfGenesis } from '../../../src/codec/index.ts'
 import { makeGenesis, readGenesisText, validatorIndexOf } from '../../../src/home/genesis.ts'
 import { homePaths, makeHome, readIdentity } from '../../../src/home/home.ts'
 import { exposedKeyFiles, type NodeKeys, randomKeys, readKeys, writeKeys } from '../../../src/home/keys.ts'
 import { checkValidatorRecord, validatorRecordOf } from '../../../src/home/validator-record.ts'
+import { genesisParameters } from '../../../src/membership/parameters.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const scratch = tempDir()
@@ -210,4 +212,35 @@ test('a home whose keys are only some of a validator is refused', () => {
     code: 'wrong-keys',
     message: /the vrfKey of validator 0 in the genesis file does not match/,
   })
+})
+
+test('a new genesis has the newest protocol, and can set eras and limits', () => {
+  const options = { chainId: 'test', records: [recordFile(randomKeys(), 'a')], time }
+  const withSet = (...wanted: [string, number][]) =>
+    makeGenesis({ ...options, ...genesisParameters(wanted.map(([name, value]) => ({ name, value }))) })
+  const rulesOf = (genesis) => {
+    const { protocol, firstEra, limits } = setOfGenesis(readGenesisText(genesisToJson(genesis), 'g.json'))
+    return [protocol, firstEra, limits.maxBlockBytes]
+  }
+  const all = [
+    withSet(),
+    withSet(['protocol', 1]),
+    withSet(['erablocks', 8_192]),
+    withSet(['maxBlockBytes', 1e6]),
+  ]
+  assert.deepEqual(all.map(rulesOf), [
+    [3, 0, 2 ** 21],
+    [1, 0, 2 ** 21],
+    [3, 8_193, 2 ** 21],
+    [3, 0, 1e6],
+  ])
+  assert.equal(new Set(all.map(({ hash }) => hash)).size, 4)
+  assert.doesNotMatch(genesisToJson(all[1]), /protocol/)
+  for (const protocol of [0, 2, 4]) assert.throws(() => withSet(['protocol', protocol]), /protocol: /)
+  assert.throws(() => withSet(['protocol', 1], ['eraBlocks', 8_192]), /eraBlocks: /)
+  assert.throws(() => withSet(['eraBlocks', 8_191]), /eraBlocks: .*8192/)
+  assert.throws(() => withSet(['maxBlockBytes', 1_000]), /maxBlockBytes: /)
+  assert.throws(() => makeGenesis({ ...options, faultModel: 'synchronous', eraBlocks: 8_192 }), /has no eras/)
+  const newer = genesisToJson({ ...all[0], protocol: 4 })
+  assert.throws(() => readGenesisText(newer, 'g.json'), /protocol 4.*release/)
 })
