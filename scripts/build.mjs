@@ -107,7 +107,7 @@ function bundlePage() {
   const { outputFiles, metafile } = buildSync({
     entryPoints: {
       app: join(page, 'main.tsx'),
-      checker: join(page, 'node', 'checker.ts'),
+      checker: join(page, 'data', 'worker.ts'),
       style: join(page, 'style.css'),
     },
     outdir: target,

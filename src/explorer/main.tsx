@@ -1,160 +1,209 @@
-// The page at `/`: shows the network live and checks every claim of the node. It uses the API as any other program
-// does.
+// The explorer at `/`: a live view of the network that verifies blocks and proofs in the browser. It uses only the
+// public HTTP API.
 import { render } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { countOf, isInput, Link, Page, Verdict } from './components/common.tsx'
+import { CopyAs } from './components/copy-as.tsx'
+import { Search } from './components/search.tsx'
+import { ShortcutsDialog, showShortcuts, useShortcuts } from './components/shortcuts.tsx'
+import { ownNode } from './data/api.ts'
+import { failure, genesis, isPinBroken, live, startFeed, status, verifiedCount } from './data/feed.ts'
+import { readCommands } from './logic/commands.ts'
 import { visibleName } from './logic/names.ts'
-import { hrefOf, type Place, placeOf } from './logic/places.ts'
-import { checkedCount, failure, genesis, isPinBroken, live, startFeed } from './node/feed.ts'
-import { isField, Link } from './parts/common.tsx'
-import { CopyAs } from './parts/copy-as.tsx'
-import { Keys, showKeys, useKeys } from './parts/keys.tsx'
-import { Search } from './parts/search.tsx'
+import { hrefOf, parseRoute, type Route } from './logic/routes.ts'
 import { BlockView } from './views/block.tsx'
-import { ChecksView } from './views/checks.tsx'
+import { BlocksView } from './views/blocks.tsx'
 import { CompareView } from './views/compare.tsx'
 import { KeyView } from './views/key.tsx'
-import { LiveView } from './views/live.tsx'
 import { MessageView } from './views/message.tsx'
-import { NamespaceView } from './views/namespace.tsx'
-import { OperatorView } from './views/operator.tsx'
+import { CompletenessView, NamespaceView } from './views/namespace.tsx'
+import { NamespacesView } from './views/namespaces.tsx'
+import { NodeView } from './views/node.tsx'
 import { OrderView } from './views/order.tsx'
+import { OverviewView } from './views/overview.tsx'
 import { PoolView } from './views/pool.tsx'
+import { SendView } from './views/send.tsx'
 import { ValidatorsView } from './views/validators.tsx'
+import { VerificationView } from './views/verification.tsx'
 
-function View({ place }: { place: Place }) {
-  switch (place.view) {
-    case 'live':
-      return <LiveView />
+function View({ route }: { route: Route }) {
+  const key = hrefOf(route)
+  switch (route.view) {
+    case 'overview':
+      return <OverviewView />
+    case 'send':
+      return <SendView />
+    case 'blocks':
+      return <BlocksView key={key} {...route} />
     case 'block':
-      return <BlockView key={place.height} height={place.height} />
+      return <BlockView key={key} {...route} />
     case 'order':
-      return <OrderView {...place} />
+      return <OrderView key={key} {...route} />
     case 'message':
-      return <MessageView key={place.id} id={place.id} />
+      return <MessageView key={key} {...route} />
+    case 'namespaces':
+      return <NamespacesView {...route} />
     case 'namespace':
-      return <NamespaceView {...place} />
+      return <NamespaceView key={key} {...route} />
+    case 'completeness':
+      return <CompletenessView key={key} {...route} />
     case 'key':
-      return <KeyView key={place.key} id={place.key} />
+      return <KeyView key={key} id={route.key} />
     case 'validators':
-      return <ValidatorsView {...place} />
+      return <ValidatorsView {...route} />
     case 'pool':
       return <PoolView />
     case 'compare':
-      return <CompareView other={place.with} />
-    case 'checks':
-      return <ChecksView />
-    case 'operator':
-      return <OperatorView />
+      return <CompareView other={route.with} />
+    case 'verification':
+      return <VerificationView />
+    case 'node':
+      return <NodeView />
     default:
       return (
-        <article>
-          <h1>There is no such view</h1>
+        <Page title="Page not found">
           <p>
-            The address ends with <code>{location.hash}</code>, which this page does not know.{' '}
-            <a href="#/">Show the network</a>
+            Nothing matches <code class="whole">{route.text}</code>. <a href="#/">Go to the overview</a>
           </p>
-        </article>
+        </Page>
       )
   }
 }
 
-const menu: readonly (readonly [string, Place])[] = [
-  ['Live', { view: 'live' }],
-  ['Validators', { view: 'validators' }],
-  ['Pool', { view: 'pool' }],
-  ['Compare', { view: 'compare' }],
-  // A node shows this view only to its own machine.
-  ...(/^(localhost|127\.|\[::1\])/.test(location.hostname)
-    ? ([['This node', { view: 'operator' }]] as const)
-    : []),
-]
+/** Each tab's view, followed by the other views in its section. */
+const tabs = [
+  ['overview', 'send'],
+  ['blocks', 'block', 'order', 'message'],
+  ['namespaces', 'namespace', 'completeness'],
+  ['validators'],
+  ['pool'],
+  ['node', 'compare'],
+] as const
 
 function App() {
-  const [place, setPlace] = useState(placeOf(location.hash))
+  const [route, setRoute] = useState(parseRoute(location.hash))
   const main = useRef<HTMLElement>(null)
   useEffect(() => {
-    const go = (): void => {
-      setPlace(placeOf(location.hash))
+    const navigate = (): void => {
+      setRoute(parseRoute(location.hash))
       scrollTo(0, 0)
-      // The focus makes a screen reader read the new view. It stays with those who have begun to type meanwhile.
-      if (!isField(document.activeElement)) main.current?.focus()
+      // Moving the focus makes screen readers announce the new view. Leave it if the user has started typing.
+      if (!isInput(document.activeElement)) main.current?.focus({ preventScroll: true })
     }
-    addEventListener('hashchange', go)
-    return () => removeEventListener('hashchange', go)
+    addEventListener('hashchange', navigate)
+    return () => removeEventListener('hashchange', navigate)
   }, [])
-  useKeys(place)
+  useShortcuts(route)
+  const chainId = genesis.value?.chainId
   useEffect(() => {
-    const name = place.view === 'live' ? '' : `${titleOf(place)} · `
-    document.title = `${name}${genesis.value?.chainId ?? 'DISEQ'}`
-  }, [place, genesis.value])
+    document.title = [titleOf(route), chainId, 'DISEQ Explorer'].filter(Boolean).join(' · ')
+  }, [route, chainId])
+  const isFailureShown =
+    route.view === 'verification' || (route.view === 'overview' && failure.value !== undefined)
   return (
     <>
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
-        To the content
+        Skip to content
       </button>
-      <header>
-        <a class="brand" href="#/">
-          {genesis.value?.chainId ?? 'DISEQ'}
-        </a>
-        <nav aria-label="Views">
-          {menu.map(([name, to]) => (
-            <a key={name} href={hrefOf(to)} {...(place.view === to.view ? { 'aria-current': 'page' } : {})}>
-              {name}
-            </a>
-          ))}
-        </nav>
-        <Search />
-        <Checked />
-      </header>
+      <Header view={route.view} />
       <main ref={main} id="main" tabIndex={-1}>
-        {((failure.value !== undefined && place.view !== 'live') || isPinBroken.value) &&
-          place.view !== 'checks' && (
-            <p class="verdict bad" role="alert">
-              <span aria-hidden="true">✗</span> This node showed something that does not hold.{' '}
-              <Link to={{ view: 'checks' }}>What failed</Link>
-            </p>
-          )}
-        <View place={place} />
-        {(failure.value === undefined || place.view !== 'live') && <CopyAs place={place} />}
+        {hasFailed() && !isFailureShown && (
+          <Verdict ok={false}>
+            This node failed verification. <Link to={{ view: 'verification' }}>Details</Link>
+          </Verdict>
+        )}
+        <View route={route} />
+        {failure.value === undefined && (
+          <CopyAs key={hrefOf(route)} commands={readCommands(route, ownNode)} />
+        )}
       </main>
-      <footer>
-        <button type="button" class="keys" onClick={showKeys}>
-          Keys
-        </button>
-        <a href="openapi.json">API</a>
-      </footer>
-      <Keys />
+      <Footer />
+      <ShortcutsDialog />
     </>
   )
 }
 
-function Checked() {
-  const isBad = failure.value !== undefined || isPinBroken.value
+function Header({ view }: { view: Route['view'] }) {
   return (
-    <a class={isBad ? 'checked bad' : 'checked'} href="#/checks">
-      {isBad ? '✗ A check failed' : checkedText(checkedCount.value)}
-    </a>
+    <header>
+      <a class="brand" href="#/">
+        <svg viewBox="0 0 32 32" aria-hidden="true">
+          <rect width="32" height="32" rx="8" />
+          <path d="M7 9c6 0 4 7 10 7M7 23c6 0 4-7 10-7M7 16h13m5 0h.1" />
+        </svg>
+        <span>
+          <strong>DISEQ</strong> <span class="chain">{genesis.value?.chainId}</span>
+        </span>
+      </a>
+      <nav aria-label="Main">
+        {tabs.map((views) => (
+          <a
+            key={views[0]}
+            href={hrefOf({ view: views[0] })}
+            aria-current={views.some((each) => each === view) ? 'page' : undefined}
+          >
+            {capitalized(views[0])}
+          </a>
+        ))}
+      </nav>
+      <Search />
+      <VerificationBadge />
+    </header>
   )
 }
 
-function checkedText(count: number): string {
-  if (count === 0) return live.value?.finalHeight === 0 ? 'No block to check yet' : 'Checking …'
-  return count === 1 ? '✓ 1 block checked here' : `✓ ${count.toLocaleString()} blocks checked here`
+function VerificationBadge() {
+  const count = verifiedCount.value
+  const [tone, symbol, text] = hasFailed()
+    ? ['bad', '✗', 'Verification failed']
+    : count > 0
+      ? ['good', '✓', `${countOf(count, 'block')} verified`]
+      : ['neutral', '…', live.value?.finalHeight === 0 ? 'No blocks yet' : 'Verifying']
+  return (
+    <Link to={{ view: 'verification' }} class={`badge verified ${tone}`}>
+      {symbol} <span>{text}</span>
+    </Link>
+  )
 }
 
-function titleOf(place: Place): string {
-  switch (place.view) {
+function Footer() {
+  return (
+    <footer>
+      <span>DISEQ Explorer {status.value?.version}</span>
+      <Link to={{ view: 'verification' }}>Verification</Link>
+      <Link to={{ view: 'compare' }}>Compare nodes</Link>
+      <a href="openapi.json">OpenAPI spec (JSON)</a>
+      <button type="button" class="shortcuts" onClick={showShortcuts}>
+        Keyboard shortcuts
+      </button>
+    </footer>
+  )
+}
+
+function hasFailed(): boolean {
+  return failure.value !== undefined || isPinBroken.value
+}
+
+function titleOf(route: Route): string {
+  switch (route.view) {
+    case 'overview':
+      return ''
     case 'block':
-      return `Block ${place.height}`
+      return `Block ${route.height}`
     case 'order':
-      return `Order of block ${place.height}`
+      return `Order of block ${route.height}`
     case 'namespace':
-      return visibleName(place.namespace)
+    case 'completeness':
+      return visibleName(route.namespace)
     case 'message':
-      return `Message ${place.id.slice(0, 8)}`
+      return `Message ${route.id.slice(0, 8)}`
     default:
-      return place.view.charAt(0).toUpperCase() + place.view.slice(1)
+      return capitalized(route.view)
   }
+}
+
+function capitalized(word: string): string {
+  return word.charAt(0).toUpperCase() + word.slice(1)
 }
 
 const root = document.getElementById('page')

@@ -1,39 +1,39 @@
-// Checks a block against its header, which a quorum signed. A block has up to ten thousand messages, so this runs on the
-// thread that checks proofs, and gives the page only the messages that it shows.
+// Verifies a block against its signed header. A block can hold 10,000 messages, so this runs in the worker and returns
+// only the messages on screen.
 import { type BlockReply, fromBase64 } from '../../client/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/portable/index.ts'
 import { type Trust, verifyHeaders } from '../../proofs/index.ts'
 import { sequenceRoot } from '../../sequencing/roots.ts'
 import type { MessageId } from '../../types/index.ts'
-import type { Refused } from './refused.ts'
+import type { Rejection } from './rejection.ts'
 
 export interface ShownBlock {
   readonly block: BlockReply
-  /** Messages in the block; `block` may have fewer. */
+  /** Total number of messages; `block` may contain a subset. */
   readonly messageCount: number
 }
 
-export type CheckedBlock = ({ readonly ok: true } & ShownBlock) | (Refused & ShownBlock)
+export type VerifiedBlock = ({ readonly ok: true } & ShownBlock) | (Rejection & ShownBlock)
 
-/** @param text the node's answer: `Block` of the API.
- *  @param proof the block's header with its finalization; undefined for genesis, which has neither.
- *  @param isShown whether the page needs the message at a place. */
-export function checkBlock(
+/** @param text the node's `Block` response, unparsed.
+ *  @param proof the header and its finalization; undefined for genesis, which has neither.
+ *  @param isShown selects the messages to return, by index. */
+export function verifyBlock(
   trust: Trust,
   {
     text,
     proof,
     isShown,
-  }: { readonly text: string; readonly proof: unknown; readonly isShown: (place: number) => boolean },
-): CheckedBlock {
+  }: { readonly text: string; readonly proof: unknown; readonly isShown: (index: number) => boolean },
+): VerifiedBlock {
   const block = blockOf(text)
-  const refused = proof === undefined ? undefined : refusalOf(trust, block, proof)
+  const rejection = proof === undefined ? undefined : rejectionOf(trust, block, proof)
   const shown = {
-    block: { ...block, messages: block.messages.filter((_, place) => isShown(place)) },
+    block: { ...block, messages: block.messages.filter((_, index) => isShown(index)) },
     messageCount: block.messages.length,
   }
-  return { ...(refused ?? { ok: true }), ...shown }
+  return { ...(rejection ?? { ok: true }), ...shown }
 }
 
 function blockOf(text: string): BlockReply {
@@ -41,18 +41,18 @@ function blockOf(text: string): BlockReply {
   return { ...block, messages: messages.map((each) => ({ ...each, data: fromBase64(`${each.data}`) })) }
 }
 
-function refusalOf(trust: Trust, block: BlockReply, proof: unknown): Refused | undefined {
+function rejectionOf(trust: Trust, block: BlockReply, proof: unknown): Rejection | undefined {
   const verdict = verifyHeaders({ trust, proof, from: block.height, to: block.height })
   if (!verdict.ok) return verdict
   const [proven] = verdict.headers
-  if (proven?.id !== block.id) return { ok: false, reason: 'the node proves another block' }
+  if (proven?.id !== block.id) return { ok: false, reason: 'the proof is for a different block' }
   const ids = block.messages.map(idOf)
-  const areNamed = ids.every((id, place) => id !== undefined && id === block.messages[place]?.id)
-  if (areNamed && sequenceRoot(ids as MessageId[], sha256) === proven.header.sequenceRoot) return undefined
-  return { ok: false, reason: 'the node shows other messages than the block has' }
+  const doIdsMatch = ids.every((id, index) => id !== undefined && id === block.messages[index]?.id)
+  if (doIdsMatch && sequenceRoot(ids as MessageId[], sha256) === proven.header.sequenceRoot) return undefined
+  return { ok: false, reason: 'the messages do not match the signed header' }
 }
 
-/** Undefined for a message that no block can hold. */
+/** Undefined if the message cannot be encoded. */
 function idOf(message: BlockReply['messages'][number]): MessageId | undefined {
   try {
     return messageIdOf(message, sha256)

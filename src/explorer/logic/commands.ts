@@ -1,22 +1,22 @@
-// Shows how to get the answer of a view by other means: a command for the shell, and lines of a program.
+// The shell commands and client code that are equivalent to a view's request.
 import { toBase64 } from '../../client/index.ts'
-import type { Place } from './places.ts'
+import type { Route } from './routes.ts'
 
 export interface Commands {
   readonly curl: string
-  readonly diseq: string
+  readonly diseq?: string
   readonly typescript: string
 }
 
-/** Commands that send the message of the form. */
-export function sendingOf(
+/** Commands that submit a message. */
+export function sendCommands(
   { text, namespace }: { readonly text: string; readonly namespace: string },
   node: string,
 ): Commands {
   const of = namespace === '' ? {} : { namespace }
   const body = JSON.stringify([{ data: toBase64(new TextEncoder().encode(text)), ...of }])
   const flag = namespace === '' ? '' : ` --namespace ${quoted(namespace)}`
-  // A message may begin as an option does.
+  // A leading dash would be parsed as an option.
   const last = text.startsWith('-') ? `-- ${quoted(text)}` : quoted(text)
   const message = `{ data: new TextEncoder().encode(${JSON.stringify(text)})${namespace === '' ? '' : `, namespace: ${JSON.stringify(namespace)}`} }`
   return {
@@ -30,46 +30,59 @@ function programOf(node: string, line: string): string {
   return `import { Client } from 'diseq/client'\n\nconst client = new Client({ nodes: [${JSON.stringify(node)}] })\n${line}`
 }
 
-/** Undefined for views that show nothing of one route. */
-export function commandsOf(place: Place, node: string): Commands | undefined {
+/** Undefined for views that do not correspond to a single request. */
+export function readCommands(route: Route, node: string): Commands | undefined {
   const program = (line: string): string => programOf(node, line)
   const get = (path: string): string => `curl -s ${quoted(`${node}${path}`)}`
-  const ask = (rest: string): string => `diseq ${rest} --node ${quoted(node)}`
-  switch (place.view) {
-    case 'live':
+  const cli = (rest: string): string => `diseq ${rest} --node ${quoted(node)}`
+  switch (route.view) {
+    case 'overview':
       return {
         curl: `curl -sN ${quoted(`${node}/v1/stream`)}`,
-        diseq: ask('follow'),
+        diseq: cli('follow'),
         typescript: program(
           'for await (const block of client.stream()) console.log(block.height, block.messages)',
         ),
       }
     case 'block':
       return {
-        curl: get(`/v1/blocks/${place.height}`),
-        diseq: ask(`block ${place.height}`),
-        typescript: program(`console.log(await client.block(${place.height}))`),
+        curl: get(`/v1/blocks/${route.height}`),
+        diseq: cli(`block ${route.height}`),
+        typescript: program(`console.log(await client.block(${route.height}))`),
       }
     case 'message':
       return {
-        curl: get(`/v1/messages/${place.id}/proof`),
-        diseq: ask(`message ${place.id}`),
-        typescript: program(`console.log(await client.message('${place.id}'))`),
+        curl: get(`/v1/messages/${route.id}/proof`),
+        diseq: cli(`message ${route.id}`),
+        typescript: program(`console.log(await client.message('${route.id}'))`),
       }
-    case 'namespace': {
-      const from = place.from ?? Math.max(1, (place.to ?? 1) - 99)
+    case 'namespaces':
       return {
-        curl: get(`/v1/namespace-proofs?namespace=${encodeURIComponent(place.namespace)}&from=${from}`),
-        diseq: ask(`follow --namespace ${quoted(place.namespace)} --from ${from}`),
+        curl: get('/v1/namespaces'),
+        typescript: program('console.log(await client.namespaces())'),
+      }
+    case 'namespace':
+      return {
+        curl: get(`/v1/namespace-messages?namespace=${encodeURIComponent(route.namespace)}`),
+        diseq: cli(`follow --namespace ${quoted(route.namespace)} --from 1 --to latest`),
         typescript: program(
-          `const range = { namespace: ${JSON.stringify(place.namespace)}, from: ${from} }\nfor await (const block of client.stream(range)) console.log(block)`,
+          `for await (const message of client.read(${JSON.stringify(route.namespace)})) console.log(message)`,
+        ),
+      }
+    case 'completeness': {
+      const from = route.from ?? Math.max(1, (route.to ?? 1) - 99)
+      return {
+        curl: get(`/v1/namespace-proofs?namespace=${encodeURIComponent(route.namespace)}&from=${from}`),
+        diseq: cli(`follow --namespace ${quoted(route.namespace)} --from ${from}`),
+        typescript: program(
+          `const range = { namespace: ${JSON.stringify(route.namespace)}, from: ${from} }\nfor await (const block of client.stream(range)) console.log(block)`,
         ),
       }
     }
     case 'pool':
       return {
         curl: get('/v1/pool'),
-        diseq: ask('pool'),
+        diseq: cli('pool'),
         typescript: program('console.log(await client.pool(100))'),
       }
     default:
@@ -77,7 +90,7 @@ export function commandsOf(place: Place, node: string): Commands | undefined {
   }
 }
 
-/** Quotes for a POSIX shell. In single quotes only a single quote has a meaning. */
+/** Quotes text for a POSIX shell. */
 function quoted(text: string): string {
   return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 }

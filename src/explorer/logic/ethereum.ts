@@ -1,10 +1,9 @@
-// Describes signed Ethereum transactions by the fields that people look at. It accepts only bytes that are exactly one
-// transaction.
+// Summarizes a signed Ethereum transaction. The bytes must be exactly one transaction.
 import { bytesToHex } from '../../codec/index.ts'
 
 type Item = Uint8Array | readonly Item[]
 
-/** Names of the fields by type (EIP-155, 2930, 1559, 4844, 7702); the signature's three follow. */
+/** Field names by transaction type (EIP-155, 2930, 1559, 4844, 7702). The three signature fields follow. */
 const fieldsByType: Readonly<Record<number, readonly string[]>> = {
   0: ['nonce', 'gasPrice', 'gas', 'to', 'value', 'data'],
   1: ['chainId', 'nonce', 'gasPrice', 'gas', 'to', 'value', 'data', 'accessList'],
@@ -37,8 +36,8 @@ const fieldsByType: Readonly<Record<number, readonly string[]>> = {
 }
 const weiPerEther = 10n ** 18n
 
-/** Undefined where the bytes are no signed transaction. */
-export function readTransaction(bytes: Uint8Array): string | undefined {
+/** Undefined if the bytes are not a signed transaction. */
+export function describeTransaction(bytes: Uint8Array): string | undefined {
   const [first] = bytes
   if (first === undefined) return undefined
   const type = first >= 1 && first <= 4 ? first : 0
@@ -63,7 +62,7 @@ export function readTransaction(bytes: Uint8Array): string | undefined {
   return lines.join('\n')
 }
 
-/** Items of an RLP list that fills all of the bytes. */
+/** The items of an RLP list that spans the whole input. */
 function listOf(bytes: Uint8Array): readonly Item[] | undefined {
   const [first] = bytes
   if (first === undefined || first < 0xc0) return undefined

@@ -1,30 +1,30 @@
-// Lays out JSON for people. Each value stays as its sender wrote it: to parse and write it again would round long
-// numbers and drop one of two equal names.
+// Pretty-prints JSON without changing any value. Parsing and serializing it again would round large numbers and drop
+// duplicate keys.
 
-/** Strings, brackets with nothing in them, signs, and all else that stands together. */
-const parts = /"(?:[^"\\]|\\.)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s[\]{},:"]+/g
-/** Deeper data would be blanks for the most part: 16 KB of brackets make 130 MB. */
+/** Matches strings, empty containers, punctuation and literals. */
+const tokens = /"(?:[^"\\]|\\.)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s[\]{},:"]+/g
+/** Bounds the indentation: 16 KB of nested brackets would expand to 130 MB. */
 const depthMax = 50
 
-/** Undefined for text that is no object or array, and for what is nested too deeply. */
-export function laidOutJson(text: string): string | undefined {
+/** Undefined if the text is not a JSON object or array, or is nested too deeply. */
+export function formatJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined
-  let laidOut = ''
+  let formatted = ''
   let depth = 0
   const newLine = () => `\n${'  '.repeat(depth)}`
-  for (const part of text.match(parts) ?? []) {
-    if (part === '[' || part === '{') {
+  for (const token of text.match(tokens) ?? []) {
+    if (token === '[' || token === '{') {
       depth += 1
       if (depth > depthMax) return undefined
-      laidOut += part + newLine()
-    } else if (part === ']' || part === '}') {
+      formatted += token + newLine()
+    } else if (token === ']' || token === '}') {
       depth -= 1
-      laidOut += newLine() + part
-    } else if (part === ',') laidOut += part + newLine()
-    else if (part === ':') laidOut += ': '
-    else laidOut += /^[[{]/.test(part) ? part.replaceAll(/\s/g, '') : part
+      formatted += newLine() + token
+    } else if (token === ',') formatted += token + newLine()
+    else if (token === ':') formatted += ': '
+    else formatted += /^[[{]/.test(token) ? token.replaceAll(/\s/g, '') : token
   }
-  return laidOut
+  return formatted
 }
 
 function isJson(text: string): boolean {

@@ -1,9 +1,9 @@
-// Shows the path from a message to the root in its header, one hash at a time (RFC 9162, section 2.1.3.2).
+// Expands a Merkle inclusion proof into its intermediate hashes (RFC 9162, section 2.1.3.2).
 import { bytesToHex, hexToBytes } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/portable/index.ts'
 
 export interface MerkleStep {
-  /** The hash joined in this step, and its side; undefined for the leaf itself. */
+  /** Undefined for the leaf. */
   readonly sibling?: { readonly hash: string; readonly side: 'left' | 'right' }
   readonly hash: string
 }
@@ -12,17 +12,17 @@ export interface MerkleStep {
  *  @param path the proof's hashes, in hex. */
 export function merkleSteps(
   leaf: string,
-  place: { readonly index: number; readonly size: number; readonly path: readonly string[] },
+  proof: { readonly index: number; readonly size: number; readonly path: readonly string[] },
 ): readonly MerkleStep[] {
   let hash = hashOf(0, leaf)
   const steps: MerkleStep[] = [{ hash }]
-  let index = place.index
-  let last = place.size - 1
+  let index = proof.index
+  let last = proof.size - 1
   let used = 0
   for (; last > 0; last >>>= 1, index >>>= 1) {
-    // The last node of a level may have no sibling. It then moves up unchanged.
+    // The last node of a level may have no sibling; it is promoted unchanged.
     if (index % 2 === 0 && index === last) continue
-    const sibling = place.path[used++] ?? ''
+    const sibling = proof.path[used++] ?? ''
     const side = index % 2 === 1 ? 'left' : 'right'
     hash = side === 'left' ? hashOf(1, sibling + hash) : hashOf(1, hash + sibling)
     steps.push({ sibling: { hash: sibling, side }, hash })

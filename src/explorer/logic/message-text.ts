@@ -1,65 +1,64 @@
-// Shows the data of a message to people. A message may contain any bytes, so the page shows text only and never markup.
-// It cuts long messages and says so.
+// Formats message data for display. The data is untrusted, so the result is always plain text, truncated if long.
 import { bytesToHex } from '../../codec/index.ts'
-import { readTransaction } from './ethereum.ts'
-import { laidOutJson } from './json-text.ts'
+import { describeTransaction } from './ethereum.ts'
+import { formatJson } from './json-text.ts'
 
 export const formats = ['auto', 'text', 'json', 'hex', 'ethereum'] as const
 export type Format = (typeof formats)[number]
 
-export interface ShownData {
+export interface FormattedData {
   /** The format that was used. */
   readonly format: Exclude<Format, 'auto'>
   readonly text: string
-  /** Bytes that are not shown. */
+  /** Number of bytes truncated. */
   readonly hiddenBytes: number
 }
 
-/** Shows data in the wanted format, or in the next one that fits if the data has another form. */
-export function showData(data: Uint8Array, format: Format, maxBytes: number): ShownData {
+/** Uses the requested format, or falls back to one that fits the data. */
+export function formatData(data: Uint8Array, format: Format, maxBytes: number): FormattedData {
   const shown = data.subarray(0, maxBytes)
   const hiddenBytes = data.length - shown.length
   if (format === 'auto' || format === 'ethereum') {
-    const transaction = readTransaction(data)
+    const transaction = describeTransaction(data)
     if (transaction !== undefined) return { format: 'ethereum', text: transaction, hiddenBytes: 0 }
   }
   const read = format === 'hex' ? undefined : textOf(shown, hiddenBytes > 0)
-  // An override of the direction would make other words of a line.
+  // Bidirectional overrides can disguise text, so they are escaped.
   const text = read?.replaceAll('\u202d', '\\u{202d}').replaceAll('\u202e', '\\u{202e}')
   if (text === undefined) return { format: 'hex', text: bytesToHex(shown), hiddenBytes }
   if (format !== 'text' && hiddenBytes === 0) {
-    const json = laidOutJson(text)
+    const json = formatJson(text)
     if (json !== undefined) return { format: 'json', text: json, hiddenBytes }
   }
   return { format: 'text', text, hiddenBytes }
 }
 
-/** One line of text for a table. */
+/** A single-line preview for tables. */
 export function previewOf(data: Uint8Array, format: Format, maxCharacters = 80): string {
   if (data.length === 0) return '(empty)'
-  const { text, hiddenBytes } = showData(data, format, maxCharacters * 4)
+  const { text, hiddenBytes } = formatData(data, format, maxCharacters * 4)
   const line = text.replaceAll(/\s+/gu, ' ')
-  if (line.trim() === '') return '(blank)'
+  if (line.trim() === '') return '(whitespace)'
   const characters = [...line]
   if (characters.length <= maxCharacters && hiddenBytes === 0) return line
   return `${characters.slice(0, maxCharacters - 1).join('')}…`
 }
 
-/** Undefined if the bytes are not UTF-8 or contain control characters, which would be invisible. */
-function textOf(bytes: Uint8Array, isCut: boolean): string | undefined {
-  // The cut may split a character of up to four bytes.
-  for (let end = bytes.length; end >= Math.max(0, bytes.length - (isCut ? 3 : 0)); end -= 1) {
+/** Undefined if the bytes are not UTF-8 or contain control characters. */
+function textOf(bytes: Uint8Array, isTruncated: boolean): string | undefined {
+  // Truncation may split a character of up to four bytes.
+  for (let end = bytes.length; end >= Math.max(0, bytes.length - (isTruncated ? 3 : 0)); end -= 1) {
     try {
       const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes.subarray(0, end))
-      return hasOtherThanText(text) ? undefined : text
+      return hasControlCharacters(text) ? undefined : text
     } catch {
-      // The text does not end here; try one byte less.
+      // Retry with one byte less.
     }
   }
   return undefined
 }
 
-function hasOtherThanText(text: string): boolean {
+function hasControlCharacters(text: string): boolean {
   for (const character of text) {
     const code = character.codePointAt(0) ?? 0
     if ((code < 0x20 && code !== 0x09 && code !== 0x0a && code !== 0x0d) || code === 0x7f) return true
@@ -67,7 +66,7 @@ function hasOtherThanText(text: string): boolean {
   return false
 }
 
-/** Bytes that somebody typed or pasted: hex with or without 0x, otherwise the text itself. */
+/** Parses user input as hex (0x is optional), or else as UTF-8 text. */
 export function bytesOfInput(text: string): Uint8Array {
   const hex = /^\s*(?:0x)?((?:[0-9a-f]{2})+)\s*$/i.exec(text)?.[1]
   if (hex === undefined) return new TextEncoder().encode(text)

@@ -1,5 +1,4 @@
-// Computes the order of a block again from the pool commitments that its leader attached (protocol §3.3), and the
-// reason why one message stands before another.
+// Recomputes a block's order from its pool commitments (protocol §3.3), and explains why one message precedes another.
 import { fromBase64 } from '../../client/index.ts'
 import {
   bytesToHex,
@@ -13,59 +12,58 @@ import type { Thresholds } from '../../quorum/index.ts'
 import { batchesHash } from '../../sequencing/header.ts'
 import { orderBatches } from '../../sequencing/order.ts'
 import type { BatchId, Hash, PoolCommitment } from '../../types/index.ts'
-import type { OrderReply } from '../node/replies.ts'
-import type { Refused } from './refused.ts'
+import type { OrderReply } from '../data/replies.ts'
+import type { Rejection } from './rejection.ts'
 
-export interface BatchInOrder {
+export interface OrderedBatch {
   readonly id: string
   readonly fairTime: number
-  /** Messages of the batch in the block: the index of the first, and their number. */
+  /** Index of the batch's first message in the block. */
   readonly first: number
   readonly messageCount: number
-  /** Time at which each validator received the batch. A validator is missing if its attached commitment does not list
-   *  the batch. */
+  /** Receive time by validator. A validator is absent if its commitment does not list the batch. */
   readonly receivedAt: ReadonlyMap<number, number>
-  /** Decides between batches with the same fair time, in hex. */
+  /** Tie-breaker between batches with equal fair times, in hex. */
   readonly tie: string
 }
 
-export type CheckedOrder =
-  | { readonly ok: true; readonly batches: readonly BatchInOrder[]; readonly validators: readonly number[] }
-  | Refused
+export type VerifiedOrder =
+  | { readonly ok: true; readonly batches: readonly OrderedBatch[]; readonly validators: readonly number[] }
+  | Rejection
 
-/** More than any chain allows. The header's hash vouches for the contents of the commitments. */
+/** Above any chain's limit; the header's hash already authenticates the commitments. */
 const entriesMax = 1_000_000
 
-/** @param chain.id the block's chain, from a header that is proven final. */
-export function checkOrder(
+/** @param chain.id the block id, from a verified header. */
+export function verifyOrder(
   order: OrderReply,
   chain: { readonly id: string; readonly powers: readonly number[]; readonly thresholds: Thresholds },
-): CheckedOrder {
+): VerifiedOrder {
   const headerBytes = fromBase64(order.headerBytes)
   if (bytesToHex(sha256(headerBytes)) !== chain.id)
-    return refused('the header is not that of the final block')
+    return rejected('the header does not match the final block')
   const header = decodeHeader(headerBytes)
-  if (!header.ok) return refused(header.reason)
+  if (!header.ok) return rejected(header.reason)
   const commitments: PoolCommitment[] = []
   for (const { validator, bytes, signature } of order.commitments) {
     const body = decodePoolCommitment(
       { validator, bytes: fromBase64(bytes), signature: hexToBytes(signature) },
       entriesMax,
     )
-    if (!body.ok) return refused(body.reason)
+    if (!body.ok) return rejected(body.reason)
     commitments.push(body.value)
   }
   if (bytesToHex(sha256(encodeCommitments(commitments))) !== header.value.commitmentsHash)
-    return refused('the commitments are not those that the header names')
+    return rejected('the commitments do not match the header')
   if (
     batchesHash(
       order.batches.map(({ id }) => id as BatchId),
       sha256,
     ) !== header.value.batchesHash
   )
-    return refused('the batches are not those that the header names')
+    return rejected('the batches do not match the header')
   const output = vrfOutputOf(header.value.vrfProof)
-  if (output === undefined) return refused('the header has no randomness')
+  if (output === undefined) return rejected('the header has an invalid VRF proof')
   const beacon = bytesToHex(sha256(output)) as Hash
   const { powers, thresholds } = chain
   const expected = orderBatches({ commitments, powers, thresholds, beacon, sha256 })
@@ -76,14 +74,14 @@ export function checkOrder(
         new Map(entries.map(({ batchId, receivedAt }) => [batchId as string, receivedAt])),
       ] as const,
   )
-  const batches: BatchInOrder[] = []
+  const batches: OrderedBatch[] = []
   let first = 0
   let at = 0
   for (const { id, messageCount } of order.batches) {
-    // Commitments also list batches that are already in the chain; the block leaves them out.
+    // Commitments may list batches that are already final; the block omits them.
     while (expected[at] !== undefined && expected[at]?.batchId !== id) at += 1
     const found = expected[at]
-    if (found === undefined) return refused('its batches stand in another order than the commitments give')
+    if (found === undefined) return rejected('the batch order does not follow from the commitments')
     const receivedAt = new Map(
       listed.flatMap(([validator, times]) => {
         const at = times.get(id)
@@ -97,23 +95,23 @@ export function checkOrder(
   return { ok: true, batches, validators: commitments.map(({ validator }) => validator) }
 }
 
-/** The batch that holds the message at this place. */
-export function batchOfMessage(batches: readonly BatchInOrder[], index: number): BatchInOrder | undefined {
+/** The batch that contains the message at this index. */
+export function batchOfMessage(batches: readonly OrderedBatch[], index: number): OrderedBatch | undefined {
   return batches.find(({ first, messageCount }) => index >= first && index < first + messageCount)
 }
 
-/** The reason in one sentence. */
-export function reasonOf(batches: readonly BatchInOrder[], earlier: number, later: number): string {
+/** One sentence that explains the relative order of two messages. */
+export function explainOrder(batches: readonly OrderedBatch[], earlier: number, later: number): string {
   const [a, b] = [batchOfMessage(batches, earlier), batchOfMessage(batches, later)]
   if (a === undefined || b === undefined) return 'The block has no such message.'
-  if (a === b) return 'One node collected both in one batch, in this order.'
+  if (a === b) return 'Both are in the same batch, in the order in which their entry node received them.'
   if (a.fairTime !== b.fairTime) {
     const ms = b.fairTime - a.fairTime
-    return `Enough validators had the first one ${ms} ms earlier: its fair time comes first.`
+    return `The first message wins because its fair time is ${ms} ms earlier.`
   }
-  return 'Both have the same fair time. The hash of the block’s randomness and the batch decides; the first is smaller.'
+  return 'Both have the same fair time, so the lower tie-breaker wins: a hash of the block’s randomness and the batch id.'
 }
 
-function refused(reason: string): CheckedOrder {
+function rejected(reason: string): VerifiedOrder {
   return { ok: false, reason }
 }

@@ -1,94 +1,80 @@
-// Reads the text in the search box and lists what it may mean.
+// Turns the text in the search box into suggestions.
 import { encodeMessage } from '../../codec/index.ts'
 import { visibleName } from './names.ts'
-import type { Place } from './places.ts'
+import type { Route } from './routes.ts'
 
-export interface Guess {
-  readonly group: 'Block' | 'Message' | 'Namespace' | 'Validator' | 'Trie key' | 'Time' | 'View'
+/** A search that needs requests to the node. */
+export type Lookup =
+  | { readonly kind: 'hash'; readonly hash: string }
+  | { readonly kind: 'time'; readonly time: number }
+  | { readonly kind: 'text'; readonly text: string }
+
+export interface Suggestion {
+  readonly group: 'Block' | 'Message' | 'Namespace' | 'Validator' | 'Trie key' | 'Time' | 'View' | 'Search'
   readonly title: string
-  /** Undefined if `lookUp` has to ask the node first. */
-  readonly place?: Place
-  readonly lookUp?:
-    | { readonly kind: 'hash'; readonly hash: string }
-    | { readonly kind: 'time'; readonly time: number }
-    | { readonly kind: 'data'; readonly text: string }
+  readonly target: Route | Lookup
 }
 
-export interface Known {
+export interface SearchContext {
   readonly validators: readonly { readonly index: number; readonly name: string }[]
   readonly namespaces: readonly string[]
+  /** The latest messages, with their previews. */
+  readonly messages: readonly { readonly id: string; readonly text: string }[]
   readonly finalHeight: number
 }
 
-const views: readonly (readonly [string, Place])[] = [
-  ['Live', { view: 'live' }],
-  ['Validators', { view: 'validators' }],
-  ['Pool', { view: 'pool' }],
-  ['Compare with another node', { view: 'compare' }],
-  ['Checks', { view: 'checks' }],
-  ['This node', { view: 'operator' }],
-]
+const views = [
+  'overview',
+  'blocks',
+  'namespaces',
+  'validators',
+  'pool',
+  'node',
+  'send',
+  'compare',
+  'verification',
+] as const
+const matchesMax = 5
 
-/** Guesses, the likeliest first; none for an empty text. */
-export function guessesFor(typed: string, known: Known): readonly Guess[] {
+/** Suggestions, most likely first; none for empty input. */
+export function suggestionsFor(typed: string, context: SearchContext): readonly Suggestion[] {
   const text = typed.trim()
   if (text === '') return []
-  const guesses: Guess[] = []
-  const height = /^#?(\d{1,3}(?:[ ,.’'_]\d{3})+|\d{1,15})$/.exec(text)?.[1]?.replaceAll(/\D/g, '')
-  if (height !== undefined && Number(height) <= known.finalHeight)
-    guesses.push({
-      group: 'Block',
-      title: `Block ${Number(height)}`,
-      place: { view: 'block', height: Number(height) },
-    })
-  const hash = /^(?:0x)?([0-9a-f]{64})$/i.exec(text)?.[1]?.toLowerCase()
+  const lower = text.toLowerCase()
+  const suggestions: Suggestion[] = []
+  const add = (group: Suggestion['group'], title: string, target: Suggestion['target']) =>
+    suggestions.push({ group, title, target })
+  const matches = (name: string) => name.toLowerCase().includes(lower)
+  const height = Number(/^#?(\d{1,3}(?:[ ,.’'_]\d{3})+|\d{1,15})$/.exec(text)?.[1]?.replaceAll(/\D/g, ''))
+  if (height <= context.finalHeight) add('Block', `Block ${height}`, { view: 'block', height })
+  const hash = /^(?:0x)?([0-9a-f]{64})$/.exec(lower)?.[1]
   if (hash !== undefined) {
-    guesses.push({ group: 'Message', title: 'Message or block with this id', lookUp: { kind: 'hash', hash } })
-    guesses.push({ group: 'Trie key', title: 'Key in the trie', place: { view: 'key', key: hash } })
+    add('Search', 'Message or block with this id', { kind: 'hash', hash })
+    add('Trie key', 'Prove presence or absence', { view: 'key', key: hash })
   }
   const time = timeOf(text)
   if (time !== undefined)
-    guesses.push({
-      group: 'Time',
-      title: `First block after ${new Date(time).toLocaleString()}`,
-      lookUp: { kind: 'time', time },
-    })
-  const lower = text.toLowerCase()
-  for (const { index, name } of known.validators) {
-    if (name.toLowerCase().includes(lower) || lower === `validator ${index}`)
-      guesses.push({
-        group: 'Validator',
-        title: name === '' ? `Validator ${index}` : visibleName(name),
-        place: { view: 'validators' },
-      })
-  }
-  const others = known.namespaces
-    .filter((name) => name !== text && name.toLowerCase().includes(lower))
-    .slice(0, 5)
-  const isName = new TextEncoder().encode(text).length <= 64
-  for (const namespace of [...(isName ? [text] : []), ...others])
-    guesses.push({
-      group: 'Namespace',
-      title: visibleName(namespace),
-      place: { view: 'namespace', namespace },
-    })
-  for (const [title, place] of views)
-    if (title.toLowerCase().startsWith(lower)) guesses.unshift({ group: 'View', title, place })
-  if (hash === undefined)
-    guesses.push({
-      group: 'Message',
-      title: 'Message with exactly this data',
-      lookUp: { kind: 'data', text: typed },
-    })
-  return guesses
+    add('Time', `First block after ${new Date(time).toLocaleString()}`, { kind: 'time', time })
+  const namespaces = context.namespaces.filter(matches).toSorted((a, b) => a.length - b.length)
+  for (const namespace of namespaces.slice(0, matchesMax))
+    add('Namespace', visibleName(namespace), { view: 'namespace', namespace })
+  for (const view of views)
+    if (view.startsWith(lower)) add('View', view.charAt(0).toUpperCase() + view.slice(1), { view })
+  for (const { index, name } of context.validators)
+    if (matches(name) || lower === `validator ${index}`)
+      add('Validator', visibleName(name || `Validator ${index}`), { view: 'validators' })
+  for (const { id, text } of context.messages.filter(({ text }) => matches(text)).slice(0, matchesMax))
+    add('Message', text, { view: 'message', id })
+  add('Search', 'Namespace or message with exactly this text', { kind: 'text', text: typed })
+  return suggestions
 }
 
-/** Encoding of a message with this data and timestamp 0; its hash is the message's id. */
+/** The encoding of a message with this data and timestamp 0. Its hash is the message id. */
 export function encodingOf(data: Uint8Array, namespace?: string): Uint8Array {
   return encodeMessage({ data, timestamp: 0, ...(namespace === undefined ? {} : { namespace }) })
 }
 
-/** Milliseconds since 1970 for a text that looks like a time: ISO dates, and times of today. */
+/** Parses an ISO date, or a time of day as today. Returns Unix milliseconds. */
 function timeOf(text: string): number | undefined {
   const today = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text)
   if (today !== null) {

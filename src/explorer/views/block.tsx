@@ -1,94 +1,101 @@
-// View of one block: its leader and signers, the time that it took, its messages, and whether it is final.
+// One block: its verification result, leader, signers, timing and messages.
 import { useState } from 'preact/hooks'
 import { durationOf } from '../../codec/index.ts'
-import { timeToFinal } from '../logic/figures.ts'
-import { wordsOf } from '../logic/refused.ts'
-import { getJson } from '../node/api.ts'
-import { loadBlock } from '../node/blocks.ts'
-import { hasBlock } from '../node/feed.ts'
-import type { HeightSummary } from '../node/replies.ts'
-import { Facts, Hash, Link, Time, useLoaded, Verdict, validatorName, Waiting } from '../parts/common.tsx'
-import { firstRows, MessageTable } from '../parts/message-table.tsx'
-import { PhaseBar } from '../parts/strip.tsx'
+import {
+  Card,
+  countOf,
+  Facts,
+  Link,
+  LinkButton,
+  Page,
+  Placeholder,
+  Time,
+  Verdict,
+  validatorName,
+  validatorNames,
+} from '../components/common.tsx'
+import { useAsync } from '../components/hooks.ts'
+import { firstRows, MessageTable } from '../components/message-table.tsx'
+import { PhaseBar, PhaseLegend } from '../components/strip.tsx'
+import { loadBlock, loadSummaries } from '../data/blocks.ts'
+import { hasBlock } from '../data/feed.ts'
+import type { HeightSummary } from '../data/replies.ts'
+import { describeRejection } from '../logic/rejection.ts'
+import { timeToFinality } from '../logic/stats.ts'
 
 export function BlockView({ height }: { height: number }) {
   const [rows, setRows] = useState(firstRows)
-  const loaded = useLoaded(() => load(height, rows), [height, rows], { isKept: true })
+  const loaded = useAsync(() => load(height, rows), [height, rows], { keepsPrevious: true })
   const { value } = loaded
+  const actions = (
+    <>
+      <LinkButton to={hasBlock(height - 1) && { view: 'block', height: height - 1 }}>← Previous</LinkButton>
+      <LinkButton to={hasBlock(height + 1) && { view: 'block', height: height + 1 }}>Next →</LinkButton>
+    </>
+  )
   return (
-    <article>
-      <h1>Block {height}</h1>
-      <nav class="neighbours" aria-label="Other blocks">
-        {hasBlock(height - 1) && <Link to={{ view: 'block', height: height - 1 }}>← Block {height - 1}</Link>}
-        {hasBlock(height + 1) && <Link to={{ view: 'block', height: height + 1 }}>Block {height + 1} →</Link>}
-      </nav>
+    <Page title={`Block ${height.toLocaleString()}`} lead={height === 0 && 'Genesis'} actions={actions}>
       {value === undefined ? (
-        <Waiting loaded={loaded} nothing={`There is no final block ${height} yet.`} />
+        <Placeholder loaded={loaded} empty="This block is not final yet." />
       ) : (
         <>
-          {!value.ok ? (
-            <Verdict ok={false}>
-              This page could not confirm that the block is final: {wordsOf(value)}.
+          {!value.ok && <Verdict ok={false}>Verification failed: {describeRejection(value)}.</Verdict>}
+          {value.ok && height > 0 && (
+            <Verdict ok>
+              Verified in your browser: a quorum finalized this block with exactly these messages.
             </Verdict>
-          ) : (
-            height > 0 && (
-              <Verdict ok>
-                Checked here: a quorum signed that this block is final, with these messages.
-              </Verdict>
-            )
           )}
-          <Facts
-            rows={[
-              ['Id', <Hash of={value.block.id} />],
-              ['Time', <Time at={value.block.time} />],
-              ...(value.summary === undefined ? [] : summaryRows(value.summary)),
-              ['Messages', value.messageCount.toLocaleString()],
-            ]}
-          />
-          {value.messageCount > 0 && (
-            <>
-              {value.messageCount > 1 && (
-                <p>
-                  <Link to={{ view: 'order', height }}>Why do they stand in this order?</Link>
-                </p>
-              )}
+          <Card>
+            <Facts
+              rows={[
+                ['Id', <code>{value.block.id}</code>],
+                ['Time', <Time at={value.block.time} />],
+                ...(value.summary === undefined ? [] : summaryRows(value.summary)),
+              ]}
+            />
+          </Card>
+          <Card
+            title={countOf(value.messageCount, 'message')}
+            aside={value.messageCount > 1 && <Link to={{ view: 'order', height }}>Why this order?</Link>}
+          >
+            {value.messageCount > 0 && (
               <MessageTable
                 messages={value.block.messages.map((each) => ({ height, ...each }))}
                 total={value.messageCount}
                 onMore={setRows}
+                omit="Age"
               />
-            </>
-          )}
+            )}
+          </Card>
         </>
       )}
-    </article>
+    </Page>
   )
 }
 
 function summaryRows({ leader, view, phases, attached, voted }: HeightSummary) {
-  const total = timeToFinal(phases)
-  const names = (indexes: readonly number[]) => indexes.map(validatorName).join(', ')
+  const total = timeToFinality(phases)
   return [
-    ['Leader', `${validatorName(leader)}${view === 0 ? '' : `, in attempt ${view + 1}`}`],
+    ['Leader', `${validatorName(leader)}${view === 0 ? '' : ` (view ${view})`}`],
     [
-      'Time to final',
+      'Time to finality',
       total === undefined ? (
-        'not seen by this node'
+        'not timed by this node'
       ) : (
         <>
-          {durationOf(total)} <PhaseBar phases={phases} />
+          {durationOf(total)} <PhaseBar phases={phases} /> <PhaseLegend phases={phases} />
         </>
       ),
     ],
-    ['Commitments of', names(attached)],
-    ['Final by votes of', names(voted)],
+    ['Pool commitments', validatorNames(attached)],
+    ['Finalize votes', validatorNames(voted)],
   ] as const
 }
 
 async function load(height: number, rows: number) {
-  const [checked, summaries] = await Promise.all([
+  const [block, [summary]] = await Promise.all([
     loadBlock(height, rows),
-    getJson<{ heights: readonly HeightSummary[] }>(`/v1/heights?from=${height}&limit=1`),
+    height === 0 ? [] : loadSummaries(height, 1),
   ])
-  return checked && { ...checked, summary: height === 0 ? undefined : summaries?.heights[0] }
+  return block && { ...block, summary }
 }

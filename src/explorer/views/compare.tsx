@@ -1,16 +1,16 @@
-// Compares the chain with another node's. Two different final blocks of one height prove that more validators lied than
-// the network tolerates.
-
+// Compares this node's chain with another node's. Two different final blocks at one height prove a fork: more voting
+// power was Byzantine than the network tolerates.
 import type { NodeStatus } from '../../client/index.ts'
 import { linksUpTo, withLinks } from '../../proofs/attach-sets.ts'
 import type { FinalHeaderJson, HeaderChainJson } from '../../proofs/index.ts'
-import { hrefOf } from '../logic/places.ts'
-import { getJson, ownNode } from '../node/api.ts'
-import { check } from '../node/checks.ts'
-import { Download, Facts, Hash, useLoaded, Verdict, Waiting } from '../parts/common.tsx'
+import { hrefOf } from '../logic/routes.ts'
+import { getJson, ownNode } from '../data/api.ts'
+import { verify } from '../data/verifier.ts'
+import { Card, Download, Facts, Hash, Page, Placeholder, Verdict } from '../components/common.tsx'
+import { useAsync } from '../components/hooks.ts'
 
 export function CompareView({ other }: { other: string | undefined }) {
-  const ask = (event: SubmitEvent): void => {
+  const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     const address = String(new FormData(event.currentTarget as HTMLFormElement).get('address'))
       .trim()
@@ -21,35 +21,44 @@ export function CompareView({ other }: { other: string | undefined }) {
     })
   }
   return (
-    <article>
-      <h1>Compare with another node</h1>
-      <p>
-        One node can be wrong, or lie by leaving things out. Ask a second one, of somebody else if you can.
-      </p>
-      <form class="pair" onSubmit={ask}>
-        <label>
-          Address <input name="address" required placeholder="http://127.0.0.1:8081" value={other ?? ''} />
-        </label>
-        <button type="submit">Compare</button>
-      </form>
+    <Page
+      title="Compare nodes"
+      lead="A single node can lag behind or withhold blocks. Cross-check it against a second one, ideally run by someone else."
+    >
+      <Card>
+        <form class="inline" onSubmit={submit}>
+          <label>
+            Address <input name="address" required placeholder="http://127.0.0.1:8081" value={other ?? ''} />
+          </label>
+          <button type="submit" class="primary">
+            Compare
+          </button>
+        </form>
+      </Card>
       {other !== undefined && <Comparison key={other} other={other} />}
-    </article>
+    </Page>
   )
 }
 
 function Comparison({ other }: { other: string }) {
-  const loaded = useLoaded(() => compare(other), [other])
+  const loaded = useAsync(() => compare(other), [other])
   const { value } = loaded
-  if (value === undefined) return <Waiting loaded={loaded} />
+  if (value === undefined) return <Placeholder loaded={loaded} />
   return (
     <>
-      <Verdict ok={value.isSame}>{value.sentence}</Verdict>
-      {value.fork !== undefined && (
-        <Download name="fork.json" value={value.fork}>
-          Save the proof
-        </Download>
+      <Verdict ok={value.isSame}>
+        {value.sentence}{' '}
+        {value.fork !== undefined && (
+          <Download name="fork.json" value={value.fork}>
+            Download proof
+          </Download>
+        )}
+      </Verdict>
+      {value.rows !== undefined && (
+        <Card>
+          <Facts rows={value.rows} />
+        </Card>
       )}
-      {value.rows !== undefined && <Facts rows={value.rows} />}
     </>
   )
 }
@@ -59,23 +68,23 @@ async function compare(other: string) {
     getJson<NodeStatus>('/v1/status'),
     getJson<NodeStatus>('/v1/status', other),
   ])
-  if (own === undefined || theirs === undefined) throw new Error(`${other} is no node of DISEQ.`)
+  if (own === undefined || theirs === undefined) throw new Error(`${other} is not a DISEQ node.`)
   if (own.genesisHash !== theirs.genesisHash)
-    return { isSame: false, sentence: 'That node belongs to another network: its genesis is another one.' }
+    return { isSame: false, sentence: 'That node belongs to a different network: the genesis hashes differ.' }
   const height = Math.min(own.finalHeight, theirs.finalHeight)
   if (height === 0)
-    return { isSame: true, sentence: 'Both have the same genesis, and one of them no block yet.' }
+    return { isSame: true, sentence: 'Both nodes have the same genesis; at least one has no blocks yet.' }
   const range = `/v1/headers?from=${height}&limit=1`
   const [ownProof, theirProof] = await Promise.all([
     getJson<HeaderChainJson>(range),
     getJson<HeaderChainJson>(range, other),
   ])
   const [ownCheck, theirCheck] = await Promise.all(
-    [ownProof, theirProof].map((proof) => check({ kind: 'headers', proof, from: height })),
+    [ownProof, theirProof].map((proof) => verify({ kind: 'headers', proof, from: height })),
   )
   if (ownCheck?.ok !== true || theirCheck?.ok !== true) {
-    const liar = ownCheck?.ok === true ? other : ownNode
-    return { isSame: false, sentence: `${liar} shows block ${height} without a proof that it is final.` }
+    const faulty = ownCheck?.ok === true ? other : ownNode
+    return { isSame: false, sentence: `${faulty} returned block ${height} without a valid finality proof.` }
   }
   const [ownId = '', theirId = ''] = [ownCheck.headers[0]?.id, theirCheck.headers[0]?.id]
   const rows = [
@@ -87,14 +96,14 @@ async function compare(other: string) {
   if (ownId === theirId)
     return {
       isSame: true,
-      sentence: `Both have the same block ${height}, and with it the same chain up to there.`,
+      sentence: `Both nodes have the same chain up to block ${height}.`,
       rows,
     }
   const links = await linksUpTo(height, (after) => getJson(`/v1/validators/sets?after=${after}`))
   const fork = withLinks({ type: 'diseq/1/fork', first: lastOf(ownProof), second: lastOf(theirProof) }, links)
   return {
     isSame: false,
-    sentence: `Two blocks of height ${height} are final. Validators lied: keep this proof.`,
+    sentence: `Fork: two different blocks are final at height ${height}. Keep the proof.`,
     rows,
     fork,
   }

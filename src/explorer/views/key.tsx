@@ -1,44 +1,49 @@
-// Shows whether some data is in the trie of the latest block, with the proof.
-import type { ProvenKey } from '../../proofs/index.ts'
-import { wordsOf } from '../logic/refused.ts'
-import { client } from '../node/api.ts'
-import { check } from '../node/checks.ts'
-import { Download, Hash, Link, useLoaded, Verdict, Waiting } from '../parts/common.tsx'
+// Proves that some data is present in, or absent from, the latest state trie.
+import { BlockLink, Card, Download, Facts, Page, Placeholder, Verdict } from '../components/common.tsx'
+import { useAsync } from '../components/hooks.ts'
+import { MessageData } from '../components/message-data.tsx'
+import { loadTrieProof } from '../data/lookup.ts'
+import { describeRejection } from '../logic/rejection.ts'
 
 export function KeyView({ id }: { id: string }) {
-  const loaded = useLoaded(async () => {
-    const proof = await client.trieProof(id)
-    return proof === undefined ? undefined : { proof, verdict: await check({ kind: 'proof', proof }) }
-  }, [id])
-  const { value } = loaded
+  const loaded = useAsync(() => loadTrieProof(id), [id])
+  const { proof, verdict } = loaded.value ?? {}
   return (
-    <article>
-      <h1>Trie key</h1>
-      <p>
-        <Hash of={id} />: the SHA-256 of some data, under which the state keeps it.
-      </p>
-      {value === undefined ? (
-        <Waiting loaded={loaded} nothing="There is no final block yet." />
-      ) : value.verdict.ok ? (
-        <Answer proven={value.verdict as unknown as ProvenKey} proof={value.proof} />
+    <Page
+      title="Trie key"
+      lead="The state trie stores the data of each message under its SHA-256 hash."
+      actions={
+        verdict?.ok && (
+          <Download name="trie-proof.json" value={proof}>
+            Download proof
+          </Download>
+        )
+      }
+    >
+      {verdict === undefined ? (
+        <Placeholder loaded={loaded} empty="There are no blocks yet." />
+      ) : !verdict.ok ? (
+        <Verdict ok={false}>Invalid proof: {describeRejection(verdict)}.</Verdict>
       ) : (
-        <Verdict ok={false}>The proof does not hold: {wordsOf(value.verdict)}.</Verdict>
+        <>
+          <Card>
+            <Facts
+              rows={[
+                ['Key', <code>{verdict.key}</code>],
+                ['Result', <strong>{verdict.data === undefined ? 'Absent' : 'Present'}</strong>],
+                [
+                  'Proof',
+                  <>
+                    Verified in your browser against the state root in block{' '}
+                    <BlockLink height={verdict.block.header.height} />
+                  </>,
+                ],
+              ]}
+            />
+          </Card>
+          {verdict.data !== undefined && <MessageData data={verdict.data} namespace={undefined} />}
+        </>
       )}
-    </article>
-  )
-}
-
-function Answer({ proven, proof }: { proven: ProvenKey; proof: unknown }) {
-  const { height } = proven.block.header
-  return (
-    <>
-      <Verdict ok>
-        {proven.data !== undefined ? 'It is there' : 'It is not there'}: proven against the root in{' '}
-        <Link to={{ view: 'block', height }}>block {height}</Link>.
-      </Verdict>
-      <Download name="trie-proof.json" value={proof}>
-        Save the proof
-      </Download>
-    </>
+    </Page>
   )
 }

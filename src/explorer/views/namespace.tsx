@@ -1,95 +1,123 @@
-// All messages of a namespace in a range of blocks, with the proof that none is missing.
+// One namespace: its whole log from the node's index, or a range of blocks with a proof that no message is missing.
 import type { ProvenNamespace } from '../../proofs/index.ts'
-import { shortName, visibleName } from '../logic/names.ts'
-import { wordsOf } from '../logic/refused.ts'
-import { hasBlock, live, noteNamespaces } from '../node/feed.ts'
-import { loadNamespace } from '../node/namespaces.ts'
-import { Download, Link, useLoaded, Verdict, Waiting } from '../parts/common.tsx'
-import { MessageTable } from '../parts/message-table.tsx'
+import { Card, countOf, Download, LinkButton, Page, Placeholder, Verdict } from '../components/common.tsx'
+import { useAsync, useFrozenWhileInUse } from '../components/hooks.ts'
+import { MessageTable } from '../components/message-table.tsx'
+import { hasBlock } from '../data/feed.ts'
+import { findNamespace, loadNamespaceProof, readNamespace } from '../data/namespaces.ts'
+import { visibleName } from '../logic/names.ts'
+import { describeRejection } from '../logic/rejection.ts'
 
-interface Range {
-  readonly namespace: string
-  readonly from?: number
-  readonly to?: number
-}
-
-export function NamespaceView({ namespace, from, to }: Range) {
-  const last = to ?? live.value?.finalHeight
-  const loaded = useLoaded(() => load({ namespace, from, last }), [namespace, from, to, last === undefined])
-  const { value } = loaded
+export function NamespaceView({ namespace, start }: { namespace: string; start?: string }) {
+  const loaded = useAsync(
+    () => Promise.all([findNamespace(namespace), readNamespace(namespace, start)]),
+    [],
+    {
+      pollMs: () => (start === undefined ? 5_000 : undefined),
+    },
+  )
+  const { value: [summary, page] = [], holder } = useFrozenWhileInUse(loaded.value)
+  const newest = page?.messages[0]
+  const next = page?.next ?? null
+  const actions = (
+    <LinkButton to={newest !== undefined && { view: 'completeness', namespace, to: newest.height }}>
+      Verify completeness
+    </LinkButton>
+  )
+  const pager = (
+    <>
+      <LinkButton to={start !== undefined && { view: 'namespace', namespace }}>← Newest</LinkButton>
+      <LinkButton to={next !== null && { view: 'namespace', namespace, start: next }}>Older →</LinkButton>
+    </>
+  )
+  const extent =
+    summary &&
+    ` with ${countOf(summary.messageCount, 'message')} in ${rangeOf(summary.firstHeight, summary.lastHeight)}`
   return (
-    <article>
-      <h1 class="name">Namespace {shortName(namespace)}</h1>
-      {shortName(namespace) !== visibleName(namespace) && <p class="name quiet">{visibleName(namespace)}</p>}
-      {value === undefined ? (
-        <Waiting loaded={loaded} nothing="There is no final block yet." />
-      ) : !value.verdict.ok ? (
-        <Verdict ok={false}>The proof does not hold: {wordsOf(value.verdict)}.</Verdict>
-      ) : (
-        <Proven namespace={namespace} proof={value.proof} proven={value.verdict} />
-      )}
-    </article>
+    <Page
+      title={visibleName(namespace)}
+      lead={`Namespace${extent ?? ''}, as reported by this node.`}
+      actions={actions}
+      pager={pager}
+    >
+      <Card>
+        <div {...holder}>
+          {page === undefined || newest === undefined ? (
+            <Placeholder loaded={loaded} empty="No messages in this namespace." />
+          ) : (
+            <MessageTable messages={page.messages} omit="Namespace" />
+          )}
+        </div>
+      </Card>
+    </Page>
   )
 }
 
-function Proven({
+export function CompletenessView({
   namespace,
-  proof,
-  proven,
+  from,
+  to = 1,
 }: {
   namespace: string
-  proof: unknown
-  proven: ProvenNamespace
+  from?: number
+  to?: number
 }) {
-  const { blocks } = proven
-  const [from, to] = [blocks[0]?.header.height ?? 0, blocks.at(-1)?.header.height ?? 0]
-  const filled = blocks.filter(({ messages }) => messages.length > 0)
-  const count = filled.reduce((sum, { messages }) => sum + messages.length, 0)
-  const rows = filled
-    .toReversed()
-    .flatMap(({ header: { height }, messages }) =>
-      messages.map(({ id, index, message }) => ({ height, id, index, ...message })),
-    )
-  const empty = blocks.length - filled.length
+  const loaded = useAsync(
+    () => loadNamespaceProof(namespace, { from, to: Math.max(1, to) }),
+    [namespace, from, to],
+  )
+  const { proof, verdict } = loaded.value ?? {}
+  const heights = verdict?.ok ? verdict.blocks.map(({ header }) => header.height) : []
+  const [first = 0, last = 0] = [heights[0], heights.at(-1)]
+  const actions = (
+    <>
+      <LinkButton to={{ view: 'namespace', namespace }}>All messages</LinkButton>
+      {verdict?.ok && (
+        <Download name="namespace-proof.json" value={proof}>
+          Download proof
+        </Download>
+      )}
+      <LinkButton to={last > 0 && hasBlock(last + 1) && { view: 'completeness', namespace, from: last + 1 }}>
+        ← Newer
+      </LinkButton>
+      <LinkButton to={first > 1 && hasBlock(first - 1) && { view: 'completeness', namespace, to: first - 1 }}>
+        Older →
+      </LinkButton>
+    </>
+  )
+  return (
+    <Page title={visibleName(namespace)} lead="Namespace completeness proof" actions={actions}>
+      {verdict === undefined ? (
+        <Placeholder loaded={loaded} empty="These blocks are not final yet." />
+      ) : verdict.ok ? (
+        <Proven key={first} blocks={verdict.blocks} range={rangeOf(first, last)} />
+      ) : (
+        <Verdict ok={false}>Invalid proof: {describeRejection(verdict)}.</Verdict>
+      )}
+    </Page>
+  )
+}
+
+function Proven({ blocks, range }: Pick<ProvenNamespace, 'blocks'> & { range: string }) {
+  const rows = blocks.flatMap(({ header: { height, time }, messages }) =>
+    messages.map(({ id, index, message }) => ({ height, time, id, index, ...message })),
+  )
+  if (rows.length === 0)
+    return <p class="card empty">No messages in {range}. Their absence was verified in your browser.</p>
   return (
     <>
       <Verdict ok>
-        Nothing is missing: {from === to ? `in block ${to}` : `in blocks ${from} to ${to}`} this namespace has{' '}
-        {count === 0
-          ? 'no message'
-          : count === 1
-            ? 'this one message'
-            : `these ${count.toLocaleString()} messages`}
-        {empty === 0 || count === 0
-          ? ''
-          : `; ${empty} of these blocks ${empty === 1 ? 'is' : 'are'} proven to have none`}
-        . Checked in this page.
+        Verified in your browser: this namespace has exactly {countOf(rows.length, 'message')} in {range}.
       </Verdict>
-      <nav class="neighbours" aria-label="Other blocks">
-        {from > 1 && hasBlock(from - 1) && (
-          <Link to={{ view: 'namespace', namespace, to: from - 1 }}>← Earlier blocks</Link>
-        )}
-        {hasBlock(to + 1) && <Link to={{ view: 'namespace', namespace, from: to + 1 }}>Later blocks →</Link>}
-        <Download name="namespace-proof.json" value={proof}>
-          Save the proof
-        </Download>
-      </nav>
-      {rows.length > 0 && <MessageTable key={`${from} ${to}`} messages={rows} />}
+      <Card>
+        <MessageTable messages={rows.toReversed()} omit="Namespace" />
+      </Card>
     </>
   )
 }
 
-async function load({
-  namespace,
-  from,
-  last,
-}: {
-  namespace: string
-  from: number | undefined
-  last: number | undefined
-}) {
-  if (last === undefined || last < 1) return undefined
-  const found = await loadNamespace(namespace, { from, to: last })
-  if (found?.verdict.ok) noteNamespaces([namespace])
-  return found
+function rangeOf(from: number, to: number): string {
+  return from === to
+    ? `block ${to.toLocaleString()}`
+    : `blocks ${from.toLocaleString()} to ${to.toLocaleString()}`
 }

@@ -1,13 +1,24 @@
-// Explains the order of any two messages of a block: when each validator received them, computed again from the
-// attached commitments.
+// Explains the relative order of two messages in a block from the receive times in its pool commitments.
+import {
+  Card,
+  Hash,
+  Link,
+  LinkButton,
+  Page,
+  Placeholder,
+  Table,
+  Verdict,
+  validatorName,
+  validatorNames,
+} from '../components/common.tsx'
+import { useAsync } from '../components/hooks.ts'
+import { ContentPreview, type MessageAt } from '../components/message-content.tsx'
+import { loadBlock, loadOrder } from '../data/blocks.ts'
+import { batchOfMessage, explainOrder, type OrderedBatch, type VerifiedOrder } from '../logic/order.ts'
+import { describeRejection } from '../logic/rejection.ts'
+import { hrefOf } from '../logic/routes.ts'
 
-import type { BlockMessage } from '../../client/index.ts'
-import { type BatchInOrder, batchOfMessage, type CheckedOrder, reasonOf } from '../logic/order.ts'
-import { hrefOf } from '../logic/places.ts'
-import { wordsOf } from '../logic/refused.ts'
-import { loadBlock, loadOrder } from '../node/blocks.ts'
-import { Hash, Link, useLoaded, Verdict, validatorName, Waiting, Wide } from '../parts/common.tsx'
-import { Preview } from '../parts/message-data.tsx'
+type Order = VerifiedOrder & { readonly ok: true }
 
 export function OrderView({
   height,
@@ -18,160 +29,136 @@ export function OrderView({
   first?: number
   second?: number
 }) {
-  const loaded = useLoaded(() => load({ height, first, second }), [height, first, second])
-  const { order, places = [], messages = [] } = loaded.value ?? {}
-  const heading = <h1>Why block {height} has this order</h1>
-  if (order === undefined)
-    return (
-      <article>
-        {heading}
-        <Waiting loaded={loaded} nothing={`There is no final block ${height} yet.`} />
-      </article>
-    )
-  if (!order.ok)
-    return (
-      <article>
-        {heading}
-        <Verdict ok={false}>The order could not be recomputed: {wordsOf(order)}.</Verdict>
-      </article>
-    )
-  const last = countOf(order) - 1
-  const [a = 0, b = 0] = places
-  const choose = (event: SubmitEvent): void => {
+  const loaded = useAsync(() => load(height, first, second), [height, first, second])
+  const { order, indexes = [], messages = [] } = loaded.value ?? {}
+  return (
+    <Page
+      title={`Order of block ${height.toLocaleString()}`}
+      lead="Each validator signs a pool commitment: the batches it holds and when it received them. The leader picks a quorum of commitments, which alone determine the block’s contents and order."
+      actions={<LinkButton to={{ view: 'block', height }}>View block</LinkButton>}
+    >
+      {order === undefined ? (
+        <Placeholder loaded={loaded} empty="This block is not final yet." />
+      ) : !order.ok ? (
+        <Verdict ok={false}>Could not recompute the order: {describeRejection(order)}.</Verdict>
+      ) : (
+        <>
+          <Verdict ok>
+            Recomputed in your browser from the commitments of {validatorNames(order.validators)}. The order
+            matches the block.
+          </Verdict>
+          {messageCountOf(order) < 2 ? (
+            <p class="empty">This block has fewer than two messages, so there is nothing to compare.</p>
+          ) : (
+            <Comparison height={height} order={order} indexes={indexes} messages={messages} />
+          )}
+        </>
+      )}
+    </Page>
+  )
+}
+
+function Comparison({
+  height,
+  order,
+  indexes,
+  messages,
+}: {
+  height: number
+  order: Order
+  indexes: readonly number[]
+  messages: readonly (MessageAt & { readonly index: number })[]
+}) {
+  const [a = 0, b = 0] = indexes
+  const last = messageCountOf(order) - 1
+  const batches = [a, b].map((index) => batchOfMessage(order.batches, index))
+  const start = Math.min(...batches.flatMap((batch) => [...(batch?.receivedAt.values() ?? [])]))
+  const offset = (time: number | undefined) => (time === undefined ? 'not listed' : `+${time - start} ms`)
+  const cells = (cell: (batch: OrderedBatch) => preact.ComponentChildren) =>
+    batches.map((batch, at) => <td key={at}>{batch === undefined ? '–' : cell(batch)}</td>)
+  const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     const fields = new FormData(event.currentTarget as HTMLFormElement)
-    const place = {
+    location.hash = hrefOf({
       view: 'order',
       height,
       first: Number(fields.get('first')),
       second: Number(fields.get('second')),
-    } as const
-    location.hash = hrefOf(place)
+    })
   }
   return (
-    <article>
-      {heading}
-      <p>
-        Each validator signs a list of the batches it holds and when it received them. The leader chooses
-        which quorum of lists to use; those lists alone determine the block's contents and order.
+    <Card>
+      <form class="inline" onSubmit={submit}>
+        <label>
+          Index <input name="first" type="number" min={0} max={last} defaultValue={a} />
+        </label>
+        <label>
+          versus <input name="second" type="number" min={0} max={last} defaultValue={b} />
+        </label>
+        <button type="submit" class="primary">
+          Compare
+        </button>
+      </form>
+      <p class="reason" role="status">
+        {explainOrder(order.batches, a, b)}
       </p>
-      <Verdict ok>
-        Recomputed in this page from the commitments of {order.validators.map(validatorName).join(', ')}:{' '}
-        {order.batches.length} {order.batches.length === 1 ? 'batch' : 'batches'}, in the order of the block.
-      </Verdict>
-      {last < 1 ? (
-        <p>This block has fewer than two messages: there is no order to explain.</p>
-      ) : (
-        <>
-          <form class="pair" onSubmit={choose}>
-            <label>
-              Message in place <input name="first" type="number" min={0} max={last} value={a} />
-            </label>
-            <label>
-              and in place <input name="second" type="number" min={0} max={last} value={b} />
-            </label>
-            <button type="submit">Compare</button>
-          </form>
-          <p class="reason" role="status">
-            {reasonOf(order.batches, a, b)}
-          </p>
-          <Receptions order={order} places={[a, b]} messages={messages} />
-        </>
-      )}
-    </article>
-  )
-}
-
-function Receptions({
-  order,
-  places,
-  messages,
-}: {
-  order: { readonly batches: readonly BatchInOrder[]; readonly validators: readonly number[] }
-  places: readonly number[]
-  messages: readonly BlockMessage[]
-}) {
-  const columns = places.map((place) => ({
-    place,
-    batch: batchOfMessage(order.batches, place),
-    message: messages.find(({ index }) => index === place),
-  }))
-  const start = Math.min(...columns.flatMap(({ batch }) => [...(batch?.receivedAt.values() ?? [])]))
-  const since = (time: number | undefined): string =>
-    time === undefined ? 'not listed' : `+${time - start} ms`
-  return (
-    <Wide label="Times of reception">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Received by</th>
-            {columns.map(({ place, message }) => (
-              <th scope="col" key={place}>
-                Place {place}:{' '}
+      <Table label="Receive times" columns={['Index', String(a), `${b} `]}>
+        <tr>
+          <th scope="row">Message</th>
+          {[a, b].map((index, at) => {
+            const message = messages.find((each) => each.index === index)
+            return (
+              <td key={at} class="half">
                 {message !== undefined && (
-                  <Link to={{ view: 'message', id: message.id }}>
-                    <Preview data={message.data} namespace={message.namespace} />
+                  <Link to={{ view: 'message', id: message.id }} class="plain">
+                    <ContentPreview message={message} />
                   </Link>
                 )}
-              </th>
-            ))}
+              </td>
+            )
+          })}
+        </tr>
+        {order.validators.map((validator) => (
+          <tr key={validator}>
+            <th scope="row">{validatorName(validator)}</th>
+            {cells(({ receivedAt }) => offset(receivedAt.get(validator)))}
           </tr>
-        </thead>
-        <tbody>
-          {order.validators.map((validator) => (
-            <tr key={validator}>
-              <th scope="row">{validatorName(validator)}</th>
-              {columns.map(({ place, batch }) => (
-                <td key={place}>{since(batch?.receivedAt.get(validator))}</td>
-              ))}
-            </tr>
+        ))}
+        <tr class="sum">
+          <th scope="row">Fair time</th>
+          {cells(({ fairTime }) => offset(fairTime))}
+        </tr>
+        <tr>
+          <th scope="row">Tie-breaker</th>
+          {cells(({ tie }) => (
+            <Hash of={tie} />
           ))}
-          <tr class="sum">
-            <th scope="row">Fair time</th>
-            {columns.map(({ place, batch }) => (
-              <td key={place}>{since(batch?.fairTime)}</td>
-            ))}
-          </tr>
-          <tr>
-            <th scope="row">For a tie</th>
-            {columns.map(({ place, batch }) => (
-              <td key={place}>{batch === undefined ? '–' : <Hash of={batch.tie} />}</td>
-            ))}
-          </tr>
-        </tbody>
-      </table>
-      <p class="quiet">
-        Times count from {new Date(start).toLocaleTimeString()}. The fair time is the first at which
-        validators of enough power had the batch that at least one of them is honest.
+        </tr>
+      </Table>
+      <p class="note">
+        Receive times are relative to the earliest one. A batch’s fair time is when f + 1 voting power had
+        received it, where f is the faulty power that the network tolerates.
       </p>
-    </Wide>
+    </Card>
   )
 }
 
-type Order = CheckedOrder & { readonly ok: true }
-
-function countOf({ batches }: Order): number {
+function messageCountOf({ batches }: Order): number {
   const last = batches.at(-1)
   return last === undefined ? 0 : last.first + last.messageCount
 }
 
-interface Wanted {
-  readonly height: number
-  readonly first: number
-  readonly second: number | undefined
-}
-
-async function load({ height, first, second }: Wanted) {
+async function load(height: number, first: number, second: number | undefined) {
   const order = await loadOrder(height)
   if (!order?.ok) return { order }
-  const places = [first, second ?? otherPlace(order, first)].toSorted((a, b) => a - b)
-  const found = await loadBlock(height, places)
-  return { order, places, messages: found?.block.messages ?? [] }
+  const indexes = [first, second ?? counterpartOf(order, first)].toSorted((a, b) => a - b)
+  const found = await loadBlock(height, indexes)
+  return { order, indexes, messages: found?.block.messages.map((each) => ({ height, ...each })) ?? [] }
 }
 
-/** The first message of another batch, or the next of the same one. */
-function otherPlace(order: Order, first: number): number {
-  const batch = batchOfMessage(order.batches, first)
-  const other = order.batches.find((each) => each !== batch)
-  return Math.min(countOf(order) - 1, other?.first ?? first + 1)
+/** The first message of another batch, or else a neighbour in the same batch. */
+function counterpartOf(order: Order, index: number): number {
+  const batch = batchOfMessage(order.batches, index)
+  const other = order.batches.find((each) => each !== batch && each.messageCount > 0)
+  return other?.first ?? (index === 0 ? 1 : index - 1)
 }

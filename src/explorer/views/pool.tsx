@@ -1,87 +1,76 @@
-// View of the pool: the size of waiting messages, their age, and the validators that have them.
+// Pending messages: their age, and the validators whose pool commitments list them.
 import { durationOf } from '../../codec/index.ts'
-import { shortName, visibleName } from '../logic/names.ts'
-import { client } from '../node/api.ts'
-import { live } from '../node/feed.ts'
-import { Hash, useNow, useRefreshed, validatorName, Waiting, Wide } from '../parts/common.tsx'
-import { Preview } from '../parts/message-data.tsx'
+import {
+  Card,
+  Link,
+  NamespaceLink,
+  Page,
+  Placeholder,
+  Stats,
+  sizeOf,
+  Table,
+  validatorNames,
+} from '../components/common.tsx'
+import { useAsync, useNow } from '../components/hooks.ts'
+import { ContentPreview } from '../components/message-content.tsx'
+import { client } from '../data/api.ts'
+import { live, status } from '../data/feed.ts'
 
 const shownMax = 100
-/** Messages may be large, and the page shows a line of each. */
+/** Messages can be large, and the table shows only one line of each. */
 const shownBytesMax = 500_000
-const refreshMs = 1_000
 
-/** Number of messages to ask for, by the mean size of those that wait. */
-function limitNow(): number {
+/** Number of messages to request, based on their mean size. */
+function currentLimit(): number {
   const { messageCount = 0, sizeBytes = 0 } = live.value?.pool ?? {}
   return Math.min(shownMax, Math.ceil((shownBytesMax * messageCount) / Math.max(1, sizeBytes)) || shownMax)
 }
 
 export function PoolView() {
   const now = useNow()
-  const loaded = useRefreshed(() => client.pool(limitNow()), { everyMs: refreshMs })
+  const loaded = useAsync(() => client.pool(currentLimit()), [], { pollMs: () => 1_000 })
   const pool = loaded.value
+  const height = live.value?.height
+  const maxBytes = status.value?.pool.maxBytes
+  const waitMs = pool?.expectedWaitMs
   return (
-    <article>
-      <h1>Waiting messages</h1>
-      {pool === undefined ? (
-        <Waiting loaded={loaded} />
-      ) : (
-        <>
-          <p role="status">
-            {pool.messageCount === 0
-              ? 'Nothing waits: every message that this node knows is final.'
-              : `${pool.messageCount === 1 ? '1 message waits' : `${pool.messageCount.toLocaleString()} messages wait`} for block ${live.value?.height ?? ''}, in ${pool.sizeBytes.toLocaleString()} bytes of memory.`}
-          </p>
-          {typeof pool.expectedWaitMs === 'number' && (
-            <p>
-              A message that comes now waits about {durationOf(pool.expectedWaitMs)}: more comes than blocks
-              take. When the wait would be too long, the node answers 503 and asks to come again later.
-            </p>
-          )}
-          {pool.messages.length > 0 && (
-            <Wide label="Waiting messages">
-              <table>
-                <thead>
-                  <tr>
-                    <th scope="col">Message</th>
-                    <th scope="col">Here for</th>
-                    <th scope="col" class="extra">
-                      Held by
-                    </th>
-                    <th scope="col" class="extra">
-                      Namespace
-                    </th>
-                    <th scope="col">Data</th>
-                  </tr>
-                </thead>
-                <tbody>
-                  {pool.messages.map(({ id, receivedAt, listedBy = [], namespace, data }) => (
-                    <tr key={id}>
-                      <td>
-                        <Hash of={id} to={{ view: 'message', id }} />
-                      </td>
-                      <td class="brief">{durationOf(Math.max(0, now - receivedAt))}</td>
-                      <td class="extra">
-                        {listedBy.length === 0 ? 'no list yet' : listedBy.map(validatorName).join(', ')}
-                      </td>
-                      <td
-                        class="name extra"
-                        title={namespace === undefined ? undefined : visibleName(namespace)}
-                      >
-                        {namespace === undefined ? '–' : shortName(namespace)}
-                      </td>
-                      <td>
-                        <Preview data={data} namespace={namespace} />
-                      </td>
-                    </tr>
-                  ))}
-                </tbody>
-              </table>
-            </Wide>
-          )}
-        </>
-      )}
-    </article>
+    <Page title="Pool" lead="Messages that this node has received and that are not final yet.">
+      <Stats
+        items={[
+          ['Pending', pool?.messageCount.toLocaleString(), 'messages'],
+          ['Memory', pool && sizeOf(pool.sizeBytes), maxBytes === undefined ? '' : `of ${sizeOf(maxBytes)}`],
+          [
+            'Expected wait',
+            typeof waitMs === 'number' ? durationOf(waitMs) : undefined,
+            'if blocks are full',
+          ],
+        ]}
+      />
+      <Card title="Pending messages">
+        {pool === undefined || height === undefined || pool.messages.length === 0 ? (
+          <Placeholder
+            loaded={height === undefined && pool !== undefined ? {} : loaded}
+            empty="The pool is empty."
+          />
+        ) : (
+          <Table label="Pending messages" columns={['Message', 'Namespace', 'Listed by?', '>Waiting']}>
+            {pool.messages.map(({ receivedAt, listedBy = [], ...message }) => (
+              <tr key={message.id}>
+                <td class="fill">
+                  <Link to={{ view: 'message', id: message.id }} class="plain">
+                    <ContentPreview message={{ height, ...message }} />
+                  </Link>
+                </td>
+                <td>
+                  <NamespaceLink namespace={message.namespace} />
+                </td>
+                <td class="extra brief">{validatorNames(listedBy) || '–'}</td>
+                <td class="number">{durationOf(Math.max(0, now - receivedAt))}</td>
+              </tr>
+            ))}
+          </Table>
+        )}
+      </Card>
+    </Page>
   )
 }

@@ -1,136 +1,142 @@
-// View of the validators: their power, their part in the last hundred heights, and proofs of contradicting signatures.
-
+// Validators: voting power, participation in the last 100 blocks, and evidence of double-signing.
 import { durationOf } from '../../codec/index.ts'
-import { wordsOf } from '../logic/refused.ts'
-import { client, getJson } from '../node/api.ts'
-import { check } from '../node/checks.ts'
-import { live, status } from '../node/feed.ts'
-import type { HeightSummary, PeerReply, ValidatorReply, ValidatorsReply } from '../node/replies.ts'
-import { Download, hasPower, useRefreshed, Verdict, validatorName, Waiting, Wide } from '../parts/common.tsx'
+import {
+  Badge,
+  Card,
+  Download,
+  Hash,
+  isActive,
+  Page,
+  Placeholder,
+  Stats,
+  Table,
+  Verdict,
+  validatorName,
+} from '../components/common.tsx'
+import { useAsync } from '../components/hooks.ts'
+import { client } from '../data/api.ts'
+import { loadSummaries } from '../data/blocks.ts'
+import { firstHeight, live, status, validators } from '../data/feed.ts'
+import type { HeightSummary, ValidatorReply } from '../data/replies.ts'
+import { verify } from '../data/verifier.ts'
+import { describeRejection } from '../logic/rejection.ts'
 
 const heightsShown = 100
-const refreshMs = 5_000
 
 export function ValidatorsView({ to }: { to?: number }) {
-  const loaded = useRefreshed(() => load(to ?? live.value?.finalHeight ?? 0), {
-    everyMs: refreshMs,
-    inputs: [to, live.value === undefined],
+  const loaded = useAsync(() => load(to ?? live.value?.finalHeight ?? 0), [to, live.value === undefined], {
+    pollMs: () => 5_000,
+    keepsPrevious: true,
   })
-  const { set, heights = [], peers = [], evidence = [] } = loaded.value ?? {}
-  if (set === undefined)
+  const set = validators.value
+  if (set === undefined || loaded.value === undefined)
     return (
-      <article>
-        <h1>Validators</h1>
-        <Waiting loaded={loaded} />
-      </article>
+      <Page title="Validators">
+        <Placeholder loaded={loaded} />
+      </Page>
     )
-  const peerOf = new Map(peers.map((peer) => [peer.validator, peer]))
+  const { heights, evidence } = loaded.value
+  const active = set.validators.filter(isActive)
+  const isOnline = (index: number) => live.value?.connected.includes(index) === true
+  const deltaMs = status.value?.synchrony?.deltaMs
+  const tolerance = `${set.faultModel === 'crash' ? 'crashed' : 'Byzantine'} power${deltaMs === undefined ? '' : `, if delays stay below ${durationOf(deltaMs)}`}`
   return (
-    <article>
-      <h1>Validators</h1>
-      <p>
-        A block is final when validators of power {set.quorum} have signed it, of {set.powerTotal} in all.{' '}
-        {toleranceOf(set, status.value?.synchrony?.deltaMs)}
-        {heights.length > 0 && ` The strips show blocks ${heights[0]?.height} to ${heights.at(-1)?.height}.`}
-      </p>
-      <Wide label="Validators">
-        <table>
-          <thead>
-            <tr>
-              <th scope="col">Name</th>
-              <th scope="col" class="extra">
-                Power
+    <Page title="Validators" lead="A block is final once a quorum of the voting power has signed it.">
+      <Stats
+        items={[
+          [
+            'Online',
+            `${active.filter(({ index }) => isOnline(index)).length} / ${active.length}`,
+            'validators',
+          ],
+          ['Quorum', `${set.quorum} of ${set.powerTotal}`, 'voting power'],
+          ['Tolerates', String(set.faultyMax), tolerance],
+        ]}
+      />
+      <Card title="Active set" aside={<Legend />}>
+        <Table
+          label="Validators"
+          columns={['Name', 'Peer id?', '>Power?', 'Status', '>Led?', 'Participation']}
+        >
+          {active.map((validator) => (
+            <tr key={validator.index}>
+              <th scope="row">
+                {validatorName(validator.index)}{' '}
+                {validator.index === status.value?.validator && <span class="quiet extra">(this node)</span>}
               </th>
-              <th scope="col" class="extra">
-                Connection
-              </th>
-              <th scope="col">Signs</th>
-              <th scope="col" class="extra">
-                Led
-              </th>
-              <th scope="col">Last blocks</th>
+              <td class="extra quiet">
+                <Hash of={validator.peerId} />
+              </td>
+              <td class="extra number">{validator.power}</td>
+              <td>
+                <Status validator={validator} isOnline={isOnline(validator.index)} />
+              </td>
+              <td class="extra number">
+                {heights.filter(({ leader }) => leader === validator.index).length}
+              </td>
+              <td class="bars">
+                <Participation index={validator.index} heights={heights} />
+              </td>
             </tr>
-          </thead>
-          <tbody>
-            {set.validators.filter(hasPower).map((validator) => {
-              const { index, power } = validator
-              const latencyMs = peerOf.get(index)?.latencyMs
-              const isConnected = live.value?.connected.includes(index) === true
-              return (
-                <tr key={index}>
-                  <th scope="row">{validatorName(index)}</th>
-                  <td class="extra">{power}</td>
-                  <td class="extra brief">
-                    {index === status.value?.validator ? 'this node' : isConnected ? 'connected' : 'away'}
-                    {typeof latencyMs === 'number' && `, ${durationOf(latencyMs)}`}
-                  </td>
-                  <td>{signingText(validator, isConnected)}</td>
-                  <td class="extra">{heights.filter(({ leader }) => leader === index).length}</td>
-                  <td class="strips">
-                    <Participation index={index} heights={heights} />
-                  </td>
-                </tr>
-              )
-            })}
-          </tbody>
-        </table>
-      </Wide>
-      {heights.length > 0 && (
-        <p class="quiet legend">
-          <span class="participation" aria-hidden="true">
-            <span class="led" />
-          </span>{' '}
-          led the block,{' '}
-          <span class="participation" aria-hidden="true">
-            <span />
-          </span>{' '}
-          signed for it,{' '}
-          <span class="participation" aria-hidden="true">
-            <span class="missed" />
-          </span>{' '}
-          did not. A block needs a quorum only, so the slowest validator is often left out without a fault.
-        </p>
-      )}
-      <h2>Evidence</h2>
-      {evidence.length === 0 && <p>No validator is known to have contradicted itself.</p>}
-      {evidence.map(({ validator, proof, verdict }) => (
-        <div key={validator}>
-          <Verdict ok={verdict.ok}>
+          ))}
+        </Table>
+        {heights.length > 0 && (
+          <p class="note">
+            Blocks {heights[0]?.height.toLocaleString()} to {heights.at(-1)?.height.toLocaleString()}. A block
+            needs only a quorum, so a healthy but slower validator is often absent.
+          </p>
+        )}
+      </Card>
+      <Card title="Evidence">
+        {evidence.length === 0 && <p class="empty">No validator is known to have double-signed.</p>}
+        {evidence.map(({ validator, proof, verdict }) => (
+          <Verdict key={validator} ok={false}>
             {verdict.ok
-              ? `${validatorName(validator)} signed two things that contradict each other. Checked in this page.`
-              : `The node accuses ${validatorName(validator)}, but its proof does not hold: ${wordsOf(verdict)}.`}
+              ? `${validatorName(validator)} double-signed. The evidence was verified in your browser.`
+              : `The node accuses ${validatorName(validator)}, but its evidence is invalid: ${describeRejection(verdict)}.`}{' '}
+            <Download name={`evidence-${validator}.json`} value={proof}>
+              Download evidence
+            </Download>
           </Verdict>
-          <Download name={`evidence-${validator}.json`} value={proof}>
-            Save the evidence
-          </Download>
-        </div>
-      ))}
-    </article>
+        ))}
+      </Card>
+    </Page>
   )
 }
 
-function toleranceOf({ faultyMax, faultModel }: ValidatorsReply, deltaMs: number | undefined): string {
-  const power = faultyMax === 0 ? 'None' : `Power ${faultyMax}`
-  const late = deltaMs === undefined ? '' : `, while messages take at most ${durationOf(deltaMs)}`
-  return `${power} may fail${faultModel === 'crash' ? '' : ' or lie'}${late}.`
+function Status({ validator: { signing }, isOnline }: { validator: ValidatorReply; isOnline: boolean }) {
+  // Recent blocks still carry the signatures of a validator that has just gone offline.
+  if (!isOnline) return <Badge tone="bad">offline</Badge>
+  if (signing === undefined || signing.code === 'unknown') return <Badge tone="neutral">online</Badge>
+  return (
+    <>
+      <Badge tone={signing.isSigning ? 'good' : 'bad'}>{signing.isSigning ? 'signing' : 'not signing'}</Badge>{' '}
+      {signing.code !== 'signing' && <span class="quiet">{signing.reason}</span>}
+    </>
+  )
 }
 
-function signingText({ signing, lastSignedHeight }: ValidatorReply, isConnected: boolean): string {
-  if (signing === undefined) return '–'
-  const { isSigning, code, reason } = signing
-  if (code === 'unknown') return `– ${reason}`
-  // The last blocks still have its signatures for a while.
-  if (isSigning && !isConnected) return `– last seen in block ${lastSignedHeight}`
-  return code === 'signing' ? '✓ yes' : `${isSigning ? '✓' : '✗'} ${reason}`
+function Legend() {
+  return (
+    <span class="legend">
+      {['led', 'signed', 'absent'].map((mark) => (
+        <span key={mark}>
+          <span class="participation" aria-hidden="true">
+            <span class={mark} />
+          </span>{' '}
+          {mark}
+        </span>
+      ))}
+    </span>
+  )
 }
 
 function Participation({ index, heights }: { index: number; heights: readonly HeightSummary[] }) {
   const marks = heights.map(({ height, leader, attached, voted }) => {
-    const hasPart = attached.includes(index) || voted.includes(index)
-    return { height, mark: leader === index ? 'led' : hasPart ? '' : 'missed' }
+    const hasSigned = attached.includes(index) || voted.includes(index)
+    return { height, mark: leader === index ? 'led' : hasSigned ? 'signed' : 'absent' }
   })
   if (marks.length === 0) return <>–</>
-  const count = marks.filter(({ mark }) => mark !== 'missed').length
   return (
     <>
       <span class="participation" aria-hidden="true">
@@ -139,28 +145,24 @@ function Participation({ index, heights }: { index: number; heights: readonly He
         ))}
       </span>
       <span class="quiet">
-        in {count} of {marks.length}
+        {marks.filter(({ mark }) => mark !== 'absent').length} of {marks.length} blocks
       </span>
     </>
   )
 }
 
 async function load(last: number) {
-  const from = Math.max(1, last - heightsShown + 1)
-  const [set, heights, peers, evidence] = await Promise.all([
-    getJson<ValidatorsReply>('/v1/validators'),
-    getJson<{ heights: readonly HeightSummary[] }>(`/v1/heights?from=${from}&limit=${heightsShown}`),
-    getJson<{ peers: readonly PeerReply[] }>('/v1/peers'),
+  const [heights, evidence] = await Promise.all([
+    loadSummaries(Math.max(firstHeight.value, last - heightsShown + 1), heightsShown),
     client.evidence(),
   ])
-  const checked = evidence.map(async (each) => ({
+  const verified = evidence.map(async (each) => ({
     ...each,
-    verdict: await check({ kind: 'proof', proof: each.proof }),
+    verdict: await verify({
+      kind: 'proof',
+      proof: each.proof,
+      subject: { kind: 'evidence', validator: each.validator },
+    }),
   }))
-  return {
-    set,
-    heights: heights?.heights ?? [],
-    peers: peers?.peers ?? [],
-    evidence: await Promise.all(checked),
-  }
+  return { heights, evidence: await Promise.all(verified) }
 }

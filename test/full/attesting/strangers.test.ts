@@ -78,7 +78,7 @@ test('nodes that attest', async (t) => {
     await page.goto(`${node}/#/message/${id}`)
     const seen = (text: string) => page.getByText(text).waitFor()
     await seen('Attested for Ethereum by node0, node1, node2, node3')
-    await seen('Enough for a contract: power 4, and it needs 3')
+    await seen('Threshold met: voting power 4, 3 required')
     await page.setViewportSize({ width: 360, height: 700 })
     assert(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), 'it fits a telephone')
     await Promise.all([network.stop(2), network.stop(3)])
@@ -88,7 +88,7 @@ test('nodes that attest', async (t) => {
       async () => (await attestedBlock({ nodes: [node], height: 1 }))?.declined.length === 1,
     )
     await page.reload()
-    for (const text of ['Too few for a contract: power 2', 'Not attesting: node2', 'No answer: node3'])
+    for (const text of ['Threshold not met: voting power 2', 'Not attesting: node2', 'No response: node3'])
       await seen(text)
   })
 })

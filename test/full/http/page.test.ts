@@ -1,8 +1,10 @@
-// Opens the page at `/` in a real Chromium, over a network of real nodes, and checks everything that it should show.
+// Drives the explorer in Chromium against a network of real nodes.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
+import { encodeAnswer, encodeCall } from '../../../src/codec/index.ts'
+import { refusalSentences } from '../../../src/proofs/refusal-sentences.ts'
 import { senderOfSeed, signMessage, trustGenesis, VerifiedClient } from '../../../src/index.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
 import { aLocalNetwork } from '../../support/local-network.ts'
@@ -12,7 +14,7 @@ import { waitFor } from '../../support/wait.ts'
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const bytes = (text) => new TextEncoder().encode(text)
 
-test('the page at a node', { skip: noBrowser }, async (t) => {
+test('the explorer', { skip: noBrowser }, async (t) => {
   const network = await aLocalNetwork(t, { flags: { corsOrigins: '*' } })
   const [node = '', other = ''] = network.addresses
   const { client } = network
@@ -36,34 +38,55 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     return states
   }
   const seen = (page, text) => page.getByText(text).first().waitFor()
+  const statOf = (page, name) => page.locator('.stats > div', { has: page.getByText(name, { exact: true }) })
+  const follow = (page, name) => page.getByRole('link', { name, exact: true }).first().click()
+  const positions = (page) => page.locator('tbody tr > :first-child').allTextContents()
+  const trust = trustGenesis(await client.genesis()).value
+  const sender = senderOfSeed(new Uint8Array(32).fill(1))
+  const sign = async (text) => {
+    const expiresAt = await new VerifiedClient({ trust, nodes: [node] }).expiry()
+    return signMessage({ trust, message: { data: bytes(text), namespace: 'signed', expiresAt }, sender })
+  }
+  const untrusted = 'Do not trust this node'
 
   await t.test('an empty chain is shown as one', async () => {
     const page = await open()
     await seen(page, 'No blocks yet; the first message creates one.')
-    await seen(page, 'waits for a message')
+    await seen(page, 'Awaiting messages')
     await page.close()
   })
 
-  await t.test('a message is followed from the box to its proof, and its block fills the strip', async () => {
-    const page = await open()
-    await page.getByLabel('Message', { exact: true }).fill('sent from the page')
-    await page.locator('input[name=namespace]').fill('page')
-    await page.getByRole('button', { name: 'Send' }).click()
-    await seen(page, 'Final, and proven')
-    await seen(page, 'Received by validators')
-    await page.getByText('The proof, hash by hash').click()
-    await seen(page, 'the root in the header of block 1')
-    assert.equal(await page.locator('pre').textContent(), 'sent from the page')
-    await page.getByRole('link', { name: 'Live' }).click()
-    await page.locator('.strip a', { hasText: '#1' }).waitFor()
-    await seen(page, /final in [\d.]+ m?s/)
-    await page.close()
-  })
+  await t.test(
+    'a message is followed from the form to its proof, and its block fills the strip',
+    async () => {
+      const page = await open()
+      await follow(page, 'Send a message')
+      await page.getByLabel('Message', { exact: true }).fill('sent from the page')
+      await page.locator('input[name=namespace]').fill('page')
+      await page.getByRole('button', { name: 'Send' }).click()
+      await seen(page, 'Final. The inclusion proof was verified')
+      await seen(page, 'Received by validators')
+      await page.getByText('Merkle path').click()
+      await seen(page, 'the sequence root of block 1')
+      assert.equal(await page.locator('pre').textContent(), 'sent from the page')
+      await follow(page, 'Overview')
+      await page.locator('.strip a', { hasText: '#1' }).waitFor()
+      await page
+        .locator('.strip')
+        .getByText(/^[\d.]+ m?s$/)
+        .waitFor()
+      await page.close()
+    },
+  )
 
-  await t.test('blocks are checked as they come, and one sentence says that all is well', async () => {
+  await t.test('blocks are verified as they arrive, and the overview shows health and totals', async () => {
     const page = await open()
     await send({ data: bytes('one more'), namespace: 'page' })
-    await page.getByRole('link', { name: /✓ [2-9] blocks checked here/ }).waitFor()
+    await page.getByRole('link', { name: /✓ [2-9] blocks verified/ }).waitFor()
+    await statOf(page, 'Validators').getByText('4 / 4').waitFor()
+    await page.reload()
+    await statOf(page, 'Namespaces').getByText('2 messages').waitFor()
+    await seen(page, 'Healthy')
     await seen(page, /(Finality|Idle).* All validators online\./)
     await page.close()
   })
@@ -72,9 +95,9 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     const forge = ({ heights }) => ({ heights: heights.map((each) => ({ ...each, id: 'ab'.repeat(32) })) })
     const address = await aLyingNode(t, node, { '/v1/heights': forge })
     const page = await open('', { address })
-    await seen(page, /Do not believe this node: its block \d+ failed the check\./)
-    await page.getByRole('link', { name: 'What failed' }).click()
-    await seen(page, /failed: the node shows another block \d+ than the one that it proves/)
+    await seen(page, untrusted)
+    await page.getByRole('link', { name: 'Details' }).click()
+    await seen(page, /failed verification: the id of block \d+ does not match its proof/)
     assert.equal(await page.locator('.strip a').count(), 0)
     await page.close()
   })
@@ -83,7 +106,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     const forge = (proof) => ({ ...proof, finalization: proof.finalization.replace(/....$/, 'AAA=') })
     const address = await aLyingNode(t, node, { '/v1/headers': forge })
     const page = await open('#/checks', { address })
-    await seen(page, /Block 1 failed: a signature is invalid/)
+    await seen(page, `Block 1 failed verification: ${refusalSentences['bad-signature']}`)
     await page.close()
   })
 
@@ -94,15 +117,37 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     })
     const address = await aLyingNode(t, node, { '/v1/blocks/': forge })
     const page = await open('#/block/1', { address })
-    await seen(page, /could not confirm .*: the node shows other messages than the block has\./)
-    await seen(page, 'This node showed something that does not hold.')
+    await seen(page, 'Verification failed: the messages do not match the signed header.')
+    await seen(page, 'This node failed verification.')
     await page.goto(`${address}/#/`)
     await page.reload()
-    await seen(page, /Do not believe this node: its block \d+ failed the check\./)
+    await seen(page, untrusted)
     await page.close()
   })
 
-  await t.test('a node that is silent when the validators change is not taken for a liar', async (t) => {
+  await t.test('a valid proof of another message, key or namespace is rejected', async (t) => {
+    const [first, second] = await send({ data: bytes('first') }, { data: bytes('second') })
+    const get = async (path) => (await fetch(`${node}${path}`)).json()
+    const [message, key, namespace] = await Promise.all([
+      get(`/v1/messages/${second.id}/proof`),
+      get(`/v1/trie/${second.id}/proof`),
+      get('/v1/namespace-proofs?namespace=other&from=1&limit=1'),
+    ])
+    const address = await aLyingNode(t, node, {
+      [`/v1/messages/${first.id}/proof`]: () => message,
+      '/v1/trie/': () => key,
+      '/v1/namespace-proofs': () => namespace,
+    })
+    const page = await open('', { address })
+    const cases = { id: `message/${first.id}`, key: `key/${first.id}`, namespace: 'namespace/page?to=1' }
+    for (const [field, route] of Object.entries(cases)) {
+      await page.goto(`${address}/#/${route}`)
+      await seen(page, `Invalid proof: it is for a different ${field}.`)
+    }
+    await page.close()
+  })
+
+  await t.test('a node that is silent when the validators change is not reported as faulty', async (t) => {
     const header = Buffer.from(
       (await (await fetch(`${node}/v1/headers?from=1&limit=1`)).json()).headers[0],
       'base64',
@@ -120,9 +165,9 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await page.goto(address)
     await asked
     await page.waitForEvent('requestfailed', (request) => request.url().includes('/sets'))
-    assert.equal(await page.getByText('Do not believe').count(), 0)
+    assert.equal(await page.getByText(untrusted).count(), 0)
     await page.unroute('**/v1/validators/sets*')
-    await seen(page, /Do not believe this node: its block \d+ failed the check\./)
+    await seen(page, untrusted)
     await page.close()
   })
 
@@ -131,7 +176,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     const first = page.locator('.strip a').first()
     await first.focus()
     const [{ height }] = await send({ data: bytes('meanwhile'), namespace: 'page' })
-    await page.getByRole('link', { name: `✓ ${height} blocks checked here` }).waitFor()
+    await page.getByRole('link', { name: `✓ ${height} blocks verified` }).waitFor()
     assert.ok(!(await first.textContent()).startsWith(`#${height}`))
     await first.blur()
     await page.locator('.strip a', { hasText: `#${height}` }).waitFor()
@@ -146,8 +191,8 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await page.route('**/v1/headers?from=1&*', refuse)
     await page.goto(address)
     await page.locator('.strip a', { hasText: '#2' }).click()
-    await seen(page, 'Checked here: a quorum signed that this block is final')
-    assert.equal(await page.getByRole('link', { name: '← Block 1' }).count(), 0)
+    await seen(page, 'a quorum finalized this block')
+    assert.equal(await page.getByRole('link', { name: '← Previous' }).count(), 0)
     await page.close()
   })
 
@@ -174,14 +219,14 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
       "for (const key of Object.keys(localStorage)) localStorage.setItem(key, 'ab'.repeat(32))",
     )
     await page.reload()
-    await seen(page, /You pinned another genesis/)
+    await seen(page, /You pinned a different genesis/)
     await page.evaluate('localStorage.clear()')
     await page.close()
   })
 
   await t.test('an open page starts again when another network runs at its address', async () => {
     const page = await open()
-    await page.getByRole('link', { name: /blocks checked here/ }).waitFor()
+    await page.getByRole('link', { name: /blocks verified/ }).waitFor()
     const asOther = async (route) => {
       const response = await route.fetch()
       const headers = { ...response.headers(), 'diseq-genesis-hash': 'ab'.repeat(32) }
@@ -210,16 +255,21 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
       return here.find((each) => each !== undefined && there.includes(each))
     })
     const page = await open(`#/order/${height}`)
-    await seen(page, /Recomputed in this page from the commitments of/)
-    await seen(page, /(ms earlier: its fair time comes first|Both have the same fair time)/)
+    await seen(page, /Recomputed in your browser from the commitments of/)
+    await seen(page, /(its fair time is \d+ ms earlier|Both have the same fair time)/)
     assert.ok((await page.locator('tbody tr').count()) >= 5)
     await page.close()
   })
 
-  await t.test('a namespace is shown whole, and the page says so', async () => {
+  await t.test('a namespace is listed, and its completeness is proven', async () => {
     await send(...['a', 'b', 'c'].map((text) => ({ data: bytes(text), namespace: 'org/roll up%' })))
-    const page = await open(`#/namespace/${encodeURIComponent('org/roll up%')}`)
-    await seen(page, /Nothing is missing: in blocks \d+ to \d+ this namespace has these 3 messages/)
+    const page = await open('#/namespaces')
+    await page.getByLabel('Filter by prefix').fill('org/')
+    await page.getByRole('link', { name: 'page', exact: true }).waitFor({ state: 'detached' })
+    await follow(page, 'org/roll up%')
+    await seen(page, 'Namespace with 3 messages')
+    await follow(page, 'Verify completeness')
+    await seen(page, /this namespace has exactly 3 messages in blocks \d+ to \d+/)
     await page.close()
   })
 
@@ -240,11 +290,15 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
       await search(id.toUpperCase(), `#/message/${id}`)
       await search('page', '#/namespace/page')
       await search('node2', '#/validators')
+      await search('find me', `#/message/${id}`)
+      await page.getByRole('combobox').fill('never sent')
+      await page.keyboard.press('Enter')
+      await page.getByRole('alert').getByText('No results.').waitFor()
       await page.close()
     },
   )
 
-  await t.test('a namespace begins with its newest messages, however many there are', async () => {
+  await t.test('a long namespace is paged from its newest message, by index and by proof', async () => {
     const messages = Array.from({ length: 2_500 }, (_, at) => ({
       data: bytes(`busy ${at}`),
       namespace: 'busy',
@@ -252,24 +306,56 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await send(...messages.slice(1))
     const [{ height }] = await send(messages[0])
     const page = await open('#/namespace/busy')
-    await seen(page, new RegExp(`Nothing is missing: in blocks? .*${height} this namespace`))
-    assert.equal(await page.locator('tbody tr').first().locator('td').first().textContent(), `${height}/0`)
-    await page.getByRole('link', { name: '← Earlier blocks' }).click()
+    await page.getByRole('link', { name: 'busy 0' }).waitFor()
+    const newest = await positions(page)
+    await follow(page, 'Older →')
+    await page.getByRole('link', { name: 'busy 2450' }).waitFor()
+    const older = await positions(page)
+    assert.deepEqual(
+      [newest[0], newest.length, new Set([...newest, ...older]).size],
+      [`${height}/0`, 50, 100],
+    )
+    await page.goto(`${node}/#/namespace/busy?to=${height}`)
+    await seen(page, new RegExp(`has exactly .* in blocks? .*${height}\\.`))
+    assert.equal((await positions(page))[0], `${height}/0`)
+    await follow(page, 'Older →')
     await page.getByRole('button', { name: /^Show more of/ }).click()
     await page.locator('tbody tr').nth(1_000).waitFor()
-    await page.getByRole('link', { name: 'Later blocks →' }).click()
+    await follow(page, '← Newer')
     await page.waitForURL((url) => url.hash === `#/namespace/busy?from=${height}`)
     await page.close()
   })
 
-  await t.test('a signed message shows its sender and content, and an altered copy neither', async () => {
-    const trust = trustGenesis(await client.genesis()).value
-    const sender = senderOfSeed(new Uint8Array(32).fill(1))
-    const expiresAt = await new VerifiedClient({ trust, nodes: [node] }).expiry()
-    const message = { data: bytes('sell 500'), namespace: 'signed', expiresAt }
-    const signed = await signMessage({ trust, message, sender })
-    const [, copy] = await send(signed, { ...signed, timestamp: 1 })
+  await t.test('blocks and the latest messages are listed newest first', async () => {
+    const [{ height }] = await send(...Array.from({ length: 20 }, (_, at) => ({ data: bytes(`new ${at}`) })))
     const page = await open()
+    await page.getByRole('link', { name: 'new 19' }).waitFor()
+    assert.deepEqual(await positions(page).then((all) => all.slice(0, 2)), [`${height}/19`, `${height}/18`])
+    await follow(page, 'Blocks')
+    await page.getByRole('region', { name: 'Blocks' }).waitFor()
+    assert.deepEqual((await positions(page)).slice(0, 2), [`${height}`, `${height - 1}`])
+    await page.goto(`${node}/#/blocks?to=2`)
+    await seen(page, 'Up to 2')
+    await page.getByRole('region', { name: 'Blocks' }).waitFor()
+    assert.deepEqual(await positions(page), ['2', '1'])
+    await page.close()
+  })
+
+  await t.test('a decryption share is labelled, and links to its sealed message', async () => {
+    const id = 'ab'.repeat(32)
+    const share = encodeAnswer({ id, blockId: id, validator: 1, shares: new Uint8Array(32) })
+    await send({ data: encodeCall(), namespace: 'lot' }, { data: share, namespace: 'lot' })
+    const page = await open('#/namespace/lot')
+    await seen(page, 'request to open')
+    await page.getByRole('link', { name: 'decryption share' }).click()
+    await page.locator(`main a[href="#/message/${id}"]`).waitFor()
+    await page.close()
+  })
+
+  await t.test('a signed message shows its sender and content, and an altered copy neither', async () => {
+    const signed = await sign('sell 500')
+    const [{ height }, copy] = await send(signed, { ...signed, timestamp: 1 })
+    const page = await open(`#/order/${height}`)
     await page.getByRole('link', { name: `sell 500 from ${sender.publicKey.slice(0, 32)}…` }).click()
     await seen(page, `Signed by ${sender.publicKey}`)
     assert.equal(await page.locator('pre').textContent(), 'sell 500')
@@ -293,7 +379,7 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await page.goto(`${node}/#/message/${formula.id}`)
     await page.locator('pre', { hasText: '=1+1' }).waitFor()
     await page.goto(`${node}/#/message/${long.id}`)
-    await seen(page, '183,616 more bytes are not shown.')
+    await seen(page, '183,616 more bytes not shown.')
     await page.close()
   })
 
@@ -315,24 +401,27 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await page.close()
   })
 
-  await t.test('validators, what waits, and another node have their views', async () => {
+  await t.test('validators, the pool and the comparison have their views', async () => {
     const page = await open('#/validators')
-    await seen(page, /signed it, of 4 in all\. Power 1 may fail or lie\./)
-    await seen(page, 'No validator is known to have contradicted itself.')
+    await statOf(page, 'Quorum').getByText('3 of 4').waitFor()
+    await seen(page, 'No validator is known to have double-signed.')
     await page.goto(`${node}/#/pool`)
-    await seen(page, 'Idle')
+    await seen(page, 'The pool is empty.')
     await page.goto(`${node}/#/compare`)
     await page.getByLabel('Address').fill(other.replace('http://', ''))
     await page.getByRole('button', { name: 'Compare' }).click()
-    await seen(page, /Both have the same block \d+/)
+    await seen(page, /Both nodes have the same chain up to block \d+/)
     await page.close()
   })
 
-  await t.test('the operator sees alarms, the disk and the log level, and may change that', async () => {
-    const page = await open()
-    await page.getByRole('link', { name: 'This node' }).click()
-    await seen(page, 'Every validator and bootstrap peer can be reached.')
-    await seen(page, /GiB/)
+  await t.test('the node view shows identity, peers and the disk, and changes the log level', async () => {
+    const page = await open('#/operator')
+    const { peerId, version } = await (await fetch(`${node}/v1/status`)).json()
+    await seen(page, peerId)
+    await statOf(page, 'Version').getByText(version).waitFor()
+    await page.getByRole('region', { name: 'Peers' }).getByText('node3').waitFor()
+    await seen(page, 'All validators and bootstrap peers are reachable.')
+    await seen(page, /[GT]iB free/)
     await page.getByLabel(/Log level/).selectOption('warn')
     await waitFor(
       'the log level is warn',
@@ -345,8 +434,8 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     const page = await open()
     await page.locator('.strip a').first().waitFor()
     await page.keyboard.press('?')
-    await page.getByRole('heading', { name: 'Keys' }).waitFor()
-    await page.getByLabel('Use the keys / and ?').press('Space')
+    await page.getByRole('heading', { name: 'Keyboard shortcuts' }).waitFor()
+    await page.getByLabel('Enable / and ?').press('Space')
     await page.keyboard.press('Escape')
     // The box of the closed dialog keeps the focus until the browser draws the page again.
     await waitFor(
@@ -356,8 +445,8 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     await page.keyboard.press('?')
     await page.keyboard.press('/')
     assert.equal(await page.evaluate('document.activeElement?.tagName'), 'BODY')
-    await page.getByRole('button', { name: 'Keys' }).press('Enter')
-    await page.getByLabel('Use the keys / and ?').press('Space')
+    await page.getByRole('button', { name: 'Keyboard shortcuts' }).press('Enter')
+    await page.getByLabel('Enable / and ?').press('Space')
     await page.keyboard.press('Escape')
     await page.keyboard.press('ArrowLeft')
     await page.getByRole('heading', { name: /^Block \d+/ }).waitFor()
@@ -385,6 +474,10 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
       const [{ id }] = await send({ data: bytes('axe'), namespace: 'page' })
       const views = [
         '',
+        '#/send',
+        '#/blocks',
+        '#/namespaces',
+        '#/namespace/page?to=1',
         '#/block/1',
         `#/message/${id}`,
         '#/order/1',
@@ -401,7 +494,11 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
         for (const view of views) {
           await page.goto(`${node}/${view}`)
           await page.waitForLoadState('networkidle').catch(() => undefined)
-          await page.locator('main h1, main h2').first().waitFor()
+          await page.locator('main h1').waitFor()
+          await page
+            .getByText(/^(Loading|Connecting)…$/)
+            .first()
+            .waitFor({ state: 'detached' })
           await page.evaluate(axe)
           const { violations } = await page.evaluate(
             "axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21aa', 'wcag22aa', 'best-practice'] })",
@@ -423,12 +520,22 @@ test('the page at a node', { skip: noBrowser }, async (t) => {
     async () => {
       const page = await open()
       await seen(page, /All validators online/)
+      const pending = await sign('pending')
       await network.stop(3)
       await seen(page, /node3 has been offline for .* One more failure halts the chain\./)
       await network.stop(2)
-      await seen(page, /Halted: .*; a quorum needs 3 of 4 voting power/)
+      await page.getByRole('heading', { name: /^Halted .*; a quorum needs 3 of 4 voting power/ }).waitFor()
+      // Messages now stay in the pool.
+      await fetch(`${node}/v1/messages`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ ...pending, data: Buffer.from(pending.data).toString('base64') }),
+      })
+      await follow(page, 'Pool')
+      await page.getByRole('link', { name: `pending from ${sender.publicKey.slice(0, 32)}…` }).waitFor()
+      await follow(page, 'Overview')
       await network.stop(0)
-      await seen(page, 'The node does not answer. This page shows what it said last.')
+      await seen(page, 'The node is unreachable. Showing its last known state.')
       await page.close()
     },
   )
@@ -453,8 +560,12 @@ test('the first view fits a phone with a wrong clock, a keyboard, and long names
     .first()
     .waitFor({ state: 'attached' })
   assert.equal(await page.locator('.strip a[tabindex="0"]').count(), 1)
+  const top = async (selector) => (await page.locator(selector).first().boundingBox()).y
+  assert.ok((await top('main')) <= 100, 'the header takes at most an eighth of the screen')
+  assert.ok((await top('tbody tr')) <= 750, 'a message is on the first screen')
+  await page.getByRole('link', { name: 'Send' }).click()
   await page.getByLabel('Message', { exact: true }).fill('a draft')
   await page.getByRole('button', { name: 'diseq' }).click()
-  await page.getByText('Copied for').waitFor()
+  await page.getByText('Copied as').waitFor()
   assert.match(await page.evaluate('navigator.clipboard.readText()'), /^diseq send .*'a draft'$/)
 })

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { bytesOfInput, previewOf, showData } from '../../../src/explorer/logic/message-text.ts'
+import { bytesOfInput, previewOf, formatData } from '../../../src/explorer/logic/message-text.ts'
 
 const bytes = (text) => new TextEncoder().encode(text)
-const show = (data, format = 'auto', maxBytes = 1_000) => showData(data, format, maxBytes)
+const show = (data, format = 'auto', maxBytes = 1_000) => formatData(data, format, maxBytes)
 
 test('shows text as text, JSON laid out, and all else as hex', () => {
   assert.deepEqual(show(bytes('grüße')), { format: 'text', text: 'grüße', hiddenBytes: 0 })
@@ -23,7 +23,7 @@ test('cuts long data between characters and says how much is hidden', () => {
   assert.equal(previewOf(bytes('x\u202egnp.exe'), 'auto'), 'x\\u{202e}gnp.exe')
   assert.equal(show(bytes('x\u202egnp.exe')).text, 'x\\u{202e}gnp.exe')
   assert.equal(previewOf(new Uint8Array(), 'auto'), '(empty)')
-  assert.equal(previewOf(bytes(' \n\t '), 'auto'), '(blank)')
+  assert.equal(previewOf(bytes(' \n\t '), 'auto'), '(whitespace)')
 })
 
 test('reads real Ethereum transactions of every type, and takes nothing else for one', () => {

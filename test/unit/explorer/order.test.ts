@@ -8,9 +8,14 @@ import {
   encodePoolCommitmentBody,
 } from '../../../src/codec/index.ts'
 import { proveVrf, sha256, vrfOutputOf } from '../../../src/crypto/portable/index.ts'
-import { figuresOf, percentile, timeToFinal } from '../../../src/explorer/logic/figures.ts'
+import {
+  phasePercentiles,
+  percentile,
+  throughput,
+  timeToFinality,
+} from '../../../src/explorer/logic/stats.ts'
 import { merkleSteps } from '../../../src/explorer/logic/merkle-steps.ts'
-import { batchOfMessage, checkOrder, reasonOf } from '../../../src/explorer/logic/order.ts'
+import { batchOfMessage, verifyOrder, explainOrder } from '../../../src/explorer/logic/order.ts'
 import { thresholdsOf } from '../../../src/quorum/index.ts'
 import { batchesHash } from '../../../src/sequencing/header.ts'
 import { merklePath, merkleRoot } from '../../../src/sequencing/merkle.ts'
@@ -70,7 +75,7 @@ function anOrder() {
 
 test('recomputes the order and says why one message stands before another', () => {
   const { reply, chain } = anOrder()
-  const order = checkOrder(reply, chain)
+  const order = verifyOrder(reply, chain)
   assert.ok(order.ok, order.reason)
   assert.deepEqual(
     order.batches.map(({ first, fairTime }) => [first, fairTime]),
@@ -89,19 +94,19 @@ test('recomputes the order and says why one message stands before another', () =
       [2, 22],
     ],
   )
-  assert.match(reasonOf(order.batches, 0, 1), /same fair time/)
-  assert.match(reasonOf(order.batches, 1, 2), /15 ms earlier/)
-  assert.match(reasonOf(order.batches, 2, 3), /in one batch/)
-  assert.match(reasonOf(order.batches, 0, 9), /no such message/)
+  assert.match(explainOrder(order.batches, 0, 1), /same fair time/)
+  assert.match(explainOrder(order.batches, 1, 2), /15 ms earlier/)
+  assert.match(explainOrder(order.batches, 2, 3), /same batch/)
+  assert.match(explainOrder(order.batches, 0, 9), /no such message/)
 })
 
 test('refuses an order that the header does not vouch for', () => {
   const { reply, chain } = anOrder()
   const swapped = { ...reply, batches: reply.batches.toReversed() }
-  assert.match(checkOrder(swapped, chain).reason, /batches/)
+  assert.match(verifyOrder(swapped, chain).reason, /batches/)
   const fewer = { ...reply, commitments: reply.commitments.slice(1) }
-  assert.match(checkOrder(fewer, chain).reason, /commitments/)
-  assert.match(checkOrder(reply, { ...chain, id: hash }).reason, /header/)
+  assert.match(verifyOrder(fewer, chain).reason, /commitments/)
+  assert.match(verifyOrder(reply, { ...chain, id: hash }).reason, /header/)
 })
 
 test('the steps of a proof lead to the root, for every place in trees of many sizes', () => {
@@ -120,13 +125,26 @@ test('the steps of a proof lead to the root, for every place in trees of many si
 
 test('sums phases only where the node saw all of them', () => {
   const phases = { collect: 1, propose: 2, notarize: 3, finalize: 4 }
-  assert.equal(timeToFinal(phases), 10)
-  assert.equal(timeToFinal({ ...phases, store: 5 }), 15)
-  assert.equal(timeToFinal({ collect: 1 }), undefined)
-  assert.equal(timeToFinal(null), undefined)
+  assert.equal(timeToFinality(phases), 10)
+  assert.equal(timeToFinality({ ...phases, store: 5 }), 15)
+  assert.equal(timeToFinality({ collect: 1 }), undefined)
+  assert.equal(timeToFinality(null), undefined)
   assert.deepEqual(
     [percentile([], 0.5), percentile([3, 1, 2], 0.5), percentile([3, 1, 2], 0.99)],
     [undefined, 2, 3],
   )
-  assert.deepEqual(figuresOf([{ phases }, { phases: null }]).at(-1), { name: 'All', p50: 10, p99: 10 })
+  assert.deepEqual(phasePercentiles([{ phases }, { phases: null }]).at(-1), {
+    name: 'Total',
+    p50: 10,
+    p99: 10,
+  })
+})
+
+test('throughput covers the last minute, or only the blocks that are loaded', () => {
+  const blocks = (first, times) => times.map((time, at) => ({ height: first + at, time, messageCount: 60 }))
+  assert.equal(throughput(blocks(1, [10_000, 50_000, 90_000]), 100_000), 2)
+  assert.equal(throughput(blocks(1, [99_000]), 100_000), 1)
+  assert.equal(throughput(blocks(500, [98_000, 99_000, 100_000]), 100_000), 60)
+  assert.equal(throughput(blocks(500, [10_000]), 100_000), 0)
+  assert.equal(throughput([], 100_000), 0)
 })

@@ -1,0 +1,77 @@
+// The list of namespaces, from the node's index.
+import { useState } from 'preact/hooks'
+import {
+  BlockLink,
+  Card,
+  LinkButton,
+  NamespaceLink,
+  Page,
+  Placeholder,
+  Table,
+} from '../components/common.tsx'
+import { useAsync } from '../components/hooks.ts'
+import { listNamespaces } from '../data/namespaces.ts'
+
+export function NamespacesView({ after }: { after?: string }) {
+  const [prefix, setPrefix] = useState('')
+  const query = {
+    limit: '100',
+    ...(prefix === '' ? {} : { prefix }),
+    ...(after === undefined ? {} : { after }),
+  }
+  const loaded = useAsync(() => listNamespaces(query), [prefix, after], {
+    keepsPrevious: true,
+    pollMs: () => 5_000,
+  })
+  const { namespaces = [], next = null } = loaded.value ?? {}
+  const most = Math.max(...namespaces.map(({ messageCount }) => messageCount))
+  const actions = (
+    <>
+      <input
+        type="search"
+        aria-label="Filter by prefix"
+        placeholder="Filter by prefix"
+        maxLength={64}
+        onInput={(event) => setPrefix(event.currentTarget.value)}
+      />
+      <LinkButton to={after !== undefined && { view: 'namespaces' }}>← First</LinkButton>
+      <LinkButton to={next !== null && { view: 'namespaces', after: next }}>Next →</LinkButton>
+    </>
+  )
+  return (
+    <Page
+      title="Namespaces"
+      lead="Each namespace is an ordered log of its own. Counts cover the blocks that this node stores."
+      actions={actions}
+    >
+      <Card>
+        {namespaces.length === 0 ? (
+          <Placeholder loaded={loaded} empty="No namespaces found." />
+        ) : (
+          <Table
+            label="Namespaces"
+            columns={['Namespace', '>Messages', 'Volume?', '>First block?', '>Latest block']}
+          >
+            {namespaces.map(({ namespace, messageCount, firstHeight, lastHeight }) => (
+              <tr key={namespace}>
+                <td>
+                  <NamespaceLink namespace={namespace} />
+                </td>
+                <td class="number">{messageCount.toLocaleString()}</td>
+                <td class="extra bars">
+                  <span class="volume" style={{ width: `${(100 * messageCount) / most}%` }} />
+                </td>
+                <td class="extra number">
+                  <BlockLink height={firstHeight} />
+                </td>
+                <td class="number">
+                  <BlockLink height={lastHeight} />
+                </td>
+              </tr>
+            ))}
+          </Table>
+        )}
+      </Card>
+    </Page>
+  )
+}

@@ -1,0 +1,189 @@
+// The node that serves the explorer: alarms, identity and peers for everyone; disk and log level for local users.
+import { useState } from 'preact/hooks'
+import { durationOf } from '../../codec/index.ts'
+import {
+  Card,
+  Facts,
+  Hash,
+  LinkButton,
+  Page,
+  Placeholder,
+  Stats,
+  sizeOf,
+  Table,
+  Verdict,
+  validatorName,
+} from '../components/common.tsx'
+import { useAsync, useNow } from '../components/hooks.ts'
+import { getJson, ownNode } from '../data/api.ts'
+import { status } from '../data/feed.ts'
+import type { OperatorReply, PeerReply } from '../data/replies.ts'
+
+const polling = { pollMs: () => 5_000, keepsPrevious: true }
+const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
+/** The node serves `/v1/operator` only to its own machine. */
+const isLocal = /^(localhost|127\.|\[::1\])/.test(location.hostname)
+
+export function NodeView() {
+  const now = useNow()
+  const node = status.value
+  if (node === undefined)
+    return (
+      <Page title="Node">
+        <Placeholder loaded={{}} />
+      </Page>
+    )
+  return (
+    <Page
+      title="Node"
+      lead="The node that serves this explorer."
+      actions={<LinkButton to={{ view: 'compare' }}>Compare with another node</LinkButton>}
+    >
+      {node.alarms?.map((alarm) => (
+        <Alarm key={alarm.name} {...alarm} />
+      ))}
+      <Stats
+        items={[
+          [
+            'Role',
+            node.validator === null ? 'Follower' : 'Validator',
+            node.validator === null ? 'does not vote' : validatorName(node.validator),
+          ],
+          ['Version', node.version, `up to protocol ${node.protocol ?? 1}`],
+          ['Uptime', durationOf(Math.max(0, now - node.startedAt)), node.isReady ? 'ready' : 'not ready'],
+        ]}
+      />
+      <Card title="Identity">
+        <Facts
+          rows={[
+            ['Peer id', <code>{node.peerId}</code>],
+            ['Chain', `${node.chainId}, protocol ${node.rules ?? 1}, ${node.faultModel} fault model`],
+            ['Genesis hash', <code>{node.genesisHash}</code>],
+            [
+              'Stored blocks',
+              node.finalHeight === 0
+                ? 'none'
+                : `${(node.firstHeight ?? 1).toLocaleString()} to ${node.finalHeight.toLocaleString()}`,
+            ],
+            ['Not ready', node.reason],
+          ]}
+        />
+      </Card>
+      <Peers />
+      {isLocal ? (
+        <Operations />
+      ) : (
+        <p class="quiet">Disk space and the log level are shown only on the node’s own machine.</p>
+      )}
+    </Page>
+  )
+}
+
+function Peers() {
+  const loaded = useAsync(() => getJson<{ peers: readonly PeerReply[] }>('/v1/peers'), [], polling)
+  const peers = (loaded.value?.peers ?? []).toSorted(
+    (a, b) => (a.validator ?? Infinity) - (b.validator ?? Infinity) || 0,
+  )
+  return (
+    <Card title="Peers" aside={`${peers.length} connected`}>
+      {peers.length === 0 ? (
+        <Placeholder loaded={loaded} empty="No peers are connected." />
+      ) : (
+        <Table label="Peers" columns={['Peer', 'Peer id?', 'Address?', 'Direction?', '>Height', '>Latency']}>
+          {peers.map(({ peerId, validator, address, direction, finalHeight, latencyMs }) => (
+            <tr key={peerId}>
+              <th scope="row">{validator === null ? 'follower' : validatorName(validator)}</th>
+              <td class="extra quiet">
+                <Hash of={peerId} />
+              </td>
+              <td class="extra">
+                <code class="whole">{address.replace(/\/p2p\/\w+$/, '')}</code>
+              </td>
+              <td class="extra">{direction}</td>
+              <td class="number">{finalHeight?.toLocaleString() ?? '–'}</td>
+              <td class="number">{typeof latencyMs === 'number' ? durationOf(latencyMs) : '–'}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </Card>
+  )
+}
+
+function Operations() {
+  const [changes, setChanges] = useState(0)
+  const loaded = useAsync(() => getJson<OperatorReply>('/v1/operator'), [changes], polling)
+  const setLevel = async (logLevel: string): Promise<void> => {
+    await fetch(`${ownNode}/v1/operator/log-level`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ logLevel }),
+    })
+    setChanges(changes + 1)
+  }
+  if (loaded.value === undefined) return <Placeholder loaded={loaded} />
+  const { alarms, unreachable, disk, logLevel } = loaded.value
+  const select = (
+    <select
+      aria-label="Log level"
+      value={logLevel}
+      onChange={(event) => void setLevel(event.currentTarget.value)}
+    >
+      {levels.map((level) => (
+        <option key={level}>{level}</option>
+      ))}
+    </select>
+  )
+  return (
+    <>
+      {unreachable.length > 0 && (
+        <Card title="Unreachable peers">
+          <Table label="Unreachable peers" columns={['Peer', 'Address', 'Reason']}>
+            {unreachable.map(({ peerId, validator, address, reason }) => (
+              <tr key={`${peerId} ${address}`}>
+                <th scope="row" class="whole">
+                  {validator === null ? (peerId ?? 'bootstrap peer') : validatorName(validator)}
+                </th>
+                <td>
+                  <code class="whole">{address}</code>
+                </td>
+                <td>{reason}</td>
+              </tr>
+            ))}
+          </Table>
+        </Card>
+      )}
+      <Card title="Operations" aside="visible on this machine only">
+        <Facts
+          rows={[
+            ['Alarms', alarms.length === 0 ? 'none' : alarms.map(({ name }) => name).join(', ')],
+            [
+              'Connectivity',
+              unreachable.length === 0 ? 'All validators and bootstrap peers are reachable.' : undefined,
+            ],
+            [
+              'Disk',
+              `${sizeOf(disk.freeBytes)} free${disk.daysLeft === null ? '' : `, full in about ${disk.daysLeft} days`}`,
+            ],
+            [
+              'Log level',
+              <>
+                {select} <span class="quiet">until the node restarts</span>
+              </>,
+            ],
+          ]}
+        />
+      </Card>
+    </>
+  )
+}
+
+function Alarm({ name, problem, remedy }: OperatorReply['alarms'][number]) {
+  return (
+    <Verdict ok={false}>
+      <strong>{name}</strong>: {problem}
+      <br />
+      Action: {remedy.split('`').map((part, at) => (at % 2 === 1 ? <code key={part}>{part}</code> : part))}
+    </Verdict>
+  )
+}

@@ -1,0 +1,121 @@
+// The home view: network health, headline figures, and the latest blocks and messages.
+import { durationOf } from '../../codec/index.ts'
+import { FinalityChart } from '../components/chart.tsx'
+import { countOf, isActive, Link, Page, Stats, sizeOf, Verdict } from '../components/common.tsx'
+import { useAsync, useNow } from '../components/hooks.ts'
+import { LatestMessages } from '../components/latest-messages.tsx'
+import { Strip } from '../components/strip.tsx'
+import {
+  blocks,
+  type Failure,
+  failure,
+  isReachable,
+  live,
+  rememberNamespaces,
+  status,
+  validators,
+} from '../data/feed.ts'
+import { listNamespaces } from '../data/namespaces.ts'
+import { phasePercentiles, throughput } from '../logic/stats.ts'
+
+export function OverviewView() {
+  // Nothing else from this node is worth showing.
+  if (failure.value !== undefined) return <Untrusted {...failure.value} />
+  return (
+    <article>
+      <div class="heading">
+        <Health />
+        <Link to={{ view: 'send' }} class="button primary">
+          Send <span class="extra">a message</span>
+        </Link>
+      </div>
+      <Totals />
+      <Strip />
+      <div class="columns">
+        <LatestMessages />
+        <FinalityChart />
+      </div>
+    </article>
+  )
+}
+
+function Totals() {
+  const now = useNow()
+  const recent = blocks.peek()
+  const view = live.value
+  const set = validators.value
+  const active = set?.validators.filter(isActive) ?? []
+  const online = active.filter(({ index }) => view?.connected.includes(index))
+  const list = useAsync(loadNamespaces, [], { pollMs: () => 10_000 }).value
+  const more = list?.next === null ? '' : '+'
+  const total = list?.namespaces.reduce((sum, { messageCount }) => sum + messageCount, 0)
+  const rate = throughput(recent, now)
+  const { p50, p99 } = phasePercentiles(recent.slice(-100)).at(-1) ?? {}
+  return (
+    <Stats
+      items={[
+        ['Block height', view?.finalHeight.toLocaleString(), 'latest final block'],
+        [
+          'Throughput',
+          view && rate.toLocaleString([], { maximumFractionDigits: rate < 100 ? 1 : 0 }),
+          'messages/s',
+        ],
+        [
+          'Finality',
+          p50 === undefined ? undefined : durationOf(p50),
+          p99 === undefined ? 'median' : `p99 ${durationOf(p99)}`,
+        ],
+        [
+          'Namespaces',
+          list && `${list.namespaces.length}${more}`,
+          total === undefined ? '' : `${more && 'over '}${countOf(total, 'message')}`,
+        ],
+        ['Validators', view && set && `${online.length} / ${active.length}`, 'online'],
+        ['Pending', view?.pool.messageCount.toLocaleString(), `${sizeOf(view?.pool.sizeBytes ?? 0)} in pool`],
+      ]}
+    />
+  )
+}
+
+async function loadNamespaces() {
+  const list = await listNamespaces({ limit: '200' })
+  rememberNamespaces(list.namespaces.map(({ namespace }) => namespace))
+  return list
+}
+
+function Untrusted({ height, reason }: Failure) {
+  return (
+    <Page title="Do not trust this node">
+      <Verdict ok={false}>
+        Block {height} failed verification: {reason}. <Link to={{ view: 'verification' }}>Details</Link>
+      </Verdict>
+      <p>
+        Use another node of this network and notify this node’s operator. Either the node is faulty, or its
+        responses were altered in transit.
+      </p>
+    </Page>
+  )
+}
+
+const healthLabels = {
+  well: 'Healthy',
+  weak: 'Degraded',
+  halted: 'Halted',
+  behind: 'Not ready',
+  unreachable: 'Offline',
+} as const
+const unreachable = {
+  state: 'unreachable',
+  sentence: 'The node is unreachable. Showing its last known state.',
+} as const
+
+function Health() {
+  const health = isReachable.value ? status.value?.health : unreachable
+  if (health === undefined) return <h1 class="health">Connecting…</h1>
+  return (
+    <h1 class="health">
+      <span class={`badge ${health.state}`}>{healthLabels[health.state]}</span>{' '}
+      <span role="status">{health.sentence.replace(`${healthLabels[health.state]}: `, '')}</span>
+    </h1>
+  )
+}

@@ -1,0 +1,59 @@
+// Submits a message and opens its view, which tracks it until it is final.
+import { useState } from 'preact/hooks'
+import { Card, Page, Verdict } from '../components/common.tsx'
+import { CopyAs } from '../components/copy-as.tsx'
+import { client, ownNode } from '../data/api.ts'
+import { sendCommands } from '../logic/commands.ts'
+import { hrefOf } from '../logic/routes.ts'
+
+export function SendView() {
+  const [text, setText] = useState('')
+  const [namespace, setNamespace] = useState('')
+  const [error, setError] = useState<string>()
+  const [isSending, setSending] = useState(false)
+  const send = async (event: SubmitEvent): Promise<void> => {
+    event.preventDefault()
+    setSending(true)
+    setError(undefined)
+    try {
+      // Identical messages are deduplicated, so add a timestamp.
+      const timestamp = Math.floor(Date.now() / 1_000)
+      const message = { data: new TextEncoder().encode(text), timestamp, ...(namespace ? { namespace } : {}) }
+      const [sent] = await client.send([message])
+      if (sent !== undefined) location.hash = hrefOf({ view: 'message', id: sent.id })
+    } catch (error) {
+      setError(error instanceof Error ? error.message : String(error))
+    } finally {
+      setSending(false)
+    }
+  }
+  return (
+    <Page
+      title="Send a message"
+      lead="Submit a message to this node and follow it to its proof. Everyone on the network can read it."
+    >
+      <Card>
+        <form class="send" onSubmit={(event) => void send(event)}>
+          <label>
+            Message
+            <textarea name="text" rows={5} required onInput={(event) => setText(event.currentTarget.value)} />
+          </label>
+          <label>
+            Namespace (optional)
+            <input
+              name="namespace"
+              maxLength={64}
+              autocomplete="off"
+              onInput={(event) => setNamespace(event.currentTarget.value)}
+            />
+          </label>
+          <button type="submit" class="primary" disabled={isSending}>
+            {isSending ? 'Sending…' : 'Send'}
+          </button>
+        </form>
+      </Card>
+      {error !== undefined && <Verdict ok={false}>{error}</Verdict>}
+      <CopyAs commands={sendCommands({ text, namespace }, ownNode)} />
+    </Page>
+  )
+}
