@@ -111,6 +111,8 @@ export const bootstrapAddresses = textList({
 /** Ids of nodes, whose keys are all Ed25519. A peer's whole address stands for its id. */
 export const peerIds = textList({
   form: 'PEER-ID',
+  // Text from an email may have bullets and invisible characters.
+  split: (text) => text.split(/[,;*\s\p{Cf}]+/u),
   needed: 'expected a peer id as printed by "diseq init": 52 letters and digits that start with 12D3KooW',
   read: (text) => /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.exec(parseAddress(text)?.peer ?? text)?.[0],
   max: listedMax,
@@ -224,7 +226,7 @@ function textList(rule: {
   }
 }
 
-/** Removes punctuation around a pasted value: brackets, quotation marks, a dash, a full stop. */
+/** Removes punctuation around a pasted value: brackets, quotation marks, a dash or bullet, a full stop. */
 function withoutPunctuation(text: string): string {
-  return text.replace(/^[<([{"'“„‘–—-]+|[>)\]}"'”“’.–—-]+$/g, '')
+  return text.replace(/^[<([{"'“„‘•–—-]+|[>)\]}"'”“’.–—-]+$/g, '')
 }

@@ -138,6 +138,25 @@ describe('peer selection', { concurrency: true }, () => {
     for (const { network } of [first, listed]) assert.equal(network.counters().dials, 1)
   })
 
+  test('a listed peer is served while the budgets for untrusted peers are used up', async (t) => {
+    const settings = { untrustedCpuPercent: 1e-6, untrustedMessagesPerSecond: 1 }
+    // A validator limits the time of untrusted peers only while it reaches a quorum.
+    const sets = fixedSets(aChain({ count: 1 }).genesis)
+    const anna = await start(t, 0, { allowlist: [idOf(3)], settings, sets })
+    await start(t, 2, { bootstrap: addressesOf(anna) })
+    await waitFor('the untrusted peer has to wait', () => anna.network.counters().peers_throttled)
+    const sentry = await start(t, 3, { bootstrap: addressesOf(anna), hasPex: false })
+    await untilGossipReaches(sentry, anna)
+    // More than the burst of the message budget.
+    const author = createSigner(seedOf(99, 2))
+    const batches = ['a', 'b', 'c'].map((text) => chain.batch({ author, text, messageCount: 6_000 }))
+    for (const batch of batches) sentry.network.publish({ kind: 'batch', batch })
+    const arrived = () =>
+      anna.handler.frames.flatMap(({ frame }) => (frame.kind === 'batch' ? [frame.batch.id] : []))
+    await waitFor('all its batches have arrived', () => batches.every(({ id }) => arrived().includes(id)))
+    assert.equal(anna.network.counters().ignored_deferred, undefined)
+  })
+
   test('a dnsaddr leads to all the peers in its records, and a name without any is reported', async (t) => {
     const peers = [await start(t, 0, { hasPex: false }), await start(t, 1, { hasPex: false })]
     const [one, other] = addressesOf(...peers)

@@ -36,7 +36,7 @@ export function gateOf(options: GateOptions): ConnectionGater {
     const peer = peerOf(id)
     handshakeEnds.get(connection)?.()
     for (const known of trustedHosts.keys()) if (!isTrusted(known)) trustedHosts.delete(known)
-    if (isTrusted(peer)) trustedHosts.set(peer, hostOf(connection))
+    if (isTrusted(peer)) trustedHosts.set(peer, originOf(connection))
     if (connection.status === 'open') onConnection(peer, connection)
     return false
   }
@@ -46,7 +46,7 @@ export function gateOf(options: GateOptions): ConnectionGater {
     denyInboundConnection: (connection) =>
       new Promise((deny) => {
         if (connection.status !== 'open') return deny(true)
-        const host = hostOf(connection)
+        const host = originOf(connection)
         const queue = [...trustedHosts.values()].includes(host) ? queues.validators : queues.others
         // The library would buffer megabytes for a connection that waits.
         setReading(connection, false)
@@ -74,6 +74,12 @@ export function gateOf(options: GateOptions): ConnectionGater {
     denyInboundUpgradedConnection: onUpgraded,
     denyOutboundUpgradedConnection: onUpgraded,
   }
+}
+
+/** The host by which handshakes take turns. An IPv6 host can use every address of its /64. */
+function originOf(connection: MultiaddrConnection): string {
+  const host = hostOf(connection)
+  return host.includes(':') ? connection.remoteAddr.bytes.subarray(1, 9).join() : host
 }
 
 function hostOf({ remoteAddr }: MultiaddrConnection): string {

@@ -31,6 +31,20 @@ export default [
     killedBy: 'a batch that a validator brings never waits',
   },
   {
+    name: 'listed-peers-wait-for-budget',
+    patch: { file: 'network/frames/admission.ts', from: 'isListed?.(from) === true', to: 'false' },
+    killedBy: 'batches do not wait behind those of untrusted peers',
+  },
+  {
+    name: 'voucher-opens-permissioned-node',
+    patch: {
+      file: 'network/peers/access.ts',
+      from: '|| this.#isCurrent(peer)) return',
+      to: '|| this.isTrusted(peer)) return',
+    },
+    killedBy: 'a voucher allows nobody',
+  },
+  {
     name: 'light-users-wait-for-debts',
     patch: { file: 'network/peers/fair-budget.ts', from: 'return credit >= cost &&', to: 'return false &&' },
     killedBy: 'a light user does not wait for the debts',

@@ -315,3 +315,20 @@ test('the examples in config/ are what the table of options gives: run "npm run 
   }
   assert.equal(readGenesisText(example('genesis.json'), 'genesis.json').validators.length, 4)
 })
+
+test('a pasted allowlist is cleaned, or refused with the option and the entry', () => {
+  const id = '12D3KooWJpXLXXrwBRGu3Uooq6uGzeg6RySN8gKaVEJMpRhV3ULV'
+  const read = (allowlist: string) =>
+    loadConfig({ home: join(home, 'none'), flags: { allowlist }, env: {} }).allowlist
+  const pasted = [
+    `\uFEFF- ${id},\r\n- “${id}”.`,
+    `> ${id}\n> <${id}>`,
+    `${id};\u00A0/ip4/192.0.2.1/tcp/9080/p2p/${id}`,
+    `• ${id}\n* ${id}\u200B`,
+  ]
+  for (const text of pasted) assert.deepEqual(read(text), [id, id], text)
+  assert.throws(() => read(`Dora: ${id}`), /allowlist.*peer id.*"Dora:"/)
+  assert.throws(() => read(id.slice(0, -1)), /allowlist.*52 letters and digits.*"12D3KooWJp/)
+  assert.equal(read(`${id} `.repeat(100)).length, 100)
+  assert.throws(() => read(`${id} `.repeat(101)), /allowlist.*at most 100/)
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Counters } from '../../../../src/network/counters.ts'
+import { scopes } from '../../../../src/network/peers/address.ts'
 import { AddressBook } from '../../../../src/network/peers/address-book.ts'
 import { BootstrapLog } from '../../../../src/network/peers/bootstrap-log.ts'
 import { Dialler, type DiallerOptions } from '../../../../src/network/peers/dialler.ts'
@@ -15,11 +16,12 @@ interface Dial {
 }
 
 /** Dials of this network never end by themselves. */
-async function aDialler(t: TestContext) {
+async function aDialler(t: TestContext, known = others) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const clock = { ms: 0 }
   const now = () => clock.ms
   const dials: Dial[] = []
+  const addresses: string[] = []
   const log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
   const access = { allows: () => true, listed: new Set<PeerId>() }
   const book = new AddressBook({
@@ -34,7 +36,8 @@ async function aDialler(t: TestContext) {
   })
   const node = {
     // libp2p also copies the options.
-    dial: (_: unknown, options: object) => {
+    dial: (address: unknown, options: object) => {
+      addresses.push(String(address))
       dials.push({ ...options } as Dial)
       return new Promise(() => {})
     },
@@ -51,13 +54,13 @@ async function aDialler(t: TestContext) {
     handler: { loadPeers: async () => [], savePeers: async () => {}, log },
     now,
   })
-  for (const peer of others) book.learn(peer, ['/ip4/10.0.0.1/tcp/1'], 'hearsay')
+  for (const peer of known) book.learn(peer, ['/ip4/10.0.0.1/tcp/1'], 'hearsay')
   const tick = (ms: number) => {
     clock.ms += ms
     t.mock.timers.tick(ms)
     dialler.tick(new Set())
   }
-  return { dials, tick }
+  return { dialler, dials, addresses, tick }
 }
 
 test('a host has four seconds to accept a connection, and then ten for the handshake', async (t) => {
@@ -91,4 +94,13 @@ test('dials begin four at a time, one while the process is late, none while 32 h
   assert.deepEqual([100, 100, 251, 100, 100, 100, 100, 100, 100].map(begunIn), [4, 4, 1, 4, 4, 4, 4, 4, 4])
   assert.equal(begunIn(100), 0)
   assert.equal(begunIn(4_000), 1, 'silent peers count no longer')
+})
+
+test('a private address is dialled only if a peer of a private network has named it', async (t) => {
+  const { dialler, addresses, tick } = await aDialler(t, [])
+  const [first, second] = others as [PeerId, PeerId]
+  dialler.learn(first, { addresses: ['/ip4/10.0.0.1/tcp/1'], scope: scopes.public, origin: 'itself' })
+  dialler.learn(second, { addresses: ['/ip4/10.0.0.2/tcp/1'], scope: scopes.private, origin: 'hearsay' })
+  for (const ms of [1_000, 100]) tick(ms)
+  assert.deepEqual(addresses, [`/ip4/10.0.0.2/tcp/1/p2p/${second}`])
 })

@@ -20,7 +20,7 @@ function aGate() {
   })
   const call = (host: string) => {
     const connection = Object.assign(new EventTarget(), {
-      remoteAddr: multiaddr(`/ip4/${host}/tcp/1`),
+      remoteAddr: multiaddr(`/${host.includes(':') ? 'ip6' : 'ip4'}/${host}/tcp/1`),
       status: 'open',
       state: 'waiting',
       abort: () => {
@@ -51,16 +51,20 @@ test('the host of a validator has its handshake at once while a thousand others 
   assert.equal(others.filter(({ state }) => state !== 'aborted').length, pendingHandshakesMax)
 })
 
-test('idle sockets of one host do not keep another host out', async () => {
-  const { clock, call } = aGate()
-  const callIdle = () => Array.from({ length: 300 }, () => call('203.0.113.1'))
-  callIdle()
-  const follower = call('192.0.2.2')
-  callIdle()
-  clock.advance(300)
-  await turn()
-  assert.equal(follower.state, 'started')
-})
+for (const [family, idleHost, otherHost] of [
+  ['IPv4', (_: number) => '203.0.113.1', '192.0.2.2'],
+  ['IPv6', (at: number) => `2001:db8:0:1::${at}`, '2001:db8:0:2::1'],
+] as const)
+  test(`idle sockets of one host do not keep another host out (${family})`, async () => {
+    const { clock, call } = aGate()
+    const callIdle = (first: number) => Array.from({ length: 300 }, (_, at) => call(idleHost(first + at)))
+    callIdle(0)
+    const follower = call(otherHost)
+    callIdle(300)
+    clock.advance(300)
+    await turn()
+    assert.equal(follower.state, 'started')
+  })
 
 test('handshakes have a common rate', async () => {
   const { clock, gate, call } = aGate()
