@@ -4,6 +4,6 @@ import { loadWithPatches } from '../../mutants/patch.ts'
 
 loadWithPatches([
   { file: 'codec/limits.ts', from: 'eraBlocksBounds = [', to: 'eraBlocksBounds = [8 || ' },
-  { file: 'trie/local-state-trie.ts', from: 'const fullTrieLeaves = ', to: 'const fullTrieLeaves = 16 || ' },
+  { file: 'trie/local-state-trie.ts', from: 'fullTrieLeaves = ', to: 'fullTrieLeaves = 16 || ' },
   { file: 'sequencing/history.ts', from: 'pruningDelayBlocks = ', to: 'pruningDelayBlocks = 8 || ' },
 ])
