@@ -27,8 +27,11 @@ const penaltyMaxMs = 10 * penaltyMs
 const rangeMaxMs = 30_000
 /** When this node has waited so long for the next blocks to apply, it requests them from another free peer that has
  *  brought blocks before. New identities are free, and each could otherwise delay all later blocks for the time of a
- *  range. The wait doubles each time, because the next peer may be as slow, and blocks on their way are lost. */
+ *  range. The wait doubles each time, because the next peer may be as slow, and both downloads share this node's link. */
 const frontPatienceMs = 2_000
+const frontPatienceMaxMs = 300_000
+/** After this wait any free peer is asked, because a request lasts as long as its peer drips data. */
+const anyPeerAfterMs = 20_000
 
 interface Source {
   readonly peer: PeerId
@@ -73,6 +76,8 @@ export class BlockSync {
   #waitingBytes = 0
   /** Called when waiting blocks were applied or dropped. */
   readonly #onRoom = new Set<() => void>()
+  /** Least patience of every range. It grows when asking a second peer was in vain, because this node's own link is slow. */
+  #patienceMs = frontPatienceMs
   #aheadCount = 0
   #isApplying = false
   #isStopped = false
@@ -139,10 +144,23 @@ export class BlockSync {
     if (front.heldUpSinceMs !== undefined) front.heldUpMs += nowMs - front.heldUpSinceMs
     const isHeldUp = front.state === 'downloading' && front.waiting.length === 0 && !this.#isApplying
     front.heldUpSinceMs = isHeldUp ? nowMs : undefined
-    if (!isHeldUp || front.heldUpMs < front.patienceMs || this.#sourceFor(front)?.isProven !== true) return
+    const patienceMs = Math.max(front.patienceMs, this.#patienceMs)
+    if (!isHeldUp || front.heldUpMs < patienceMs) return
+    const other = this.#sourceFor(front)
+    if (other === undefined || !(other.isProven || front.heldUpMs >= anyPeerAfterMs)) return
     const slow = front.peer === undefined ? undefined : this.#sources.get(front.peer)
     if (slow !== undefined) slow.notBeforeMs = nowMs + penaltyMs
-    this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * front.patienceMs, rangeMaxMs))
+    this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * patienceMs, frontPatienceMaxMs))
+  }
+
+  /** Gives the first range back to a replaced peer whose block arrives first after all. Otherwise peers on a slow link could
+   *  replace each other for ever. Returns undefined if the block is no longer needed. */
+  #reclaim(peer: PeerId, height: Height, tookMs: number): Range | undefined {
+    const [front] = this.#ranges
+    if (front?.from !== height || front.waiting.length > 0) return undefined
+    this.#patienceMs = Math.min(Math.max(frontPatienceMs, 2 * tookMs), frontPatienceMaxMs)
+    this.#ranges[0] = { ...rangeOf(front.from, front.end), state: 'downloading', peer }
+    return this.#ranges[0]
   }
 
   /** Drops peers that left: identities are free and must not fill the memory. */
@@ -192,7 +210,8 @@ export class BlockSync {
       })[0]
   }
 
-  async #download(source: Source, range: Range): Promise<void> {
+  async #download(source: Source, asked: Range): Promise<void> {
+    let range = asked
     const { from } = range
     // Another peer gets the rest of the range.
     const end = Math.min(range.end, source.finalHeight + 1)
@@ -206,7 +225,11 @@ export class BlockSync {
           break
         }
         // Another peer has the range now, or the tip has passed it.
-        if (!this.#ranges.includes(range)) break
+        const current = this.#ranges.includes(range)
+          ? range
+          : this.#reclaim(source.peer, next, this.#ports.elapsedMs() - startedMs)
+        if (current === undefined || next >= current.end) break
+        range = current
         next += 1
         this.#arrived(source, range, received)
         const arrivedMs = this.#ports.elapsedMs()
@@ -227,6 +250,8 @@ export class BlockSync {
 
   #arrived(source: Source, range: Range, received: ReceivedBlock): void {
     source.isProven = true
+    // A replacement was faster, so this node's link is not the cause.
+    if (range.patienceMs > frontPatienceMs) this.#patienceMs = frontPatienceMs
     range.waiting.push({ received, previous: range.last, verified: undefined })
     range.last = received.block
     this.#waitingBytes += sizeOf(received)

@@ -2,7 +2,7 @@
 // own signed frames, and uses the answers like gossip. Decides whom to ask and when.
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { isQuorum, mark, powerOf } from '../../quorum/index.ts'
 import type { BlockSync } from '../../sync/index.ts'
 import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { Clock, ConnectedPeer, Inputs, Log, Transport } from '../ports.ts'
@@ -173,7 +173,11 @@ export class Exchange {
     const peers = this.#options.transport.peers()
     const validators = peers.filter(({ validator }) => validator !== null)
     const others = peers.filter(({ validator }) => validator === null).slice(0, otherPeersMax)
-    return validators.concat(validators.length === 0 ? others : [])
+    // A validator that cannot reach a quorum directly needs frames that only relays have.
+    const { powers, thresholds, self } = this.#options.core.context.voters
+    const reached = validators.flatMap(({ validator }) => validator ?? [])
+    const isEnough = self === undefined || isQuorum(thresholds, powerOf(powers, new Set([...reached, self])))
+    return isEnough && validators.length > 0 ? validators : [...validators, ...others]
   }
 
   /** Exchanges the frames of the height and the status with one peer. */

@@ -4,7 +4,7 @@ import { encodeFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { isQuorum, mark, powerOf } from '../../quorum/index.ts'
-import type { Batch, BatchId } from '../../types/index.ts'
+import type { Batch, BatchId, PeerId } from '../../types/index.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 import type { Sets } from '../sets.ts'
 
@@ -20,6 +20,8 @@ export interface HandoverOptions {
 
 /** Bounds of one request. Unbounded, the handover of an overload left a third of the capacity for new messages. */
 const requestMax = { batches: 64, bytes: 256 * 1024 } as const
+/** A peer with more unanswered bytes gets no further offer. On a slow link, offers would pile up faster than they arrive. */
+const unansweredMaxBytes = 2 * requestMax.bytes
 const roundMs = 500
 /** A batch is overdue after so many milliseconds or blocks, whichever is longer. The wait doubles with each offer. */
 const firstWait = { ms: 1_000, blocks: 4 } as const
@@ -39,6 +41,8 @@ export class Handover {
   readonly #options: HandoverOptions
   /** For each batch of the pool. */
   #waits = new Map<BatchId, Wait>()
+  /** Bytes of the offers that each peer has not answered yet, without zeros. */
+  readonly #unanswered = new Map<PeerId, number>()
   #roundCount = 0
   #fullBlockMs = Number.NEGATIVE_INFINITY
   /** Whether overdue batches did not fit the last round. */
@@ -126,7 +130,7 @@ export class Handover {
   }
 
   #offer(batches: readonly Batch[], peers: readonly ConnectedPeer[]): void {
-    const { transport, clock, log } = this.#options
+    const { clock } = this.#options
     if (peers.length === 0 || batches.length === 0) return
     const pushed: Uint8Array[] = []
     let sizeBytes = 0
@@ -139,10 +143,23 @@ export class Handover {
     }
     this.#hasMore ||= pushed.length < batches.length
     mark('an overdue batch was handed over')
-    for (const { peerId } of peers)
-      transport
-        .ask(peerId, 'batches', { wanted: [], pushed })
-        .catch((error: unknown) => log.debug({ peer: peerId, error }, 'batches could not be handed over'))
+    for (const { peerId } of peers) this.#push(peerId, pushed)
+  }
+
+  #push(peer: PeerId, pushed: readonly Uint8Array[]): void {
+    const { transport, log } = this.#options
+    if ((this.#unanswered.get(peer) ?? 0) > unansweredMaxBytes) return
+    const sizeBytes = pushed.reduce((sum, { length }) => sum + length, 0)
+    const count = (change: number) => {
+      const unanswered = (this.#unanswered.get(peer) ?? 0) + change
+      if (unanswered === 0) this.#unanswered.delete(peer)
+      else this.#unanswered.set(peer, unanswered)
+    }
+    count(sizeBytes)
+    transport
+      .ask(peer, 'batches', { wanted: [], pushed })
+      .catch((error: unknown) => log.debug({ peer, error }, 'batches could not be handed over'))
+      .finally(() => count(-sizeBytes))
   }
 
   /** At most `count` of the peers, others in each round. */

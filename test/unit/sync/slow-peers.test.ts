@@ -19,16 +19,19 @@ class World {
   readonly sync: BlockSync
   readonly #timers: { readonly atMs: number; readonly wake: () => void }[] = []
   readonly #target: Height
+  readonly #timeoutMs: number
 
   /** @param options.delayMs delay before each block. Infinity: nothing comes, and the request fails. */
   constructor(options: {
     target: Height
     sizeBytes?: number
     applyMs?: number
+    timeoutMs?: number
     delayMs: (peer: string, height: Height) => number
   }) {
     const { target, sizeBytes = 1_000, applyMs = 1, delayMs } = options
     this.#target = target
+    this.#timeoutMs = options.timeoutMs ?? silenceMs
     const bring = (peer: string, { from, count }: { from: Height; count: number }) =>
       this.#bring({ peer, from, end: Math.min(from + count, target + 1), sizeBytes, delayMs })
     this.sync = new BlockSync({
@@ -89,8 +92,8 @@ class World {
     this.asked.push({ atMs: this.nowMs, peer, from })
     for (let height = from; height < end; height++) {
       const ms = delayMs(peer, height)
-      await this.#pass(Math.min(ms, silenceMs))
-      if (ms > silenceMs) throw new Error('timeout')
+      await this.#pass(Math.min(ms, this.#timeoutMs))
+      if (ms > this.#timeoutMs) throw new Error('timeout')
       const block = { header: { height }, commitments: [] }
       const batches = [{ bytes: { length: sizeBytes }, messages: [] }]
       yield { block, finalization: { signatures: [] }, batches } as unknown as ReceivedBlock
@@ -165,4 +168,21 @@ test('whatever peers there are, one that is quick is enough, and heights come in
     await world.run(10 * 60_000)
     assert.equal(world.tip, 300, `seed ${seed}: ${world.connected.join(', ')}`)
   }
+})
+
+test('a slow link gets every block, although all peers seem slow, and is seldom asked to carry one twice', async () => {
+  const blockMs = 70_000
+  const world = new World({ target: 20, delayMs: () => blockMs, timeoutMs: 600_000 })
+  world.connected = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
+  await world.run(21 * blockMs)
+  assert.equal(world.tip, 20)
+  assert.ok(world.asked.length < 30, `${world.asked.length} requests`)
+})
+
+test('a peer that drips its reply delays a new node by 20 s, however long the request lasts', async () => {
+  const delayMs = (peer: string) => (peer === 'liar' ? Number.POSITIVE_INFINITY : 5)
+  const world = new World({ target: 5, delayMs, timeoutMs: 600_000 })
+  world.connected = ['liar', 'honest']
+  await world.run(24_000)
+  assert.equal(world.tip, 5)
 })

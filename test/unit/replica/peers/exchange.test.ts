@@ -22,11 +22,13 @@ async function anExchange(
     onFrame?: () => void
     signedBlocks?: readonly Block[]
     onPeerStatus?: () => void
+    self?: number
+    peers?: readonly (number | null)[]
   } = {},
 ) {
   const chain = await ChainBuilder.create()
   const powers = chain.genesis.validators.map(({ power }) => power)
-  const voters = { powers, thresholds: thresholdsOf(powers, 'byzantine') }
+  const voters = { powers, thresholds: thresholdsOf(powers, 'byzantine'), self: options.self }
   const core = createState(voters)
   const context = { height: 1, leaders: [0, 1, 2, 3], demoted: new Set<number>(), voters, nextVoters: voters }
   step(core, { kind: 'start-height', context })
@@ -39,7 +41,8 @@ async function anExchange(
   const exchange: Exchange = new Exchange({
     transport: {
       publish: () => {},
-      peers: () => [{ peerId: 'p1' as PeerId, validator: 1 }],
+      peers: () =>
+        (options.peers ?? [1]).map((validator) => ({ peerId: `p${validator}` as PeerId, validator })),
       ask: askBy({
         status:
           options.status ??
@@ -129,4 +132,14 @@ test('a peer that does not answer is its own trouble, what this node throws is f
   assert.deepEqual(await failuresOf({ view: silent, status: silent, onFrame: fail }), new Set())
   assert.deepEqual(await failuresOf({ view: async () => [frame], onFrame: fail }), new Set([bug]))
   assert.deepEqual(await failuresOf({ onPeerStatus: fail }), new Set([bug]))
+})
+
+test('a validator that reaches no quorum directly also asks its relays for missing frames', async () => {
+  const askedOf = async (peers: readonly (number | null)[]) => {
+    const { exchange, seen } = await anExchange({ self: 0, peers })
+    await exchange.askAll()
+    return seen.views
+  }
+  assert.equal(await askedOf([1, 2, null]), 2)
+  assert.equal(await askedOf([1, null, null]), 3)
 })

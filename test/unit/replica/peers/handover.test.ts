@@ -12,7 +12,7 @@ const chain = await ChainBuilder.create()
 const rules = fixedSets(chain.genesis).newest
 
 /** @param peers a validator's index or a follower's name for each. @param self its own index, if it is a validator. */
-function aNode({ peers = [0, 1, 2, 3], self, blockIntervalMs = 0 } = {}) {
+function aNode({ peers = [0, 1, 2, 3], self, blockIntervalMs = 0, answered = Promise.resolve() } = {}) {
   const mempool = new Mempool({ maxBytes: 1 << 28, maxBatches: 16_000, reservedAuthors: [], nextHeight: 1 })
   const clock = aClock()
   const offers = []
@@ -26,6 +26,7 @@ function aNode({ peers = [0, 1, 2, 3], self, blockIntervalMs = 0 } = {}) {
             atMs: clock.nowMs(),
             id: decodeFrame(bytes, { ...rules, sha256 }).value.batch.id,
           })
+        await answered
       },
     },
     clock,
@@ -92,6 +93,17 @@ test('batches are offered oldest first, a quarter of a mebibyte for each round o
     offers.map(({ id }) => id),
     ids.slice(0, 15),
   )
+})
+
+test('offers to a peer on a slow link do not pile up', async () => {
+  const { promise: answered, resolve } = Promise.withResolvers()
+  const { hold, pass, offers } = aNode({ peers: [1], answered })
+  hold([aMessage('x'.repeat(200_000))], true)
+  await pass(60_000)
+  assert.equal(offers.length, 3)
+  resolve()
+  await pass(10_000)
+  assert.equal(offers.length, 4)
 })
 
 test('while blocks are full, a chain is offered only if its first batch does not move, and then as a whole', async () => {
