@@ -16,13 +16,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has pending messages, but no block has been finalized for two minutes"
       - alert: DiseqNoQuorum
-        expr: diseq_network_connected_power < diseq_network_quorum_power
+        # A node behind relays is connected to few validators or none, and is ready as long as it hears them.
+        expr: diseq_network_connected_power < diseq_network_quorum_power and diseq_node_ready == 0 and diseq_sync_blocks_behind == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is not connected to a quorum"
+          summary: "{{ $labels.instance }} hears too few validators, directly or through peers"
       - alert: DiseqNodeBehind
-        expr: diseq_sync_blocks_behind > 10
+        expr: diseq_sync_blocks_behind > 10 or (diseq_sync_blocks_behind > 0 and diseq_node_ready == 0)
         for: 2m
         labels: { severity: warning }
         annotations:

@@ -70,6 +70,8 @@ export interface RequestLimits {
   readonly recordMaxBytes: number
   /** Time for the request to arrive, and for each record of the reply. */
   readonly timeoutMs: number
+  /** Kinds that bring bulk data: the limit up to which `timeoutMs` is extended while data keeps arriving. */
+  readonly slowLinkMaxMs?: number
   /** Most requests of one peer that are answered at once. */
   readonly inboundPerPeer: number
   /** Slots for requests that all untrusted peers share (network/requests/slots.ts). */
@@ -104,6 +106,12 @@ const framesReplyMaxBytes = 8 * MiB
 /** The largest frame fits. Together with the number of requests answered at once this bounds a node's memory. */
 const pushedMaxBytes = 4 * MiB + 128 * 1024
 
+/** Time for a block of 4 MiB at 56 kbit/s, or on a 500 kbit/s link that nine connections share. */
+const slowLinkMaxMs = 600_000
+
+/** For requests that go to one peer after another, so that a peer that drips its reply delays the next. 4 MiB at 280 kbit/s. */
+const sequentialMaxMs = 120_000
+
 const ofFrames = {
   requestMaxBytes: pushedMaxBytes,
   recordMaxBytes: framesReplyMaxBytes,
@@ -137,6 +145,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
     },
     batches: {
       ...ofFrames,
+      slowLinkMaxMs,
       encode: encodeBatchesRequest,
       decode: decodeBatchesRequest,
       read: (record: Uint8Array, verify: VerifyFrames, { wanted }: BatchesRequest) =>
@@ -153,6 +162,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       // A reply ends with the link that brings it to `maxSetLinksBytes`.
       recordMaxBytes: maxSetLinksBytes + maxSetBytes + MiB,
       timeoutMs: 10_000,
+      slowLinkMaxMs: sequentialMaxMs,
       inboundPerPeer: 1,
       inboundMax: 8,
       encode: encodeSetsRequest,
@@ -194,6 +204,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       requestMaxBytes: 10,
       recordMaxBytes: maxHeaderWithIdsBytes,
       timeoutMs: 10_000,
+      slowLinkMaxMs: sequentialMaxMs,
       inboundPerPeer: 1,
       inboundMax: 8,
       encode: encodeIdsRequest,
@@ -206,8 +217,9 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
     blocks: {
       requestMaxBytes: 16,
       recordMaxBytes: finalBlockMaxBytes(genesis),
-      // Longest time between two blocks, on a slow line and with a busy disk.
+      // Longest time between two blocks with a busy disk.
       timeoutMs: 20_000,
+      slowLinkMaxMs,
       inboundPerPeer: 2,
       inboundMax: 16,
       encode: encodeBlocksRequest,

@@ -19,6 +19,7 @@ export type SigningKind =
   | 'receipt'
   | 'validator-record'
   | 'validator-node'
+  | 'heartbeat'
   | 'ethereum-address'
   | `ethereum-${StatementKind}`
 

@@ -11,6 +11,7 @@ export {
   type VerifiedFrame,
   type VerifierCrypto,
 } from './frames/verify.ts'
+export { heartbeatIntervalMs } from './gossip/heartbeats.ts'
 export type { SentFrame } from './gossip/outgoing.ts'
 export { Network } from './network.ts'
 export { parseAddress } from './peers/address.ts'

@@ -1,7 +1,7 @@
 // The network of a node: builds its parts and is their interface to the rest of the node. Verified frames arrive
 // through `NetworkHandler.onFrame` and leave by `publish`. Missing data is requested from peers.
 import { strict as assert } from 'node:assert'
-import type { Connection } from '@libp2p/interface'
+import type { Connection, MultiaddrConnection } from '@libp2p/interface'
 import {
   type Answers,
   type Ask,
@@ -13,7 +13,14 @@ import {
   peerIdOf,
   requestKinds,
 } from '../codec/index.ts'
-import { publicKeyOf, sha256, sha256Hex, signingInput, verifySignature } from '../crypto/native/index.ts'
+import {
+  createSigner,
+  publicKeyOf,
+  sha256,
+  sha256Hex,
+  signingInput,
+  verifySignature,
+} from '../crypto/native/index.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type { PeerId } from '../types/index.ts'
 import { Counters } from './counters.ts'
@@ -23,6 +30,7 @@ import { FrameVerifier } from './frames/verify.ts'
 import { bothStreams, DirectStreams } from './gossip/direct.ts'
 import { Gossip } from './gossip/gossip.ts'
 import { gossipOptions } from './gossip/gossip-options.ts'
+import { Heartbeats } from './gossip/heartbeats.ts'
 import { Outgoing, type SentFrame } from './gossip/outgoing.ts'
 import { PeerAccess } from './peers/access.ts'
 import { AddressBook } from './peers/address-book.ts'
@@ -46,6 +54,7 @@ import { type AskingRules, answeringWith, askingOver, protocolsOf } from './requ
 import { Protocols } from './requests/protocols.ts'
 import { Requests } from './requests/requests.ts'
 import { RequestSlots } from './requests/slots.ts'
+import { Activity } from './transport/activity.ts'
 import { createNode, type Libp2pNode } from './transport/libp2p.ts'
 import { Listening } from './transport/listening.ts'
 import { meter } from './transport/metering.ts'
@@ -91,6 +100,8 @@ export class Network {
   readonly #time: TimeBudget
   readonly #book: AddressBook
   readonly #admission: Admission
+  readonly #activity: Activity
+  readonly #heartbeats: Heartbeats
   #running: Running | undefined
 
   /** Prepares the network without starting it. @throws RangeError unless the seed has 32 bytes. */
@@ -147,6 +158,15 @@ export class Network {
       now,
       after,
     })
+    this.#activity = new Activity(settings)
+    const signer = createSigner(identitySeed)
+    this.#heartbeats = new Heartbeats({
+      ...options,
+      signer,
+      conduct: this.#conduct,
+      counters: this.#counters,
+      nowMs: () => Date.now(),
+    })
     this.#rules = {
       kinds: requestKinds(genesis, this.verifier.context),
       verifyEach: (received) => this.#admission.verifyEach(received),
@@ -175,6 +195,8 @@ export class Network {
       const failure = listening.failure()
       if (failure !== undefined) throw failure
       gossip.start()
+      this.#heartbeats.start(node.services.pubsub)
+      this.#activity.start()
       await peers.start()
     } catch (error) {
       const failure = listening.failure() ?? error
@@ -193,7 +215,7 @@ export class Network {
     for (const peer of running.node.getPeers()) this.#admission.forget(peer.toString() as PeerId)
     running.direct.flush()
     running.directBatches.flush()
-    running.gossip.stop()
+    for (const part of [running.gossip, this.#heartbeats, this.#activity]) part.stop()
     await running.peers.stop()
     await running.node.stop()
   }
@@ -319,12 +341,7 @@ export class Network {
         // A node without peer exchange has nothing to offer a visitor.
         maxConnections: settings.maxPeers + (hasPex ? visitorsMax : 0),
         connections: () => this.#running?.node.getConnections() ?? [],
-        onConnection: (peer, connection) =>
-          meter(connection, {
-            peer,
-            budget: this.#time,
-            onPaused: () => this.#counters.add('peers_throttled'),
-          }),
+        onConnection: (peer, connection) => this.#watch(peer, connection),
         now,
         after,
       }),
@@ -363,7 +380,11 @@ export class Network {
       directBatchBytesMax: settings.directBatchBytesMax,
       isTimed: genesis.deltaMs !== undefined,
     })
-    const requests = new Requests({ ...shared, slots: new RequestSlots((peer) => access.isTrusted(peer)) })
+    const requests = new Requests({
+      ...shared,
+      activity: this.#activity,
+      slots: new RequestSlots((peer) => access.isTrusted(peer)),
+    })
     const protocols: Protocols = new Protocols({
       genesis,
       requests,
@@ -393,6 +414,11 @@ export class Network {
       handler,
     })
     return { node, listening, gossip, direct, directBatches, outgoing, requests, protocols, peers }
+  }
+
+  #watch(peer: PeerId, connection: MultiaddrConnection): void {
+    this.#activity.watch(peer, connection)
+    meter(connection, { peer, budget: this.#time, onPaused: () => this.#counters.add('peers_throttled') })
   }
 
   /** Answers all kinds of requests from now on. */
@@ -460,6 +486,7 @@ export class Network {
       score: scoreOf(node, peer),
       invalidCount: this.#conduct.invalidCountOf(peer),
       greeted: peers.isGreeted(peer),
+      isSilent: this.#activity.isSilent(peer),
     }
   }
 

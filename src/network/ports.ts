@@ -54,6 +54,14 @@ export interface TimedWindow {
   isStrong(certificate: Certificate): boolean
 }
 
+/** A verified heartbeat of a validator's node. */
+interface HeardHeartbeat {
+  readonly peer: PeerId
+  readonly validator: ValidatorIndex
+  readonly time: TimeMs
+  readonly finalHeight: Height
+}
+
 /** Functions of the node. The network calls them in the frame's own turn of the event loop, so they must be quick and
  *  queue their work. */
 export interface NetworkHandler {
@@ -71,6 +79,7 @@ export interface NetworkHandler {
   onPushed(frames: readonly VerifiedFrame[], from: PeerId): void
   /** Called with the status of a peer of this chain: on connecting, and at a slow interval. */
   onPeerStatus(peer: PeerId, status: PeerStatus): void
+  onHeartbeat?(heartbeat: HeardHeartbeat): void
   /** Returns the list that `savePeers` last stored; empty at first. */
   loadPeers(): Promise<readonly KnownPeer[]>
   /** The list need not be durable at once, because addresses can be requested again. */
@@ -215,6 +224,8 @@ export interface PeerInfo {
   readonly invalidCount: number
   /** The peer sent its status and belongs to this chain. */
   readonly greeted: boolean
+  /** The connection is open, but nothing has arrived for several status intervals. */
+  readonly isSilent: boolean
 }
 
 /** Connections that a node may have: two for each trusted peer, because both sides may have dialled. */

@@ -1,6 +1,7 @@
 // Compares this machine's clock with the clocks of the validators, by the times in their pool commitments on arrival,
 // and with the time of the last block. A message takes time to arrive, so a commitment shows only by how much the own
-// clock is ahead at most. The smallest value of several heights is close to the truth.
+// clock is ahead at most. The smallest value of several heights is close to the truth. On a starved node or link
+// all recent ones are late, so the clock counts as ahead only if no earlier commitment or heartbeat contradicts that.
 import type { WarningView } from '../api/index.ts'
 import type { Height, PoolCommitment, TimeMs, ValidatorIndex } from '../types/index.ts'
 
@@ -9,6 +10,8 @@ const clockMaxMs = 10_000
 /** Commitments by which a validator's clock is judged: a single one may have been delayed for long. */
 const samplesMin = 3
 const samplesMax = 8
+/** Most drift between two clocks, twice what NTP corrects. An old sample loses its weight at this rate. */
+const driftMax = 0.001
 
 interface Sample {
   readonly height: Height
@@ -27,7 +30,8 @@ interface Clocks {
 export class ClockWatch {
   readonly #clocks: Clocks
   readonly #samples = new Map<ValidatorIndex, Sample[]>()
-
+  /** For each validator the smallest offset so far, less the drift that was possible up to its arrival. */
+  readonly #best = new Map<ValidatorIndex, number>()
   readonly #selfOf: () => ValidatorIndex | undefined
 
   /** @param selfOf returns this node's own index. Its own commitments show nothing when they come back. */
@@ -39,20 +43,39 @@ export class ClockWatch {
   /** Call with each verified commitment on its arrival. */
   onCommitment({ validator, height, time }: Pick<PoolCommitment, 'validator' | 'height' | 'time'>): void {
     if (validator === this.#selfOf()) return
-    const offsetMs = this.#clocks.monotonicMs() - time
+    const offsetMs = this.#noteTime(validator, time)
     const samples = this.#samples.get(validator) ?? []
     // A repeated commitment is older than on its first arrival.
     if (samples.some((sample) => sample.height === height)) return
     this.#samples.set(validator, [...samples, { height, offsetMs }].slice(-samplesMax))
   }
 
+  /** Call with each verified heartbeat on its arrival. It can clear a suspicion while the chain is idle. */
+  onHeartbeat({ validator, time }: { readonly validator: ValidatorIndex; readonly time: TimeMs }): void {
+    this.#noteTime(validator, time)
+  }
+
+  /** Returns the offset. */
+  #noteTime(validator: ValidatorIndex, time: TimeMs): number {
+    const nowMs = this.#clocks.monotonicMs()
+    const best = this.#best.get(validator) ?? Number.POSITIVE_INFINITY
+    this.#best.set(validator, Math.min(best, nowMs - time - driftMax * nowMs))
+    return nowMs - time
+  }
+
   /** Time by which the own clock is ahead of the validators' median; negative if it is behind; undefined without enough
    *  samples. */
   get aheadMs(): number | undefined {
-    const own = this.#clocks.nowMs() - this.#clocks.monotonicMs()
-    const ahead = [...this.#samples.values()]
-      .filter((samples) => samples.length >= samplesMin)
-      .map((samples) => own + Math.min(...samples.map(({ offsetMs }) => offsetMs)))
+    const monotonicMs = this.#clocks.monotonicMs()
+    const own = this.#clocks.nowMs() - monotonicMs
+    const ahead = [...this.#samples]
+      .filter(([, samples]) => samples.length >= samplesMin)
+      .map(([validator, samples]) => {
+        const recent = own + Math.min(...samples.map(({ offsetMs }) => offsetMs))
+        const atMost = own + (this.#best.get(validator) ?? 0) + driftMax * monotonicMs
+        // An old sample cannot show that the clock is behind, because that validator may have corrected its own since.
+        return Math.min(recent, Math.max(0, Math.ceil(atMost)))
+      })
       .sort((a, b) => a - b)
     return ahead[Math.floor((ahead.length - 1) / 2)]
   }

@@ -5,6 +5,7 @@ import type { Log, Transport } from '../replica/ports.ts'
 import type { ChainStore, PeerFile } from '../storage/index.ts'
 import type { PeerId } from '../types/index.ts'
 import type { ClockWatch } from './clock-watch.ts'
+import type { Presence } from './views/presence.ts'
 
 /** The network's handler on the node's side.
  *  @param options.replica undefined until the replica exists, because the network is made first and started after
@@ -15,9 +16,10 @@ export function networkHandlerOf(options: {
   readonly peerFile: PeerFile
   readonly log: Log
   readonly replica: () => Replica | undefined
-  readonly clocks: Pick<ClockWatch, 'onCommitment'>
+  readonly clocks: Pick<ClockWatch, 'onCommitment' | 'onHeartbeat'>
+  readonly presence: Pick<Presence, 'noteHeartbeat'>
 }): NetworkHandler {
-  const { sets, store, peerFile, log, clocks } = options
+  const { sets, store, peerFile, log, clocks, presence } = options
   const replica = () => {
     const known = options.replica()
     if (known === undefined) throw new Error('the network called the replica before it was created')
@@ -45,6 +47,11 @@ export function networkHandlerOf(options: {
     },
     onPushed: take,
     onPeerStatus: (peer, status) => replica().onPeerStatus(peer, status),
+    onHeartbeat: (heartbeat) => {
+      replica().onHeartbeat(heartbeat.peer, heartbeat.finalHeight)
+      clocks.onHeartbeat(heartbeat)
+      presence.noteHeartbeat(heartbeat.validator)
+    },
     loadPeers: async () => {
       const known = (await peerFile.load()) ?? []
       return known.map(({ peerId, addresses }) => ({ peer: peerId, addresses }))

@@ -20,6 +20,7 @@ import type { OpenHome } from './open-home.ts'
 import { NodeSynchrony } from './synchronous/warnings.ts'
 import { Attendance } from './views/attendance.ts'
 import { HeightLog } from './views/height-log.ts'
+import { Presence } from './views/presence.ts'
 
 export interface OpenChain {
   readonly network: Network
@@ -30,6 +31,7 @@ export interface OpenChain {
   readonly heights: HeightLog
   /** The signers of the last blocks. */
   readonly attendance: Attendance
+  readonly presence: Presence
 }
 
 export async function openChain(home: OpenHome): Promise<OpenChain> {
@@ -40,7 +42,15 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
   )
   // The network is made first, and started after the replica.
   let replica: Replica | undefined
-  const network = openNetwork(home, { clocks, replica: () => replica })
+  const presence: Presence = new Presence({
+    connected: () =>
+      new Set(network.peers().flatMap(({ validator, isSilent }) => (isSilent ? [] : (validator ?? [])))),
+    isValidator: () => replica?.validator !== undefined,
+    finalHeight: () => store.tip.height,
+    memberCount: () => sets.members.size,
+    elapsedMs: () => performance.now(),
+  })
+  const network = openNetwork(home, { clocks, presence, replica: () => replica })
   const synchrony = await NodeSynchrony.open({
     ...{ genesis, sets, path: home.paths.forks },
     self: () => replica?.validator,
@@ -66,12 +76,16 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
   replica.onFinal(({ height, final: { block, finalization } }) =>
     attendance.note(block, finalization, sets.at(height) ?? sets.next),
   )
-  return { network, replica, synchrony, clocks, heights, attendance }
+  return { network, replica, synchrony, clocks, heights, attendance, presence }
 }
 
 function openNetwork(
   { genesis, sets, store, peerFile, basis, config, metrics, log }: OpenHome,
-  late: { readonly clocks: ClockWatch; readonly replica: () => Replica | undefined },
+  late: {
+    readonly clocks: ClockWatch
+    readonly presence: Presence
+    readonly replica: () => Replica | undefined
+  },
 ): Network {
   if (config.allowlist.length > 0 && config.permissioned === 'off')
     log.warn({}, 'the allowlist keeps nobody out, because permissioned is off')

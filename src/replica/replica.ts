@@ -119,6 +119,11 @@ export class Replica {
     return Math.max(this.#parts.heights.believable, this.head.state.height)
   }
 
+  /** Final height that each validator last claimed. */
+  get claimedHeights(): ReadonlyMap<ValidatorIndex, Height> {
+    return this.#parts.heights.claimed
+  }
+
   /** Parts that only the synchronous model has. */
   get synchrony(): Synchrony | undefined {
     return this.#parts.synchrony
@@ -134,6 +139,11 @@ export class Replica {
   /** Whether this validator holds its commitment back, because it has lost batches that it lists (protocol D11). */
   get lacksOwnBatches(): boolean {
     return this.#parts.lost?.isHeldBack === true
+  }
+
+  /** The height from which another validator will sign again, while it waits for that (protocol D7). */
+  firstHeightOf(validator: ValidatorIndex): Height | undefined {
+    return this.#parts.awaited.firstHeightOf(validator)
   }
 
   /** Last status of a peer. */
@@ -239,6 +249,11 @@ export class Replica {
 
   onPeerStatus(peer: PeerId, status: PeerStatus): void {
     this.#parts.exchange.takeStatus(peer, status)
+  }
+
+  /** Call with each verified heartbeat of a validator's node. */
+  onHeartbeat(peer: PeerId, finalHeight: Height): void {
+    this.#parts.heights.noteHeartbeat(peer, finalHeight)
   }
 
   /** Call when a validator works on a height beyond those that gossip accepts. Asks how far others are. */

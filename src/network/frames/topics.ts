@@ -60,7 +60,8 @@ const topics = {
 export type GossipChannel = keyof typeof topics
 export const gossipChannels = Object.keys(topics) as readonly GossipChannel[]
 
-export function topicOf(chainId: string, channel: GossipChannel): string {
+/** The topic `heartbeats` carries no frames (gossip/heartbeats.ts). */
+export function topicOf(chainId: string, channel: GossipChannel | 'heartbeats'): string {
   return `diseq/${chainId}/${channel}`
 }
 

@@ -41,7 +41,7 @@ export function gossipOptions({
     globalSignaturePolicy: 'StrictNoSign',
     msgIdFn: ({ topic, data }) => sha256(Buffer.concat([utf8.encode(`${topic}\n`), data])),
     msgIdToStrFn: (id) => Buffer.from(id.buffer, id.byteOffset, id.byteLength).toString('latin1'),
-    allowedTopics: topics,
+    allowedTopics: [...topics, topicOf(chainId, 'heartbeats')],
     emitSelf: false,
     doPX: false,
     fallbackToFloodsub: false,

@@ -8,8 +8,17 @@ import type { Counters } from '../counters.ts'
 import { messageOf, NetworkError } from '../errors.ts'
 import type { PeerConduct } from '../peers/peer-conduct.ts'
 import type { NetworkLogger } from '../ports.ts'
+import type { Activity } from '../transport/activity.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
-import { isRecordTooLong, readRecords, StreamTimeout, sendRecord, untilSent } from '../transport/streams.ts'
+import {
+  type Deadline,
+  isRecordTooLong,
+  progressMinBytesPerMs,
+  readRecords,
+  StreamTimeout,
+  sendRecord,
+  untilSent,
+} from '../transport/streams.ts'
 import type { RequestSlots } from './slots.ts'
 
 export interface RequestProtocol extends RequestLimits {
@@ -27,6 +36,7 @@ export interface RequestsOptions {
   readonly node: Libp2pNode
   readonly conduct: PeerConduct
   readonly slots: RequestSlots
+  readonly activity: Pick<Activity, 'receivedBytes'>
   readonly counters: Counters
   readonly log: NetworkLogger
 }
@@ -61,8 +71,9 @@ export class Requests {
     try {
       stream = await this.#open(protocol, peer)
       sendRecord(stream, request)
-      await untilSent(stream, timeoutMs)
-      yield* readRecords(stream, { maxBytes: recordMaxBytes, timeoutMs })
+      const deadline = this.#deadlineOf(protocol, peer, request.length)
+      await untilSent(stream, deadline)
+      yield* readRecords(stream, { maxBytes: recordMaxBytes, deadline })
       await stream.close({ signal: AbortSignal.timeout(timeoutMs) })
       isDone = true
     } catch (error) {
@@ -77,9 +88,19 @@ export class Requests {
     const connections = this.#options.node.getConnections(peerIdFromString(peer))
     const connection = connections.find(({ status }) => status === 'open')
     if (connection === undefined) throw new NetworkError({ code: 'not-connected', peer })
-    const signal = AbortSignal.timeout(protocol.timeoutMs)
+    const signal = AbortSignal.timeout(protocol.slowLinkMaxMs ?? protocol.timeoutMs)
     // Saves a round trip if the library can: the request goes out with the name of its protocol.
     return connection.newStream(this.#idOf(protocol), { signal, negotiateFully: false })
+  }
+
+  /** Progress is measured on the whole connection: the muxer delivers a frame only when it is complete, and other streams may be
+   *  ahead in the queue. @param sentBytes of this node's request. Their progress cannot be seen, so they earn a fixed time. */
+  #deadlineOf({ timeoutMs, slowLinkMaxMs }: RequestProtocol, peer: PeerId, sentBytes = 0): Deadline {
+    if (slowLinkMaxMs === undefined) return { timeoutMs }
+    return {
+      timeoutMs: Math.min(timeoutMs + Math.floor(sentBytes / progressMinBytesPerMs), slowLinkMaxMs),
+      progress: { movedBytes: () => this.#options.activity.receivedBytes(peer), maxMs: slowLinkMaxMs },
+    }
   }
 
   #failureOf(error: unknown, protocol: RequestProtocol, peer: PeerId): NetworkError {
@@ -132,13 +153,14 @@ export class Requests {
 
   /** Reads a request to its end. Until then it holds no slot, so a slow sender keeps nobody else out. */
   async #receive(protocol: RequestProtocol, stream: Stream, from: PeerId): Promise<Uint8Array> {
-    const { requestMaxBytes: maxBytes, timeoutMs } = protocol
+    const { requestMaxBytes: maxBytes } = protocol
+    const deadline = this.#deadlineOf(protocol, from)
     const incomplete = this.#options.slots.receive(from)
     const onBytes = (sizeBytes: number) => {
       if (!incomplete.add(sizeBytes)) throw new Error('too many bytes of incomplete requests')
     }
     try {
-      for await (const record of readRecords(stream, { maxBytes, timeoutMs, onBytes })) return record
+      for await (const record of readRecords(stream, { maxBytes, deadline, onBytes })) return record
       throw new Error('closed without a request')
     } finally {
       incomplete.end()
@@ -156,7 +178,8 @@ export class Requests {
     readonly stream: Stream
     readonly from: PeerId
   }): Promise<void> {
-    const { timeoutMs } = protocol
+    // Only the asker sees a slow reply's progress. It resets the stream when it gives up.
+    const timeoutMs = protocol.slowLinkMaxMs ?? protocol.timeoutMs
     if (replies === undefined) {
       this.#blame(protocol, from, { reason: 'malformed', points: 1 })
       throw new Error('not a request')
@@ -165,7 +188,7 @@ export class Requests {
       sendRecord(stream, record)
       this.#options.counters.add('reply_bytes_out', record.length)
       // The next record is made only when this one was sent, so an asker that does not read costs one record.
-      await untilSent(stream, timeoutMs)
+      await untilSent(stream, { timeoutMs })
     }
     await stream.close({ signal: AbortSignal.timeout(timeoutMs) })
   }

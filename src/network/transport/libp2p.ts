@@ -56,9 +56,10 @@ export interface NodeOptions {
 const MiB = 1024 * 1024
 /** The dialler (dialler.ts) ends its dials sooner. */
 const dialTimeoutMs = 20_000
-/** A process that is delayed for some seconds is still alive. */
-const pingTimeoutMinMs = 10_000
-const pingTimeoutMaxMs = 20_000
+/** On a slow link a ping queues behind other streams. activity.ts closes dead connections much sooner. */
+const pingTimeoutMs = 300_000
+/** Pings do not wait for each other. */
+const pingsMax = 32
 /** New connections a second from one address, which a whole network may share. */
 const inboundPerHostPerSecond = 50
 
@@ -141,12 +142,12 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     },
     connectionMonitor: {
       pingInterval: pingIntervalMs,
-      pingTimeout: { minTimeout: pingTimeoutMinMs, maxTimeout: pingTimeoutMaxMs },
+      pingTimeout: { minTimeout: pingTimeoutMs, maxTimeout: pingTimeoutMs },
       abortConnectionOnPingFailure: true,
     },
     services: {
       identify: identify({ maxInboundStreams: 2, maxOutboundStreams: 2 }),
-      ping: ping({ maxInboundStreams: 4, maxOutboundStreams: 4 }),
+      ping: ping({ maxInboundStreams: pingsMax, maxOutboundStreams: pingsMax }),
       pubsub: (components) => {
         const pubsub = gossipsub(gossip)(components)
         openSideBySide(pubsub)

@@ -8,6 +8,8 @@ type Chunk = StreamMessageEvent['data']
 
 /** Most bytes that a sender may leave in a stream's buffer before it waits. */
 const unsentMaxBytes = 1024 * 1024
+/** Less is no progress, but a peer that drips its data: 32 kbit/s. */
+export const progressMinBytesPerMs = 4
 /** First size of the buffer for a record that arrives in pieces. */
 const bufferMinBytes = 1024
 
@@ -22,21 +24,27 @@ export class StreamTimeout extends Error {
   }
 }
 
+export interface Deadline {
+  readonly timeoutMs: number
+  /** Lets slow links succeed: the time-out starts again while `movedBytes` grows fast enough, for `maxMs` at most. */
+  readonly progress?: { readonly movedBytes: () => number; readonly maxMs: number }
+}
+
 interface ReadLimits {
   readonly maxBytes: number
-  readonly timeoutMs?: number
+  readonly deadline?: Deadline
   /** Called with the size of each piece that has arrived. An exception ends the reading. */
   readonly onBytes?: (sizeBytes: number) => void
 }
 
 /** Yields the records of a stream until the other side closes it. The stream is paused while the caller works on a
  *  record, and the sender stops when its window is used up.
- *  Throws the error that broke the stream, an error for a record over `maxBytes`, or `StreamTimeout` if `timeoutMs` is
+ *  Throws the error that broke the stream, an error for a record over `maxBytes`, or `StreamTimeout` if `deadline` is
  *  given and passes between two records. If the caller leaves the loop early, it has to close the stream. */
 export async function* readRecords(stream: Stream, limits: ReadLimits): AsyncGenerator<Uint8Array> {
-  const { timeoutMs } = limits
+  const { deadline } = limits
   const records = pipe(readChunks(stream), (source) => recordsOf(source, limits))
-  const timer = timeoutMs === undefined ? undefined : abortAfter(stream, timeoutMs)
+  const timer = deadline && abortAfter(stream, deadline)
   try {
     for await (const record of records) {
       timer?.stop()
@@ -102,9 +110,9 @@ function lengthPrefix(length: number): Uint8Array {
 
 /** Resolves when the other side has taken most of the sent bytes. Throws the error that broke the stream, or
  *  `StreamTimeout`. */
-export async function untilSent(stream: Stream, timeoutMs: number): Promise<void> {
+export async function untilSent(stream: Stream, deadline: Deadline): Promise<void> {
   if (stream.writeBufferLength <= unsentMaxBytes) return
-  const timer = abortAfter(stream, timeoutMs)
+  const timer = abortAfter(stream, deadline)
   try {
     while (stream.writeBufferLength > unsentMaxBytes) await nextMove(stream)
   } finally {
@@ -306,14 +314,23 @@ function nextMove(stream: Stream): Promise<void> {
   })
 }
 
-function abortAfter(stream: Stream, timeoutMs: number): { stop(): void; restart(): void } {
-  const arm = () => setTimeout(() => stream.abort(new StreamTimeout(timeoutMs)), timeoutMs)
-  let timer = arm()
+function abortAfter(stream: Stream, deadline: Deadline): { stop(): void; restart(): void } {
+  const { timeoutMs, progress: { movedBytes, maxMs } = { movedBytes: () => 0, maxMs: 0 } } = deadline
+  let timer: NodeJS.Timeout | undefined
+  const arm = (waitedMs: number) => {
+    const before = movedBytes()
+    timer = setTimeout(() => {
+      const isMoving = movedBytes() - before >= progressMinBytesPerMs * timeoutMs
+      if (isMoving && waitedMs + timeoutMs < maxMs) arm(waitedMs + timeoutMs)
+      else stream.abort(new StreamTimeout(timeoutMs))
+    }, timeoutMs)
+  }
+  arm(0)
   return {
     stop: () => clearTimeout(timer),
     restart: () => {
       clearTimeout(timer)
-      timer = arm()
+      arm(0)
     },
   }
 }

@@ -109,7 +109,7 @@ export async function openSigning(options: {
     return { keys: own, attestingKey, open, problem }
   }
   if (record.halted !== undefined) log.error({ path }, usedElsewhere)
-  else if (record.gap !== undefined) {
+  else if (record.gap !== undefined && sets.placeOf(votingKey) !== undefined) {
     log.warn(
       { path },
       "the signing record may be incomplete; signing is paused until peers report this validator's previous signatures",

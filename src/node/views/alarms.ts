@@ -14,7 +14,7 @@ export const remedies = {
   DiseqChainStalled:
     'start the validators that `diseq validators list` shows as offline or not signing; a quorum of the voting power must be connected',
   DiseqNodeBehind:
-    'wait. If the gap does not shrink, check disk and CPU, and that peers respond (`diseq_network_requests_total`)',
+    'wait. If the gap does not shrink, check disk, CPU, bandwidth and the path MTU, and that peers respond (`diseq_network_requests_total`)',
   DiseqNoQuorum: "check this machine's network; if other nodes report the same, the validators are down",
   DiseqNotSigning:
     '`diseq status` gives the reason. A validator that is waiting for its peers resumes automatically once they are online',
@@ -95,10 +95,13 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
   if (pool.sizeBytes > poolShareMax * pool.maxBytes)
     raise('DiseqPoolNearlyFull', 'the pool is over 80% full; new messages will soon be rejected with 503')
-  if (disk.freeBytes < freeBytesMin || (disk.daysLeft !== null && disk.daysLeft < daysLeftMin))
+  const free = `${Math.round(disk.freeBytes / 1024 / 1024)} MiB free`
+  if (disk.freeBytes < freeBytesMin)
+    raise('DiseqDiskNearlyFull', `only ${free} on the disk that holds the home`)
+  else if (disk.daysLeft !== null && disk.daysLeft < daysLeftMin)
     raise(
       'DiseqDiskNearlyFull',
-      `only ${Math.round(disk.freeBytes / 1024 / 1024)} MiB free on the disk that holds the home`,
+      `at the current rate, the disk that holds the home will be full within ${Math.ceil(24 * (disk.daysLeft + 0.05))} hours (${free})`,
     )
   return alarms
 }

@@ -23,6 +23,7 @@ import { permissionsStatus, withAllowlistHint } from './permissions-view.ts'
 import { poolPorts } from './pool-view.ts'
 import type { Presence } from './presence.ts'
 import type { ProofMaker } from './proof-maker.ts'
+import type { LagWatch } from './lag-watch.ts'
 import { readinessOf } from './readiness.ts'
 import { ownSigning, signingOf } from './signing-view.ts'
 import { triePorts } from './trie-view.ts'
@@ -37,6 +38,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly pendingKeys: PendingKeys
   readonly heights: HeightLog
   readonly presence: Presence
+  readonly lag: LagWatch
   readonly signing: AnySigning | undefined
   readonly signingProblem: SigningProblem | undefined
   readonly attendance: Attendance

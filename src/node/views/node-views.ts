@@ -11,11 +11,11 @@ import { receiptSignerOf } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
 import { Disks } from './disk-forecast.ts'
+import { LagWatch } from './lag-watch.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
 import { permissionWarnings } from './permissions-view.ts'
-import { Presence } from './presence.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
 
@@ -28,17 +28,11 @@ interface NodeViews {
 /** @param servers the API's, as far as they run. */
 export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
   const { genesis, genesisText, store, basis, role, config, paths, metrics, parts, log } = home
-  const { replica, network, synchrony, clocks, heights, attendance } = chain
+  const { replica, network, synchrony, clocks, heights, attendance, presence } = chain
   const pendingKeys = new PendingKeys(replica.mempool, sha256)
   replica.onPooled((ids) => pendingKeys.add(ids))
   replica.onFinal((event) => heights.onFinal(event))
   replica.onFinal(({ removedBatches }) => pendingKeys.remove(removedBatches))
-  const presence = new Presence({
-    connected: () => new Set(network.peers().flatMap((peer) => peer.validator ?? [])),
-    isValidator: () => replica.validator !== undefined,
-    finalHeight: () => replica.head.state.height,
-    elapsedMs: () => performance.now(),
-  })
   const startedAt = Date.now()
   presence.start()
   parts.add(() => presence.stop())
@@ -65,6 +59,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
     },
     log,
     namespaces: home.namespaces,
+    lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
     signing: role.signing,
     signingProblem: role.problem,

@@ -1,48 +1,65 @@
 // Decides whether a node keeps up with the chain. If not, it gives the reason in words for people and as a code for
 // programs.
 import type { NotReadyCode, Readiness, WarningView } from '../../api/index.ts'
+import { durationOf } from '../../codec/index.ts'
 import type { Network } from '../../network/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { behindMax, type Replica } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
+import type { LagWatch } from './lag-watch.ts'
+import type { Presence } from './presence.ts'
 
 interface ReadinessSources {
   /** `sets`: the newest one counts, since a node that is behind may know only validators that have left. */
-  readonly replica: Pick<Replica, 'sets' | 'bestKnownHeight' | 'head' | 'synchrony' | 'statusOf'>
+  readonly replica: Pick<Replica, 'sets' | 'bestKnownHeight' | 'head' | 'synchrony' | 'claimedHeights'>
   readonly network: Pick<Network, 'peers'>
+  readonly presence: Pick<Presence, 'relayed'>
+  readonly lag: Pick<LagWatch, 'stuckMs'>
   readonly validator: ValidatorIndex | undefined
 }
 
+const stuckMaxMs = 30_000
+
 export function readinessOf(sources: ReadinessSources): Readiness {
-  const { replica, network, validator } = sources
+  const { replica, lag, validator } = sources
   const fork = replica.synchrony?.fork
   if (fork !== undefined) return notReady('forked', forkedAt(fork.height))
   const outdated = releaseProblem(replica.sets)
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
-  const behind = blocksBehind(replica)
-  if (behind > 0) return catchingUp(behind)
-  // Counts only peers that have reported their heights: without these nobody knows whether this node is behind.
-  const peers = network.peers().filter(({ greeted, validator: index }) => greeted && index !== undefined)
-  const connected = peers.flatMap(({ validator: index }) => index ?? [])
+  const heard = heardValidators(sources)
   const { powers, thresholds } = replica.sets.newest
-  const power = powerOf(powers, validator === undefined ? connected : [...connected, validator])
-  const { powerTotal, quorum } = thresholds
-  if (isQuorum(thresholds, power)) return { isReady: true }
-  // A node without a vote has to know the chain, not to make it, so one validator is enough. But so few may be too few
-  // to make a height credible, and then the node goes by the highest that any of them tells.
-  if (validator === undefined && power > 0) {
-    const told = Math.max(...peers.map(({ peer }) => replica.statusOf(peer)?.finalHeight ?? 0))
-    const behindTold = blocksBehind({ head: replica.head, bestKnownHeight: told })
-    return behindTold > 0 ? catchingUp(behindTold) : { isReady: true }
-  }
+  const power = powerOf(powers, new Set(validator === undefined ? heard : [...heard, validator]))
+  const hasQuorum = isQuorum(thresholds, power)
+  // A follower has to know the chain, not to make it, so one validator is enough. But so few may be too few to make a height
+  // credible, and then the node goes by the highest that any of them claims.
+  const isFollowingFew = validator === undefined && !hasQuorum && power > 0
+  const claims = isFollowingFew ? replica.claimedHeights : undefined
+  const tip = Math.max(replica.bestKnownHeight, ...heard.map((each) => claims?.get(each) ?? 0))
+  const { height } = replica.head.state
+  const stuckMs = lag.stuckMs(height, heard.length > 0 ? tip : undefined)
+  const behind = blocksBehind({ head: replica.head, bestKnownHeight: tip })
+  if (stuckMs > stuckMaxMs)
+    return notReady(
+      'catching-up',
+      `behind: block ${height + 1} is final, but has not arrived for ${durationOf(stuckMs)}`,
+    )
+  if (behind > 0) return notReady('catching-up', `catching up: ${behind} blocks behind`)
+  if (hasQuorum || isFollowingFew) return { isReady: true }
   const [others, included] = validator === undefined ? ['', ''] : ['other ', ' (including itself)']
-  if (connected.length === 0)
+  if (heard.length === 0)
     return notReady(
       'no-validators',
-      `not connected to any ${others}validator, so it cannot detect new blocks`,
+      `not connected to any ${others}validator, directly or through peers, so it cannot detect new blocks`,
     )
-  const reached = `connected to ${power} of ${powerTotal} voting power${included}`
-  return notReady('no-quorum', `${reached}; a quorum needs ${quorum}`)
+  const reached = `connected to ${power} of ${thresholds.powerTotal} voting power${included}`
+  return notReady('no-quorum', `${reached}; a quorum needs ${thresholds.quorum}`)
+}
+
+/** Validators that are running and whose heights this node learns, directly or through its peers. */
+function heardValidators({ network, presence }: ReadinessSources): ValidatorIndex[] {
+  const peers = network.peers().filter(({ greeted, isSilent }) => greeted && !isSilent)
+  if (peers.length === 0) return []
+  return [...peers.flatMap(({ validator }) => validator ?? []), ...presence.relayed()]
 }
 
 /** The sentence for a node that met a fork (protocol X1). */
@@ -62,10 +79,6 @@ export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules
 export function blocksBehind(replica: Pick<Replica, 'bestKnownHeight' | 'head'>): number {
   const behind = replica.bestKnownHeight - replica.head.state.height
   return behind > behindMax ? behind : 0
-}
-
-function catchingUp(behind: number): Readiness {
-  return notReady('catching-up', `catching up: ${behind} blocks behind`)
 }
 
 function notReady(code: NotReadyCode, reason: string): Readiness {

@@ -14,7 +14,7 @@ import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
 export interface SigningSources {
   readonly replica: Pick<
     Replica,
-    'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'witnesses' | 'lacksOwnBatches'
+    'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'witnesses' | 'lacksOwnBatches' | 'firstHeightOf'
   >
   readonly validator: ValidatorIndex | undefined
   readonly signing:
@@ -37,6 +37,11 @@ const blocksToTell = 4
 const awayForLongMs = 10_000
 
 const does: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
+const follows: SigningView = {
+  isSigning: false,
+  code: 'follows',
+  reason: 'this node is a follower, not a validator',
+}
 const standsBy: SigningView = {
   isSigning: true,
   code: 'stands-by',
@@ -53,7 +58,6 @@ export function ownSigning(sources: SigningSources): SigningView {
   const { replica, validator, signing } = sources
   const obstacle = obstacleOf(sources)
   if (validator === undefined) {
-    const follows = not('follows', 'this node is a follower, not a validator')
     const late = signing === undefined ? undefined : obstacleToJoin(replica.head.state.height, signing)
     if (obstacle !== undefined) return { ...follows, obstacle: obstacle.reason, obstacleCode: obstacle.code }
     return late === undefined ? follows : { ...follows, obstacle: late, obstacleCode: 'awaits-height' }
@@ -92,11 +96,13 @@ export function ownSigning(sources: SigningSources): SigningView {
  *  validator was needed, and others can fail or leave while it waits. */
 function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
   const { powers, thresholds } = replica.sets.newest
-  const running = [...powers.keys()].filter((each) => each !== self && !isAway(presence, each))
+  const running = [...powers.keys()].filter(
+    (each) => each !== self && !isAway(presence, each) && replica.firstHeightOf(each) === undefined,
+  )
   if (isQuorum(thresholds, powerOf(powers, running)))
     return 'a quorum of the other validators must be online to produce the earlier blocks'
   const remedy = remedyOf(signing, needsAll({ powers, thresholds }, self) ? '' : ' --now')
-  return `too few other validators are online to produce the earlier blocks; if they will not return and no other process is using this key, ${remedy}`
+  return `too few other validators are online and signing to produce the earlier blocks; if that will not change and no other process is using this key, ${remedy}`
 }
 
 /** The highest block that the signing record shows to be final. A validator votes only above a final block, and after the vote
@@ -187,11 +193,14 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   const awayMs = presence.awayMs(validator)
   if (awayMs !== undefined)
     return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(awayMs)}` }
+  const first = replica.firstHeightOf(validator)
+  if (first !== undefined) return not('awaits-height', `it starts signing at block ${first}`)
   const missed = attendance.missedInARow(validator)
   const isNew = attendance.lastSignedBy(validator) === undefined
   const contact = presence.contactOf(validator)
   // Blocks that it missed while it was away say nothing about a validator that is back.
-  const chances = contact.kind === 'connected' ? replica.head.state.height - contact.since : missed
+  const since = contact.kind === 'unseen' ? undefined : contact.since
+  const chances = since === undefined ? missed : replica.head.state.height - since
   const isMissing = isNew || missed >= absentAfterBlocks
   if (isMissing && Math.min(missed, chances) >= blocksToTell)
     return not('absent', `its signature is missing from the last ${missed} blocks`)

@@ -38,6 +38,12 @@ export class AwaitedBlocks {
     this.look()
   }
 
+  /** The later height for which a validator says that it waits, if any. */
+  firstHeightOf(validator: ValidatorIndex): Height | undefined {
+    const from = this.#from.get(validator) ?? 0
+    return from > this.#options.head.state.height + 1 ? from : undefined
+  }
+
   /** Call when a height has begun. */
   look(): void {
     const { head, inputs, clock, blocksMax } = this.#options

@@ -22,6 +22,8 @@ export interface GapSituation {
   readonly told: ReadonlyMap<ValidatorIndex, Told>
   /** Validators to which this node is connected. */
   readonly reached: ReadonlySet<ValidatorIndex>
+  /** Final heights that validators have claimed since this node started, also by heartbeats that others relayed. */
+  readonly claimed?: ReadonlyMap<ValidatorIndex, Height>
   /** It reached no other validator, and a node that passes their frames on has answered and was not ahead. */
   readonly hasRelay?: boolean
   /** The height that this node works on. */
@@ -45,22 +47,28 @@ export interface GapEnd {
 
 /** No frame that this validator sent before its record was lost is on its way for so long. */
 export const quietMs = 60_000
+/** Time to connect to the validators that can be reached directly. */
+const connectMs = 5_000
 /** The only validator looks for somebody who has more blocks than it. */
 const quietAloneMs = 5_000
 
 /** Whether others with whom this validator makes a quorum have answered (D6). Without them no block would come anyway, unless
- *  others pass on what they say: after a quiet time all that this node reaches are enough. */
+ *  others relay what they say. Then all that this node reaches are enough: soon if heartbeats show that the rest of a quorum is
+ *  not ahead, and otherwise after a quiet time. */
 export function hasAsked(situation: GapSituation): boolean {
-  const { rules, self, told, reached, hasRelay = false, next, sinceMs, nowMs } = situation
+  const { rules, self, told, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...told]
     .filter(([, { final, toldFrom = 0 }]) => final <= next && toldFrom <= next)
     .map(([validator]) => validator)
-  const isQuorumOfAll = rules.every(({ powers, thresholds }) =>
-    isQuorum(thresholds, powerOf(powers, [...answered, self])),
-  )
+  const isQuorumWith = (validators: readonly ValidatorIndex[]) =>
+    rules.every(({ powers, thresholds }) =>
+      isQuorum(thresholds, powerOf(powers, new Set([...validators, self]))),
+    )
+  if (isQuorumWith(answered)) return true
   const others = [...reached].filter((each) => each !== self)
   const areAllReached = (others.length > 0 || hasRelay) && others.every((each) => answered.includes(each))
-  return isQuorumOfAll || (areAllReached && nowMs - sinceMs > quietMs)
+  const level = [...claimed].filter(([, final]) => final < next).map(([validator]) => validator)
+  return areAllReached && nowMs - sinceMs > (isQuorumWith([...answered, ...level]) ? connectMs : quietMs)
 }
 
 /** Undefined while the gap has to stay open. */

@@ -12,6 +12,8 @@ export class PeerHeights {
   readonly #sets: Pick<Sets, 'newest' | 'members' | 'provenFrom'>
   /** The peer that was silent for the longest time comes first. */
   readonly #peers = new Map<PeerId, PeerStatus>()
+  /** Final height in the last heartbeat of each validator's node, unless its status came later. */
+  readonly #beats = new Map<PeerId, Height>()
 
   /** Claims count by the newest set that is known. Otherwise a node that begins at genesis would believe nobody once the
    *  first validators have left. */
@@ -22,6 +24,7 @@ export class PeerHeights {
   note(peer: PeerId, status: PeerStatus): void {
     this.#peers.delete(peer)
     this.#peers.set(peer, status)
+    this.#beats.delete(peer)
     const { members } = this.#sets
     if (this.#peers.size <= strangersMax + members.size) return
     for (const oldest of this.#peers.keys()) {
@@ -29,6 +32,21 @@ export class PeerHeights {
       this.#peers.delete(oldest)
       return
     }
+  }
+
+  noteHeartbeat(peer: PeerId, finalHeight: Height): void {
+    this.#beats.set(peer, finalHeight)
+    for (const known of this.#beats.keys()) if (!this.#sets.members.has(known)) this.#beats.delete(known)
+  }
+
+  /** Final height that each validator claims, directly or by heartbeat. One may have several nodes, and has one say. */
+  get claimed(): ReadonlyMap<ValidatorIndex, Height> {
+    const heights = new Map<ValidatorIndex, Height>()
+    for (const [peer, index] of this.#sets.members) {
+      for (const height of [this.#beats.get(peer), this.#peers.get(peer)?.finalHeight])
+        if (height !== undefined) heights.set(index, Math.max(height, heights.get(index) ?? 0))
+    }
+    return heights
   }
 
   statusOf(peer: PeerId): PeerStatus | undefined {
@@ -54,15 +72,10 @@ export class PeerHeights {
     return proven
   }
 
-  /** Final height that each of the newest set's validators claims. One may have several nodes, and has one say. */
+  /** Claims of the newest set's validators. */
   get #claims(): { readonly power: number; readonly height: Height }[] {
-    const { newest, members } = this.#sets
-    const heights = new Map<ValidatorIndex, Height>()
-    for (const [peer, index] of members) {
-      const height = this.#peers.get(peer)?.finalHeight
-      if (height !== undefined) heights.set(index, Math.max(height, heights.get(index) ?? 0))
-    }
-    return [...heights]
+    const { newest } = this.#sets
+    return [...this.claimed]
       .map(([index, height]) => ({ power: newest.powers[index] ?? 0, height }))
       .filter(({ power }) => power > 0)
   }

@@ -17,6 +17,7 @@ import {
   type Told,
 } from './gap-end.ts'
 import type { PeerAnswers } from './peer-answers.ts'
+import type { PeerHeights } from './peer-heights.ts'
 import type { Standing } from './standing.ts'
 
 export interface WitnessesOptions {
@@ -32,7 +33,7 @@ export interface WitnessesOptions {
     closeGap(end: GapEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] }): Promise<void>
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
-  readonly heights: { readonly believable: number }
+  readonly heights: Pick<PeerHeights, 'believable' | 'claimed'>
   readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'set' | 'nextSet'> }
   readonly transport: Pick<Transport<'status' | 'view'>, 'ask' | 'peers'>
   readonly answers: Pick<PeerAnswers, 'status'>
@@ -116,10 +117,10 @@ export class Witnesses {
     return [...validators, ...followers.slice(0, followersMax)]
   }
 
-  /** A validator that meets no other one after a quiet time may be behind nodes that pass frames on. */
+  /** A validator that meets no other one, although it hears of them or a quiet time has passed, may be behind relays. */
   get #needsRelay(): boolean {
-    const { transport, clock } = this.#options
-    const isEarly = clock.elapsedMs() - this.#sinceMs <= quietMs
+    const { transport, heights, clock } = this.#options
+    const isEarly = heights.claimed.size === 0 && clock.elapsedMs() - this.#sinceMs <= quietMs
     if (isEarly || this.#hasRelay) return false
     return transport.peers().every((peer) => this.#otherValidatorOf(peer) === undefined)
   }
@@ -134,7 +135,7 @@ export class Witnesses {
   }
 
   #look(): void {
-    const { signing, standing, head, clock, onChange, log } = this.#options
+    const { signing, standing, head, clock, onChange } = this.#options
     const { gap } = signing
     const { height } = head.state
     if (height !== this.#grown.height) this.#grown = { height, atMs: clock.elapsedMs() }
@@ -153,7 +154,7 @@ export class Witnesses {
     }
     if (!standing.hasAsked && hasAsked(this.#situation)) {
       standing.hasAsked = true
-      log.info({}, "peers reported this validator's previous signatures")
+      this.#report({}, "peers reported this validator's previous signatures")
       if (gap === undefined) onChange()
     }
     if (gap !== undefined) this.#close(gap)
@@ -198,6 +199,12 @@ export class Witnesses {
     }
   }
 
+  /** Followers make the same checks, because they may become validators, but their operators need not know. */
+  #report(fields: object, text: string): void {
+    const { sets, keys, log } = this.#options
+    log[sets.placeOf(keys.votingKey) === undefined ? 'debug' : 'info'](fields, text)
+  }
+
   get #situation(): GapSituation {
     const { genesis, head, sets, keys, clock, signing, transport } = this.#options
     const { set, nextSet, height } = head.state
@@ -206,6 +213,7 @@ export class Witnesses {
       self: sets.placeOf(keys.votingKey) ?? -1,
       told: this.#told,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
+      claimed: this.#options.heights.claimed,
       hasRelay: this.#hasRelay,
       next: height + 1,
       sinceMs: this.#sinceMs,
@@ -217,7 +225,7 @@ export class Witnesses {
   }
 
   #close({ name }: Gap): void {
-    const { signing, store, log, onChange, onFatal } = this.#options
+    const { signing, store, onChange, onFatal } = this.#options
     // Behind a change of the validators a quorum of those who have left may have stood still for long.
     if (this.#isClosing || this.#isBehind) return
     const end = gapEndOf(this.#situation)
@@ -228,7 +236,7 @@ export class Witnesses {
         ? 'a gap in a record was closed by a quorum of others'
         : 'a gap in a record was closed by the signatures that others had',
     )
-    log.info(
+    this.#report(
       { height: end.from },
       "peers reported this validator's previous signatures; signing resumes at this height",
     )

@@ -64,4 +64,27 @@ export default [
     },
     killedBy: 'a follower that was cut off catches up',
   },
+  {
+    name: 'slow-peers-replace-each-other',
+    patch: {
+      file: 'sync/block-sync.ts',
+      from: 'front?.from !== height || front.waiting.length > 0',
+      to: 'true',
+    },
+    killedBy: 'a slow link gets every block',
+  },
+  {
+    name: 'dripping-peer-waited-for',
+    patch: {
+      file: 'network/transport/streams.ts',
+      from: 'movedBytes() - before >= progressMinBytesPerMs * timeoutMs',
+      to: 'movedBytes() > before',
+    },
+    killedBy: 'a wait for a record lasts while the connection carries',
+  },
+  {
+    name: 'relayed-validators-not-heard',
+    patch: { file: 'node/views/readiness.ts', from: ', ...presence.relayed()]', to: ']' },
+    killedBy: 'validators that are heard through peers count',
+  },
 ] satisfies Mutant[]

@@ -96,3 +96,29 @@ test('a machine that slept while the chain was idle has no wrong clock', () => {
   assert.ok(Math.abs(watch.aheadMs ?? 1e9) <= 10)
   assert.equal(watch.problem(startMs), undefined)
 })
+
+test('a node that gets every commitment late is not told that its clock is ahead', () => {
+  const { watch, hear } = aMachine(0)
+  hear(1)
+  for (let height = 2; height < 40; height++) hear(height, { delayMs: 40_000 })
+  assert.equal(watch.problem(0), undefined)
+})
+
+test('one timely heartbeat clears a node that was starved from its start, but not one whose clock is ahead', () => {
+  for (const [aheadMs, code] of [
+    [0, undefined],
+    [20_000, 'clock-ahead'],
+  ] as const) {
+    const { watch, hear, machine } = aMachine(aheadMs)
+    for (const height of [1, 2, 3]) hear(height, { delayMs: 40_000 })
+    watch.onHeartbeat({ validator: 1, time: startMs + machine.trueMs })
+    assert.equal(watch.problem(0)?.code, code)
+  }
+})
+
+test('a validator that has corrected its clock leaves no warning behind', () => {
+  const { watch, hear } = aMachine(0)
+  hear(1, { theirAheadMs: 60_000 })
+  for (let height = 2; height < 10; height++) hear(height)
+  assert.equal(watch.problem(0), undefined)
+})

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encode } from 'it-length-prefixed'
-import { RecordParser } from '../../../../src/network/transport/streams.ts'
+import { RecordParser, readRecords } from '../../../../src/network/transport/streams.ts'
 import { fc } from '../../../support/fast-check.ts'
 
 function encoded(records: readonly Uint8Array[]): Uint8Array {
@@ -74,4 +74,29 @@ test('a record of no bytes is one, in the middle and at the end', () => {
     Uint8Array.of(7),
     new Uint8Array(0),
   ])
+})
+
+test('a wait for a record lasts while the connection carries 32 kbit/s, up to its limit', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const secondsUntilTimeout = async (bytesInSecond: (second: number) => number) => {
+    let [second, movedBytes, isAborted] = [0, 0, false]
+    const stream = Object.assign(new EventTarget(), {
+      abort: (error: Error) => {
+        isAborted = true
+        stream.dispatchEvent(Object.assign(new Event('close'), { error }))
+      },
+    })
+    const deadline = { timeoutMs: 20_000, progress: { movedBytes: () => movedBytes, maxMs: 600_000 } }
+    const reading = readRecords(stream, { maxBytes: 1, deadline }).next()
+    await new Promise(setImmediate)
+    for (; !isAborted && second < 1_000; second++) {
+      movedBytes += bytesInSecond(second)
+      t.mock.timers.tick(1_000)
+    }
+    await assert.rejects(reading, { name: 'StreamTimeout' })
+    return second
+  }
+  assert.equal(await secondsUntilTimeout(() => 3_999), 20)
+  assert.equal(await secondsUntilTimeout(() => 4_000), 600)
+  assert.equal(await secondsUntilTimeout((second) => (second < 100 ? 60_000 : 0)), 120)
 })

@@ -83,3 +83,12 @@ test('tells for how many days the disk lasts, once it has watched it for ten min
   await disk.sample()
   assert.equal(disk.forecast.daysLeft, null)
 })
+
+test('the disk alarm names the forecast if that raised it', () => {
+  const problemOf = (disk) => alarmsOf({ ...well, disk })[0]?.problem ?? ''
+  assert.match(
+    problemOf({ freeBytes: 60 * 2 ** 30, daysLeft: 1.5 }),
+    /full within 38 hours \(61440 MiB free\)/,
+  )
+  assert.match(problemOf({ freeBytes: 2 ** 30, daysLeft: 1.5 }), /^only 1024 MiB free/)
+})

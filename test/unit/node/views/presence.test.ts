@@ -8,6 +8,7 @@ function aPresence({ isValidator = true } = {}) {
     connected: () => state.connected,
     isValidator: () => isValidator,
     finalHeight: () => state.height,
+    memberCount: () => 4,
     elapsedMs: () => state.now,
   })
   const pass = (ms: number) => {
@@ -64,4 +65,37 @@ test('tells at which height a connection began, and of whom a follower has seen 
   )
   presence.noteVoters([3])
   assert.deepEqual(presence.contactOf(3), { kind: 'through-others' })
+})
+
+test('a validator behind relays is online while its heartbeats arrive, and offline since the last one', () => {
+  const { state, presence, pass } = aPresence({ isValidator: false })
+  state.height = 7
+  presence.noteHeartbeat(3)
+  presence.noteVoters([3])
+  pass(9_000)
+  assert.deepEqual([presence.awayMs(3), presence.relayed()], [undefined, [3]])
+  assert.deepEqual(presence.contactOf(3), { kind: 'through-others', since: 7 })
+  pass(1_000)
+  assert.deepEqual([presence.awayMs(3), presence.relayed()], [10_000, []])
+})
+
+test('the last heartbeat of a validator that has just disconnected does not keep it online', () => {
+  const { state, presence, pass } = aPresence()
+  pass(1_000)
+  state.connected = new Set([2])
+  pass(1_000)
+  presence.noteHeartbeat(1)
+  assert.equal(presence.awayMs(1), 2_000)
+  pass(1_000)
+  presence.noteHeartbeat(1)
+  assert.equal(presence.awayMs(1), undefined)
+})
+
+test('without heartbeats, a relayed vote shows for 30 s that a validator is running', () => {
+  const { presence, pass } = aPresence({ isValidator: false })
+  presence.noteVoters([3])
+  pass(30_000)
+  assert.deepEqual(presence.relayed(), [3])
+  pass(1_000)
+  assert.deepEqual(presence.relayed(), [])
 })

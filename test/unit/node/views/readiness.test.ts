@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rulesOfSet, setOfGenesis } from '../../../../src/codec/index.ts'
+import { LagWatch } from '../../../../src/node/views/lag-watch.ts'
 import { readinessOf } from '../../../../src/node/views/readiness.ts'
 import { genesisOf } from '../../../support/set-changes.ts'
 
@@ -10,16 +11,41 @@ const rules = rulesOfSet(setOfGenesis(genesisOf([1, 1, 1, 1])), 'byzantine')
  *  @param options.behind by credible claims; `told`: the height that each validator tells. */
 function readiness(
   reached: readonly number[],
-  { validator, behind = 0, told = [] }: { validator?: number; behind?: number; told?: number[] } = {},
+  {
+    validator,
+    behind = 0,
+    told = [],
+    relayed = [],
+    silent = [],
+    hasRelay = relayed.length > 0,
+    height = 100,
+    lag = new LagWatch(() => 0),
+  }: {
+    validator?: number
+    behind?: number
+    told?: number[]
+    relayed?: number[]
+    silent?: number[]
+    hasRelay?: boolean
+    height?: number
+    lag?: LagWatch
+  } = {},
 ) {
   const sources = {
     replica: {
       sets: { newest: rules, newerRules: undefined, isOutdated: false },
-      bestKnownHeight: 100 + behind,
-      head: { state: { height: 100 } },
-      statusOf: (peer: number) => ({ finalHeight: told[peer] ?? 100 }),
+      bestKnownHeight: height + behind,
+      head: { state: { height } },
+      claimedHeights: new Map(told.entries()),
     },
-    network: { peers: () => reached.map((index) => ({ peer: index, greeted: true, validator: index })) },
+    network: {
+      peers: () => [
+        ...reached.map((index) => ({ greeted: true, validator: index, isSilent: silent.includes(index) })),
+        ...(hasRelay ? [{ greeted: true }] : []),
+      ],
+    },
+    presence: { relayed: () => relayed },
+    lag,
     validator,
   }
   const found = readinessOf(sources as unknown as Parameters<typeof readinessOf>[0])
@@ -45,4 +71,36 @@ test('a new follower is not ready while the only validator that it has met is ah
 
 test('one validator of a quorum cannot make a follower look behind', () => {
   assert.equal(readiness([0, 1, 2], { told: [500] }), 'ready')
+})
+
+test('validators that are heard through peers count like connected ones', () => {
+  assert.equal(readiness([], { relayed: [2] }), 'ready')
+  assert.equal(readiness([], { relayed: [2], told: [0, 0, 500] }), 'catching-up')
+  assert.equal(readiness([], { relayed: [1, 2], validator: 0 }), 'ready')
+  assert.equal(readiness([1], { relayed: [2], validator: 0 }), 'ready')
+  assert.equal(readiness([1], { relayed: [1], validator: 0 }), 'no-quorum')
+})
+
+test('a node whose relay hears no validator, or that has lost its relay, is not ready', () => {
+  assert.equal(readiness([], { hasRelay: true }), 'no-validators')
+  assert.equal(readiness([], { relayed: [1, 2, 3], hasRelay: false }), 'no-validators')
+})
+
+test('a frozen validator does not count, although it is connected', () => {
+  assert.equal(readiness([1, 2], { validator: 0, silent: [2] }), 'no-quorum')
+})
+
+test('a node that lacks one block for 30 s is not ready, also if its connections break meanwhile', () => {
+  let nowMs = 0
+  const lag = new LagWatch(() => nowMs)
+  const after = (ms: number, reached: number[], height: number, tip: number) => {
+    nowMs += ms
+    return readiness(reached, { lag, height, told: [tip] })
+  }
+  assert.equal(after(0, [0], 100, 101), 'ready')
+  assert.equal(after(30_000, [0], 101, 102), 'ready', 'a node that keeps up may always be one block behind')
+  assert.equal(after(20_000, [], 101, 102), 'no-validators')
+  assert.equal(after(10_000, [0], 101, 102), 'ready')
+  assert.equal(after(1, [0], 101, 102), 'catching-up')
+  assert.equal(after(1, [0], 102, 102), 'ready')
 })

@@ -15,12 +15,18 @@ function setOf(powers: number[]) {
 const inContact = (contact: Contact) => ({ awayMs: () => undefined, contactOf: () => contact })
 
 function sources(
-  changes: Partial<SigningSources> & { height?: number; behind?: number; convicted?: number[] } = {},
+  changes: Partial<SigningSources> & {
+    height?: number
+    behind?: number
+    convicted?: number[]
+    waiting?: number[]
+  } = {},
 ) {
-  const { height = 9, behind = 0, convicted = [], ...others } = changes
+  const { height = 9, behind = 0, convicted = [], waiting = [], ...others } = changes
   return {
     replica: {
       bestKnownHeight: height + behind,
+      firstHeightOf: (validator: number) => (waiting.includes(validator) ? 12 : undefined),
       head: { state: { height, convicted: new Set(convicted) } },
       sets: { newest: setOf([1, 1, 1, 1]), next: { powers: [1, 1, 1, 1, 0] } },
     },
@@ -95,7 +101,7 @@ test('a node says whether its validator signs, else why not', () => {
     const view = ownSigning(given)
     assert.deepEqual([view.isSigning, view.code], [isSigning, code])
     assert.match(view.reason, words)
-    if (!isSigning) assert.match(view.reason, /^not signing: /)
+    if (!isSigning) assert.equal(view.reason.startsWith('not signing: '), code !== 'follows')
   }
 })
 
@@ -272,4 +278,14 @@ test('old blocks do not show that a validator signs: neither one that has left, 
   note(attendance, 9, { leader: 0, listed: [0, 1, 3, 4], voted: [0, 1, 3, 4] })
   assert.equal(signingOf(4, sources({ attendance })).reason, 'not signing: it is no longer a validator')
   assert.equal(signingOf(3, sources({ attendance, presence: inContact({ kind: 'unseen' }) })).code, 'unknown')
+})
+
+test('validators that wait for their first heights do not count on each other to produce the earlier blocks', () => {
+  const signing = { ...inOrder, firstHeight: 12 }
+  assert.match(ownSigning(sources({ signing })).reason, /a quorum of the other validators/)
+  assert.match(
+    ownSigning(sources({ signing, waiting: [1] })).reason,
+    /too few other validators.*resume --now/,
+  )
+  assert.equal(signingOf(1, sources({ waiting: [1] })).reason, 'not signing: it starts signing at block 12')
 })

@@ -47,6 +47,29 @@ test('a validator has asked when it makes a quorum with those who answered, or a
   assert.equal(hasAsked(aSituation([1, 1, 1, 1], {})), false)
 })
 
+test('heartbeats shorten the wait of a validator behind NAT, but replace no answer of a validator that it reaches', () => {
+  const soon = { nowMs: 5_001, claimed: new Map([[2, 9]]) }
+  assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost }, soon)), true)
+  assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost }, { ...soon, nowMs: 5_000 })), false)
+  assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost }, { ...soon, reached: new Set([1, 2]) })), false)
+  assert.equal(
+    hasAsked(
+      aSituation(
+        [1, 1, 1, 1],
+        {},
+        {
+          ...soon,
+          claimed: new Map([
+            [1, 9],
+            [2, 9],
+          ]),
+        },
+      ),
+    ),
+    false,
+  )
+})
+
 test('others that are a quorum end a gap at once, three heights above', () => {
   const early = { nowMs: 1, askedMs: 0 }
   const told = { 1: { ...witness, ...early }, 2: { ...witness, ...early } }

@@ -25,13 +25,17 @@ function aValidator(powers: number[], gap?: Gap) {
     nowMs: 0,
     changes: 0,
     told: 0,
+    place: 0 as number | undefined,
+    claimed: new Map<number, number>(),
+    infos: [] as string[],
     peers: powers.map((_, validator) => ({ peerId: `peer ${validator}`, validator })).slice(1),
     state: { height: 9, set, nextSet: set },
   }
   const status = { finalHeight: 9, holding: { height: 10 } }
   const standing = new Standing({ genesis, signing })
   const witnesses = new Witnesses({
-    ...{ genesis, signing, head: world, keys: {}, sets: { placeOf: () => 0 }, heights: { believable: 0 } },
+    ...{ genesis, signing, head: world, keys: {}, sets: { placeOf: () => world.place } },
+    heights: { believable: 0, claimed: world.claimed },
     standing,
     store: { loadFrames: async () => [] },
     transport: {
@@ -40,7 +44,7 @@ function aValidator(powers: number[], gap?: Gap) {
     },
     answers: { status: () => world.told++ },
     clock: { elapsedMs: () => world.nowMs, schedule: () => nothing },
-    log: { info: nothing, debug: nothing },
+    log: { info: (_: object, text: string) => world.infos.push(text), debug: nothing },
     ...{ onFrame: nothing, onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
   })
   const look = async (afterMs = 500) => {
@@ -114,6 +118,34 @@ test('a validator that reaches only followers signs after a minute, once one of 
   assert.equal(await maySignAfter(1), false)
   status.finalHeight = 10
   assert.equal(await maySignAfter(1), true)
+})
+
+test('a validator behind sentries signs after five seconds, once heartbeats show that a quorum is not ahead', async () => {
+  const { standing, world, look } = aValidator([1, 1, 1, 1])
+  const maySignAfter = async (ms: number) => {
+    await look(ms)
+    await look(0)
+    return standing.maySign
+  }
+  Object.assign(world, { peers: [{ peerId: 'sentry', validator: null }] })
+  world.claimed.set(1, 9).set(2, 9)
+  assert.equal(await maySignAfter(5_000), false)
+  world.claimed.set(2, 10)
+  assert.equal(await maySignAfter(1), false)
+  world.claimed.set(3, 9)
+  assert.equal(await maySignAfter(1), true)
+})
+
+test('a follower logs nothing about signing', async () => {
+  for (const [place, lines] of [
+    [0, 1],
+    [undefined, 0],
+  ]) {
+    const { standing, world, look } = aValidator([1, 1, 1, 1])
+    world.place = place
+    await look()
+    assert.deepEqual([standing.maySign, world.infos.length], [true, lines])
+  }
 })
 
 test('the height begins again when a signer that refused everything is back with its right record', async () => {

@@ -1,0 +1,107 @@
+// Validator heartbeats (protocol §4). An idle chain has no blocks, so without them a node behind relays could not tell an idle
+// chain from a broken path. Each validator's node gossips its final height, signed with its node key.
+import { type GossipSub, TopicValidatorResult } from '@libp2p/gossipsub'
+import {
+  decodeHeartbeat,
+  encodeHeartbeat,
+  encodeHeartbeatBody,
+  type HeartbeatBody,
+  peerIdOf,
+} from '../../codec/index.ts'
+import { signingInput, verifySignature } from '../../crypto/native/index.ts'
+import type { Genesis, PeerId, PublicKey, TimeMs } from '../../types/index.ts'
+import type { Counters } from '../counters.ts'
+import { topicOf } from '../frames/topics.ts'
+import type { PeerConduct } from '../peers/peer-conduct.ts'
+import type { NetworkHandler, NetworkSets } from '../ports.ts'
+
+export interface HeartbeatsOptions {
+  readonly genesis: Pick<Genesis, 'hash' | 'chainId'>
+  readonly sets: Pick<NetworkSets, 'members'>
+  readonly signer: { readonly publicKey: PublicKey; sign(message: Uint8Array): Uint8Array }
+  readonly conduct: Pick<PeerConduct, 'allowFrame' | 'punish'>
+  readonly counters: Pick<Counters, 'add'>
+  readonly handler: Pick<NetworkHandler, 'heightWindow' | 'onHeartbeat'>
+  /** Wall time. */
+  readonly nowMs: () => TimeMs
+}
+
+/** An older heartbeat may be a replay. Far more than the ten seconds by which clocks may differ without an alarm. */
+const ageMaxMs = 60_000
+
+/** Grows in large networks, so that all validators together send at most ten heartbeats a second. */
+export function heartbeatIntervalMs(validatorCount: number): number {
+  return Math.max(2_000, 100 * validatorCount)
+}
+
+export class Heartbeats {
+  readonly #options: HeartbeatsOptions
+  /** Time in the newest heartbeat of each validator's node. */
+  readonly #newest = new Map<PeerId, TimeMs>()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(options: HeartbeatsOptions) {
+    this.#options = options
+  }
+
+  /** Joins the topic, and publishes whenever this node is a validator's. libp2p has to run. */
+  start(pubsub: GossipSub): void {
+    const { genesis, sets, counters } = this.#options
+    const topic = topicOf(genesis.chainId, 'heartbeats')
+    pubsub.topicValidators.set(topic, (from, { data }) => this.admit(data, from.toString() as PeerId))
+    pubsub.subscribe(topic)
+    const beat = () => {
+      this.#timer = setTimeout(beat, heartbeatIntervalMs(sets.members.size))
+      for (const peer of this.#newest.keys()) if (!sets.members.has(peer)) this.#newest.delete(peer)
+      const own = this.make()
+      if (own !== undefined) pubsub.publish(topic, own).catch(() => counters.add('dropped_gossip_publish'))
+    }
+    beat()
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer)
+  }
+
+  /** This node's heartbeat; undefined unless it is a validator's node. */
+  make(): Uint8Array | undefined {
+    const { sets, signer, handler, nowMs } = this.#options
+    const nodeKey = signer.publicKey
+    if (!sets.members.has(peerIdOf(nodeKey))) return undefined
+    const body = { nodeKey, time: nowMs(), finalHeight: handler.heightWindow().final }
+    return encodeHeartbeat({ ...body, signature: signer.sign(this.#inputOf(body)) })
+  }
+
+  /** Passes a new, valid heartbeat to the node, and decides whether gossip forwards it. */
+  admit(bytes: Uint8Array, from: PeerId): TopicValidatorResult {
+    const { sets, conduct, counters, handler, nowMs } = this.#options
+    if (!conduct.allowFrame(from, bytes.length, 'votes')) return TopicValidatorResult.Ignore
+    const decoded = decodeHeartbeat(bytes)
+    if (!decoded.ok) return this.#reject(from, decoded.reason)
+    const { nodeKey, time, finalHeight, signature } = decoded.value
+    const peer = peerIdOf(nodeKey)
+    // The forwarder may know a newer validator set, or have another clock.
+    const validator = sets.members.get(peer)
+    if (validator === undefined || Math.abs(nowMs() - time) > ageMaxMs) return TopicValidatorResult.Ignore
+    // Bounds the traffic that a Byzantine validator can cause.
+    const dueAt = (this.#newest.get(peer) ?? 0) + heartbeatIntervalMs(sets.members.size) / 2
+    if (time < dueAt) return TopicValidatorResult.Ignore
+    if (!verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature }))
+      return this.#reject(from, 'invalid signature')
+    this.#newest.set(peer, time)
+    counters.add('heartbeats_in')
+    // In a task of its own, because gossipsub swallows exceptions.
+    queueMicrotask(() => handler.onHeartbeat?.({ peer, validator, time, finalHeight }))
+    return TopicValidatorResult.Accept
+  }
+
+  #inputOf(body: HeartbeatBody): Uint8Array {
+    const genesisHash = this.#options.genesis.hash
+    return signingInput({ kind: 'heartbeat', genesisHash, bytes: encodeHeartbeatBody(body) })
+  }
+
+  #reject(from: PeerId, reason: string): TopicValidatorResult {
+    this.#options.conduct.punish(from, `a heartbeat: ${reason}`)
+    return TopicValidatorResult.Reject
+  }
+}

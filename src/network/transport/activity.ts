@@ -1,0 +1,83 @@
+// Tracks the bytes that arrive on each connection, and closes dead connections. On a slow link a ping or a reply queues behind
+// megabytes of other streams, so only the socket shows whether the peer is alive.
+import type { MultiaddrConnection } from '@libp2p/interface'
+import type { PeerId } from '../../types/index.ts'
+import type { NetworkSettings } from '../ports.ts'
+
+type WatchedConnection = Pick<MultiaddrConnection, 'addEventListener' | 'abort' | 'writableNeedsDrain'>
+
+interface Watched {
+  receivedBytes: number
+  /** Times are counted in ticks, so that a pause of this process is not held against its peers. */
+  silentMs: number
+  blockedMs: number
+}
+
+const tickMs = 1_000
+/** Added to the ping interval. A process that is delayed for some seconds is still alive. */
+const silenceGraceMs = 15_000
+/** Nodes exchange their status at an interval, so a running peer is not silent for three of them, or for this long. */
+const responsiveMinMs = 6_000
+/** Longest time for which a peer may leave the socket's send buffer full. */
+const blockedMaxMs = 60_000
+
+export class Activity {
+  readonly #silentMaxMs: number
+  readonly #responsiveMs: number
+  readonly #peers = new Map<PeerId, Map<WatchedConnection, Watched>>()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(settings: Pick<NetworkSettings, 'pingIntervalMs' | 'statusIntervalMs'>) {
+    this.#silentMaxMs = settings.pingIntervalMs + silenceGraceMs
+    this.#responsiveMs = Math.max(responsiveMinMs, 3 * settings.statusIntervalMs)
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#tick(), tickMs)
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  /** Watches a connection until it closes. */
+  watch(peer: PeerId, connection: WatchedConnection): void {
+    const watched: Watched = { receivedBytes: 0, silentMs: 0, blockedMs: 0 }
+    const connections = this.#peers.get(peer) ?? new Map<WatchedConnection, Watched>()
+    this.#peers.set(peer, connections.set(connection, watched))
+    connection.addEventListener('message', ({ data }) => {
+      watched.receivedBytes += data.byteLength
+      watched.silentMs = 0
+    })
+    connection.addEventListener('drain', () => {
+      watched.blockedMs = 0
+    })
+    connection.addEventListener('close', () => {
+      if (connections.delete(connection) && connections.size === 0) this.#peers.delete(peer)
+    })
+  }
+
+  #tick(): void {
+    for (const connections of this.#peers.values())
+      for (const [connection, watched] of connections) {
+        watched.silentMs += tickMs
+        watched.blockedMs = connection.writableNeedsDrain ? watched.blockedMs + tickMs : 0
+        if (watched.silentMs > this.#silentMaxMs) connection.abort(new Error('the peer is silent'))
+        else if (watched.blockedMs > blockedMaxMs) connection.abort(new Error('the peer does not read'))
+      }
+  }
+
+  /** Bytes received on the peer's open connections. */
+  receivedBytes(peer: PeerId): number {
+    return this.#of(peer).reduce((sum, { receivedBytes }) => sum + receivedBytes, 0)
+  }
+
+  /** Whether the peer is probably frozen or cut off, although its connections are not closed yet. */
+  isSilent(peer: PeerId): boolean {
+    return this.#of(peer).every(({ silentMs }) => silentMs > this.#responsiveMs)
+  }
+
+  #of(peer: PeerId): Watched[] {
+    return [...(this.#peers.get(peer)?.values() ?? [])]
+  }
+}

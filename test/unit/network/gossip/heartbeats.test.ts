@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { peerIdOf } from '../../../../src/codec/index.ts'
+import { createSigner } from '../../../../src/crypto/native/index.ts'
+import { Heartbeats } from '../../../../src/network/gossip/heartbeats.ts'
+import type { PeerId } from '../../../../src/types/index.ts'
+
+const signerOf = (seed: number) => createSigner(new Uint8Array(32).fill(seed))
+const validator = peerIdOf(signerOf(1).publicKey)
+const nowMs = 1_800_000_000_000
+
+function aNode({ seed = 1, aheadMs = 0, hash = 'aa', members = [validator] } = {}) {
+  const seen = { heard: [] as object[], blamed: 0 }
+  const heartbeats = new Heartbeats({
+    genesis: { hash: hash.repeat(32), chainId: 'test' },
+    sets: { members: new Map(members.map((peer, index) => [peer, index])) },
+    signer: signerOf(seed),
+    conduct: { allowFrame: () => true, punish: () => seen.blamed++ },
+    counters: { add: () => {} },
+    handler: { heightWindow: () => ({ final: 7 }), onHeartbeat: (each: object) => seen.heard.push(each) },
+    nowMs: () => nowMs + aheadMs,
+  })
+  return {
+    seen,
+    make: () => heartbeats.make(),
+    admit: (bytes: Uint8Array) => heartbeats.admit(bytes, 'relay' as PeerId),
+  }
+}
+
+const heartbeat = (options = {}) => aNode(options).make() ?? assert.fail()
+
+test('a heartbeat tells the height of a validator through any relay, and a follower sends none', async () => {
+  const follower = aNode({ seed: 2 })
+  assert.equal(follower.admit(heartbeat()), 'accept')
+  await Promise.resolve()
+  assert.deepEqual(follower.seen.heard, [{ peer: validator, validator: 0, time: nowMs, finalHeight: 7 }])
+  assert.equal(follower.make(), undefined)
+})
+
+test('heartbeats that are replayed, too frequent or of an unknown node are dropped without blame', () => {
+  const { admit, seen } = aNode({ seed: 2 })
+  const verdicts = [-60_001, -60_000, 0, 0, 999, -2_000, 1_000, 60_001].map((aheadMs) =>
+    admit(heartbeat({ aheadMs })),
+  )
+  assert.deepEqual(verdicts, ['ignore', 'accept', 'accept', 'ignore', 'ignore', 'ignore', 'accept', 'ignore'])
+  assert.equal(admit(heartbeat({ seed: 3, members: [peerIdOf(signerOf(3).publicKey)] })), 'ignore')
+  assert.equal(seen.blamed, 0)
+})
+
+test('a relay is blamed for an altered heartbeat, which does not keep out the real one', () => {
+  const { admit, seen } = aNode({ seed: 2 })
+  for (const bytes of [heartbeat().with(47, 99), heartbeat().subarray(1), heartbeat({ hash: 'bb' })])
+    assert.equal(admit(bytes), 'reject')
+  assert.deepEqual([seen.blamed, admit(heartbeat())], [3, 'accept'])
+})

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { Activity } from '../../../../src/network/transport/activity.ts'
+import type { PeerId } from '../../../../src/types/index.ts'
+
+const peer = 'peer' as PeerId
+
+function aConnection(t: TestContext) {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const activity = new Activity({ pingIntervalMs: 10_000, statusIntervalMs: 2_000 })
+  const connection = Object.assign(new EventTarget(), {
+    writableNeedsDrain: false,
+    failure: '',
+    abort: ({ message }: Error) => {
+      connection.failure = message
+      connection.dispatchEvent(new Event('close'))
+    },
+  })
+  activity.watch(peer, connection)
+  activity.start()
+  /** @param events those that the connection emits every second. */
+  const pass = (seconds: number, ...events: string[]) => {
+    for (let second = 0; second < seconds; second++) {
+      t.mock.timers.tick(1_000)
+      for (const name of events)
+        connection.dispatchEvent(Object.assign(new Event(name), { data: new Uint8Array(5) }))
+    }
+  }
+  return { activity, connection, pass }
+}
+
+test('a peer counts as silent after 6 s without a byte, and is disconnected after 25 s', (t) => {
+  const { activity, connection, pass } = aConnection(t)
+  pass(100, 'message')
+  pass(6)
+  assert.deepEqual([activity.isSilent(peer), activity.receivedBytes(peer)], [false, 500])
+  pass(1)
+  assert.equal(activity.isSilent(peer), true)
+  pass(18)
+  assert.equal(connection.failure, '')
+  pass(1)
+  assert.deepEqual([connection.failure, activity.receivedBytes(peer)], ['the peer is silent', 0])
+})
+
+test('a peer that reads slowly stays connected, and one that reads nothing does not', (t) => {
+  const { connection, pass } = aConnection(t)
+  connection.writableNeedsDrain = true
+  pass(100, 'message', 'drain')
+  pass(60, 'message')
+  assert.equal(connection.failure, '')
+  pass(1, 'message')
+  assert.equal(connection.failure, 'the peer does not read')
+})
