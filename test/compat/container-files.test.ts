@@ -15,6 +15,12 @@ const checks: readonly (readonly [name: string, command: string, ...args: string
     'warning',
     'Dockerfile',
   ],
+  [
+    'the Kubernetes example matches the schemas of its resources',
+    'kubernetes-validate',
+    '--strict',
+    'config/kubernetes/diseq.yaml',
+  ],
   ...['compose.yaml', 'bootstrap/compose.yaml'].flatMap(
     (file) =>
       [

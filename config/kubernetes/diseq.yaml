@@ -1,0 +1,152 @@
+# A network of four validators; docs/install.md explains the settings. Replace the image with your build of the Dockerfile.
+# Each pod creates its keys on its own volume, and then waits for the genesis file:
+#   kubectl apply -f diseq.yaml
+#   for n in 0 1 2 3; do kubectl exec diseq-$n -c init -- diseq keys --name diseq-$n > diseq-$n.json; done
+#   diseq genesis --chain harbour --validator diseq-?.json > genesis.json
+#   kubectl create configmap diseq-genesis --from-file genesis.json
+apiVersion: v1
+kind: Service
+metadata:
+  name: diseq
+spec:
+  # Headless: gives each pod a stable DNS name for its peers.
+  clusterIP: None
+  # A validator is ready only when it reaches a quorum. Without this, pods that restart together wait for each other for ever.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: diseq
+  ports:
+    - { name: p2p, port: 9080, targetPort: p2p }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: diseq-api
+spec:
+  # Ready pods only. Messages keep their order only if a client stays with one node.
+  sessionAffinity: ClientIP
+  selector:
+    app.kubernetes.io/name: diseq
+  ports:
+    - { name: http, port: 8080, targetPort: http }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: diseq
+spec:
+  # Four validators tolerate one failure.
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: diseq
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: diseq
+spec:
+  serviceName: diseq
+  # Further replicas join as followers.
+  replicas: 4
+  # The default would wait until the first pod is ready, which it cannot be alone.
+  podManagementPolicy: Parallel
+  # In a rolling update, lets a validator resume signing before the next one stops.
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: diseq
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: diseq
+    spec:
+      terminationGracePeriodSeconds: 20
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        # Otherwise every mount would make the key files readable by the group.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: diseq
+      initContainers:
+        - name: init
+          image: diseq
+          imagePullPolicy: IfNotPresent
+          command:
+            - sh
+            - -ec
+            - |
+              [ ! -e "$DISEQ_HOME/genesis.json" ] || exit 0
+              diseq keys --name "$(POD_NAME)"
+              until [ -e /genesis/genesis.json ]; do sleep 2; done
+              peers=$(node -p "require('/genesis/genesis.json').validators
+                .map(({ name, peerId }) => '/dns4/' + name + '.diseq/tcp/9080/p2p/' + peerId).join(' ')")
+              diseq init --genesis /genesis/genesis.json --bootstrap $peers
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            # The volume's root belongs to root, and has lost+found.
+            - { name: DISEQ_HOME, value: /data/home }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+            - { name: genesis, mountPath: /genesis, readOnly: true }
+      containers:
+        - name: node
+          image: diseq
+          imagePullPolicy: IfNotPresent
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: DISEQ_HOME, value: /data/home }
+            # A pod's IP address changes at every restart.
+            - { name: DISEQ_ANNOUNCE, value: /dns4/$(POD_NAME).diseq/tcp/9080 }
+          ports:
+            - { name: http, containerPort: 8080 }
+            - { name: p2p, containerPort: 9080 }
+          # Opening or migrating a large database may take minutes.
+          startupProbe:
+            httpGet: { path: /health/live, port: http }
+            periodSeconds: 5
+            failureThreshold: 360
+          # Never /health/ready: a restart helps neither a node that is syncing nor one without a quorum.
+          livenessProbe:
+            httpGet: { path: /health/live, port: http }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /health/ready, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests: { cpu: '1', memory: 1Gi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        - { name: genesis, configMap: { name: diseq-genesis, optional: true } }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 50Gi }

@@ -1,0 +1,52 @@
+// Plays the kubelet for config/kubernetes/diseq.yaml: gives pods the manifest's variables, and runs its init container's script.
+import assert from 'node:assert/strict'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseAllDocuments } from 'yaml'
+import { commandFile } from '../support/command.ts'
+import type { NodeProcess } from '../support/node-process.ts'
+import { type TestScope, tempDir } from '../support/scope.ts'
+import { childEnvironment, spawn } from '../support/spawn.ts'
+import { run } from './command.ts'
+
+interface Container {
+  readonly command: readonly [string, string, string]
+  readonly env: readonly { readonly name: string; readonly value?: string }[]
+}
+
+const manifest = readFileSync(new URL('../../config/kubernetes/diseq.yaml', import.meta.url), 'utf8')
+const statefulSet = parseAllDocuments(manifest).find((each) => each.get('kind') === 'StatefulSet')
+const spec: Record<'initContainers' | 'containers', [Container]> = statefulSet?.toJS().spec.template.spec
+
+/** The node container's variables, except for its home. */
+export function podEnvironment(pod: string): NodeJS.ProcessEnv {
+  const given = spec.containers[0].env.filter(({ name }) => name !== 'DISEQ_HOME')
+  return Object.fromEntries(
+    given.map(({ name, value = pod }) => [name, value.replaceAll('$(POD_NAME)', pod)]),
+  )
+}
+
+/** Runs the init containers, while an operator makes the genesis file as the manifest's header says. */
+export async function initPods(scope: TestScope, pods: readonly NodeProcess[]): Promise<void> {
+  const folder = tempDir(scope)
+  const [shell, flags, script] = spec.initContainers[0].command
+  const diseq = (...args: string[]) => run(process.execPath, [commandFile, ...args])
+  const containers = pods.map(({ name, home }) => {
+    const own = script.replaceAll('$(POD_NAME)', name).replaceAll('/genesis/', `${folder}/`)
+    const text = `node() { "${process.execPath}" "$@"; }\ndiseq() { node "${commandFile}" "$@"; }\n${own}`
+    return spawn(scope, shell, [flags, text], { env: { ...childEnvironment, DISEQ_HOME: home } })
+  })
+  // They end at once in pods that have a home.
+  const isWaiting = await Promise.all(
+    containers.map((each) => each.waitForOutput(/votingKey/).then(Boolean, () => false)),
+  )
+  if (isWaiting.every(Boolean)) {
+    const records = pods.map(({ name, home }) => {
+      writeFileSync(join(folder, name), diseq('keys', '--home', home, '--name', name))
+      return join(folder, name)
+    })
+    writeFileSync(join(folder, 'next'), diseq('genesis', '--chain', 'harbour', '--validator', ...records))
+    renameSync(join(folder, 'next'), join(folder, 'genesis.json'))
+  }
+  for (const container of containers) assert.equal(await container.ended, 0, container.output)
+}
