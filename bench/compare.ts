@@ -8,9 +8,10 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { fillChain, plotOf, runStage, tableOf } from '../src/bench/index.ts'
 import { integerOption } from '../src/cli/command.ts'
 import { loadOf, ratesOf, workloadOf } from '../src/cli/commands/bench.ts'
-import { exitCodes, explain, Failure } from '../src/cli/errors.ts'
+import { exitCodes, explain, Failure, UsageError } from '../src/cli/errors.ts'
 import { findCometbft } from './compare/cometbft.ts'
 import type { Contender, Form, Found, RunningContender } from './compare/contender.ts'
+import { DelayProxy } from './compare/delay-proxy.ts'
 import { diseqContender } from './compare/diseq.ts'
 import { findEtcd } from './compare/etcd.ts'
 import { findNats } from './compare/nats.ts'
@@ -39,6 +40,7 @@ interface Options {
   readonly prefill: number
   readonly sync?: number
   readonly oneCore?: true
+  readonly delay: number
   readonly output?: string
   readonly json?: true
 }
@@ -107,6 +109,12 @@ function makeProgram(): Command {
       count(1, 3_600),
     )
     .option('--one-core', 'give each system, and the load generator with it, one core')
+    .option(
+      '--delay <ms>',
+      'one-way delay between validators, added by a TCP proxy; needs --peers cometbft',
+      count(0, 1_000),
+      0,
+    )
     .option('--output <dir>', 'directory for compare.json, table.md and latency.svg')
     .option('--json', 'print results as JSON')
     .exitOverride()
@@ -115,6 +123,8 @@ function makeProgram(): Command {
 
 async function compare(options: Options): Promise<void> {
   workloadOf(options)
+  if (options.delay > 0 && options.peers.some((name) => name !== 'cometbft'))
+    throw new UsageError('--delay works only with --peers cometbft')
   if (options.oneCore === true) keepToOneCore()
   const found = options.peers.map((name) => findPeer(name, options))
   for (const peer of found) if ('absent' in peer) console.error(`Left out: ${peer.absent}.`)
@@ -127,12 +137,15 @@ async function compare(options: Options): Promise<void> {
   const syncs: SyncFigures[] = []
   for (let round = 0; round < options.rounds; round++) {
     for (const contender of orderOf(contenders, round)) {
+      const proxy = new DelayProxy(options.delay)
       try {
-        await takeTurn(contender, round, options, { turns, syncs })
+        await takeTurn(contender, round, options, { turns, syncs, proxy })
       } catch (error) {
         // A peer that fails has no figures for this round. Without DISEQ's figures there is nothing to compare.
         if (contender.name === 'diseq' || !(error instanceof Error)) throw error
         console.error(`${contender.name} has no figures of round ${round + 1}: ${error.message}`)
+      } finally {
+        proxy.close()
       }
     }
   }
@@ -155,9 +168,13 @@ async function takeTurn(
   contender: Contender,
   round: number,
   options: Options,
-  { turns, syncs }: { readonly turns: Turn[]; readonly syncs: SyncFigures[] },
+  {
+    turns,
+    syncs,
+    proxy,
+  }: { readonly turns: Turn[]; readonly syncs: SyncFigures[]; readonly proxy: DelayProxy },
 ): Promise<void> {
-  const running = await contender.start()
+  const running = await contender.start((port) => proxy.portTo(port))
   // After a signal the system leaves neither processes nor files.
   const release = stoppedBySignals(running)
   try {

@@ -10,8 +10,14 @@ import { type ChoicePoint, quorumChoice } from './scale/quorum-choice.ts'
 
 interface Figures {
   readonly networks: readonly NetworkFigures[]
+  readonly settings: readonly (NetworkFigures & Setting)[]
   readonly bias: readonly BiasPoint[]
   readonly choice: readonly ChoicePoint[]
+}
+
+interface Setting {
+  readonly isEurope: boolean
+  readonly isIdle: boolean
 }
 
 const folder = new URL('../docs/scale/', import.meta.url)
@@ -52,9 +58,10 @@ for (const size of sizes.filter(({ validators }) => isChosen(validators))) {
 }
 networks.sort((a, b) => a.validators - b.validators || a.down - b.down)
 const kept = chosen.length > 0 ? known : {}
+const settings = kept.settings ?? (await otherSettings())
 const bias = kept.bias ?? biasCurve()
 const choice = kept.choice ?? choiceCurves()
-save({ networks, bias, choice })
+save({ networks, settings, bias, choice })
 writeFileSync(new URL('latency.svg', folder), latencyPlot())
 writeFileSync(new URL('leader-bias.svg', folder), biasPlot())
 writeFileSync(new URL('quorum-choice.svg', folder), choicePlot())
@@ -63,6 +70,17 @@ writeFileSync(page, text())
 function save(figures: Partial<Figures>): void {
   mkdirSync(folder, { recursive: true })
   writeFileSync(figuresFile, `${JSON.stringify(figures, null, 1)}\n`)
+}
+
+async function otherSettings(): Promise<Figures['settings']> {
+  const rows: (NetworkFigures & Setting)[] = []
+  for (const size of sizes.slice(0, 2))
+    for (const isEurope of [true, false])
+      for (const isIdle of isEurope ? [false, true] : [true]) {
+        const load = { ...size, ...(isIdle ? { loadMs: 90_000 } : {}), down: 0, warmUpMs: warmUpMs.allUp }
+        rows.push({ ...(await measureNetwork({ ...load, isEurope, isIdle })), isEurope, isIdle })
+      }
+  return rows
 }
 
 function biasCurve(): BiasPoint[] {
@@ -174,6 +192,21 @@ ${table(
 ${unmeasured()}- *Time to finality* is measured from a node's acknowledgement until the block is final on that node. It covers messages sent at the full rate, after the first 16 blocks. During those first blocks, offline validators are still chosen as leaders, and each of their views has to time out. The timeout doubles with every view: with 30% offline, five offline leaders in a row delay a block by 46 s, which happens at one height in four hundred. After that, offline validators move to the end of the leader order.
 - *KB per node and block* is the traffic that a validator receives: each frame once per sender, plus requests and responses. It excludes gossip duplicates, gossip headers and libp2p framing. The simulation also ignores CPU time, which a real network of a hundred validators needs for verifying signatures.
 - In a small network, the latency to a quorum depends heavily on where the validators are placed. The rows for four validators therefore combine eight random placements, those for ten combine four, and those for twenty-one combine two.
+
+## One continent, and an idle chain
+
+The same experiment with all validators online. *Europe* is the provider's eight European regions. On an *idle* chain, messages arrive three seconds apart, so none waits for an earlier block.
+
+${table(
+  ['validators', 'regions', 'load', 'time to finality p50', 'p99'],
+  settings.map((each) => [
+    each.validators,
+    each.isEurope ? 'Europe' : 'worldwide',
+    each.isIdle ? 'idle' : '10/s',
+    `${Math.round(each.p50Ms)} ms`,
+    `${Math.round(each.p99Ms)} ms`,
+  ]),
+)}
 
 ## Leader bias from withholding blocks
 

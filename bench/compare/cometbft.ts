@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import { CometbftTarget } from './cometbft-target.ts'
-import type { Found, JoiningNode, RunningContender, Syncing } from './contender.ts'
+import type { Found, JoiningNode, PortTo, RunningContender, Syncing } from './contender.ts'
 import { jsonFrom, outputOf, PeerProcesses } from './peer-processes.ts'
 import { changeToml, type TomlChanges } from './toml.ts'
 
@@ -21,7 +21,7 @@ export function findCometbft(program: string): Found {
     contender: {
       name: 'cometbft',
       description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, p2p rates raised, packets sent within 10 ms, gossip sleep 5 ms)`,
-      start: () => startNetwork(program),
+      start: (portTo) => startNetwork(program, portTo),
     },
   }
 }
@@ -44,6 +44,8 @@ export function cometbftChanges(node: {
     p2p: {
       laddr: `"tcp://${host}:${node.p2pPort}"`,
       persistent_peers: `"${node.peers.join(',')}"`,
+      // Otherwise nodes would learn each other's own ports, and bypass a proxy.
+      pex: 'false',
       // All nodes have the same address.
       addr_book_strict: 'false',
       allow_duplicate_ip: 'true',
@@ -62,11 +64,11 @@ export function cometbftChanges(node: {
   }
 }
 
-async function startNetwork(program: string): Promise<RunningContender> {
+async function startNetwork(program: string, portTo: PortTo): Promise<RunningContender> {
   const processes = new PeerProcesses('cometbft')
   try {
     const basePort = await freePorts(2 * validators)
-    const { homes, peers } = makeHomes(program, processes.folder, basePort)
+    const { homes, peers } = await makeHomes(program, processes.folder, basePort, portTo)
     for (const [index, home] of homes.entries())
       processes.start(`node${index}`, program, ['start', '--home', home])
     const nodes = homes.map((_, index) => `http://${host}:${basePort + index}`)
@@ -87,11 +89,12 @@ async function startNetwork(program: string): Promise<RunningContender> {
   }
 }
 
-function makeHomes(
+async function makeHomes(
   program: string,
   folder: string,
   basePort: number,
-): { readonly homes: readonly string[]; readonly peers: readonly string[] } {
+  portTo: PortTo,
+): Promise<{ readonly homes: readonly string[]; readonly peers: readonly string[] }> {
   const made = outputOf(program, [
     'testnet',
     '--v',
@@ -102,9 +105,10 @@ function makeHomes(
   ])
   if (made === undefined) throw new Failure(`"${program} testnet" failed`)
   const homes = Array.from({ length: validators }, (_, index) => join(folder, `node${index}`))
+  const ports = await Promise.all(homes.map((_, index) => portTo(basePort + validators + index)))
   const peers = homes.map((home, index) => {
     const id = outputOf(program, ['show-node-id', '--home', home])
-    return `${id}@${host}:${basePort + validators + index}`
+    return `${id}@${host}:${ports[index]}`
   })
   for (const [index, home] of homes.entries()) {
     configure(home, {

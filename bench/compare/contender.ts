@@ -3,12 +3,15 @@ import type { Target } from '../../src/bench/index.ts'
 
 export type Form = 'single' | 'array'
 
+/** Returns the port at which validators reach the one that listens on `port`. */
+export type PortTo = (port: number) => Promise<number>
+
 export interface Contender {
   readonly name: string
   /** Release and settings, for people. */
   readonly description: string
   /** Starts a new network on free ports of this machine. */
-  start(): Promise<RunningContender>
+  start(portTo: PortTo): Promise<RunningContender>
 }
 
 export interface RunningContender {

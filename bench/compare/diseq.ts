@@ -15,9 +15,15 @@ export function diseqContender(form: Form): Contender {
   return {
     name: 'diseq',
     description: `${validators} validators, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
-    start: async () => {
+    start: async (portTo) => {
       if (!existsSync(main)) throw new Failure('DISEQ is not built: run "npm run build" before')
-      const network = await BenchNetwork.start({ validators, profileTo: undefined, env: process.env, main })
+      const network = await BenchNetwork.start({
+        validators,
+        profileTo: undefined,
+        env: process.env,
+        main,
+        portTo,
+      })
       const { addresses: nodes, processes } = network
       const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form, processes })
       const syncing = { chain: () => chainOf(nodes[0] ?? ''), join: () => startJoining(network) }

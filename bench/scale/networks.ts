@@ -1,5 +1,6 @@
 // Measures networks of many validators with round trips between twelve regions, some validators down from the start.
 // Uses the simulator: real replicas; simulated clock, network and disk. All its checks run meanwhile.
+import { readFileSync } from 'node:fs'
 import { defaultLimits } from '../../src/codec/index.ts'
 import { type Fault, run, type Scenario, type Submission } from '../../src/simulation/index.ts'
 import { Random } from '../../src/simulation/world/random.ts'
@@ -29,6 +30,10 @@ export interface Network {
   readonly loadMs: number
   /** One run for each seed, which puts the validators into other regions. */
   readonly seeds: readonly number[]
+  /** Uses only the European regions. */
+  readonly isEurope?: boolean
+  /** Keeps to one message every 3 s, so that each finds the chain idle. */
+  readonly isIdle?: boolean
 }
 
 /** Size of a message, and time between two. */
@@ -104,7 +109,11 @@ function scenarioOf(options: Omit<Network, 'seeds'> & { readonly seed: number })
   const endMs = warmUpMs + loadMs
   const random = Random.stream(seed, 'scale')
   const submissions: Submission[] = []
-  for (let atMs = pauseMs; atMs < endMs; atMs += atMs < warmUpMs ? warmUpPauseMs : pauseMs) {
+  for (
+    let atMs = pauseMs;
+    atMs < endMs;
+    atMs += atMs < warmUpMs || options.isIdle ? warmUpPauseMs : pauseMs
+  ) {
     const message = { data: random.bytes(messageBytes), timestamp: submissions.length }
     submissions.push({
       atMs: atMs + random.within(0, 50),
@@ -134,7 +143,7 @@ function scenarioOf(options: Omit<Network, 'seeds'> & { readonly seed: number })
       backlogMaxMs: 4_000,
     },
     hasRealCrypto: false,
-    distance: { kind: 'wan' },
+    distance: { kind: 'wan', ...(options.isEurope ? { roundTrips: europeanRoundTrips() } : {}) },
     clockOffsetsMs: Array.from({ length: validators }, () => 0),
     observers: 0,
     newcomers: 0,
@@ -145,6 +154,16 @@ function scenarioOf(options: Omit<Network, 'seeds'> & { readonly seed: number })
     healMs: endMs,
     settleMs: 240_000,
   }
+}
+
+/** Median and 90th percentile between each two of the regions in Europe. */
+function europeanRoundTrips(): [number, number][][] {
+  const rows = readFileSync(new URL('../../test/data/wan-rtt-ms.csv', import.meta.url), 'utf8')
+    .split('\n')
+    .map((line) => line.split(','))
+    .filter(([from, to]) => from?.startsWith('eu-') && to?.startsWith('eu-'))
+  const byOrigin = Map.groupBy(rows, ([from]) => from)
+  return [...byOrigin.values()].map((row) => row.map(([, , p50Ms, p90Ms]) => [Number(p50Ms), Number(p90Ms)]))
 }
 
 function percentile(sorted: readonly number[], part: number): number {

@@ -1,11 +1,12 @@
 // State of the simulated network: the latency of each frame, and whether it arrives. Faults change this state.
 import { Random } from './random.ts'
-import { wanRegions, wanRoundTrips } from './wan.ts'
+import { wanRoundTrips } from './wan.ts'
 
 /** Latencies of a network. */
 export type Distance =
   | { readonly kind: 'uniform'; readonly minMs: number; readonly maxMs: number }
-  | { readonly kind: 'wan' }
+  /** By default twelve regions on six continents. */
+  | { readonly kind: 'wan'; readonly roundTrips?: typeof wanRoundTrips }
   /** Half of the frames arrive almost at once, and half after almost the longest time. */
   | { readonly kind: 'extreme'; readonly maxMs: number }
 
@@ -74,7 +75,9 @@ export class Weather {
       const [least, most] = random.chance(0.5) ? [0, 0.05] : [0.9, 1]
       return random.within(least * distance.maxMs, most * distance.maxMs)
     }
-    const trip = wanRoundTrips[this.#regionOf(from)]?.[this.#regionOf(to)] ?? [0.5, 1]
+    const { roundTrips = wanRoundTrips } = distance
+    const regionOf = (node: number) => this.#regionOf(node, roundTrips.length)
+    const trip = roundTrips[regionOf(from)]?.[regionOf(to)] ?? [0.5, 1]
     // Nine of ten are between half the median and the 90th percentile; the rest is a long tail.
     const [p50Ms, p90Ms] = trip
     const roundTripMs = random.chance(0.9)
@@ -83,8 +86,8 @@ export class Weather {
     return roundTripMs / 2
   }
 
-  #regionOf(node: number): number {
-    this.#regions[node] ??= Random.stream(this.#seed, `region ${node}`).between(0, wanRegions.length - 1)
+  #regionOf(node: number, regions: number): number {
+    this.#regions[node] ??= Random.stream(this.#seed, `region ${node}`).between(0, regions - 1)
     return this.#regions[node]
   }
 }

@@ -22,6 +22,8 @@ interface BenchNetworkOptions {
   readonly env: Readonly<Record<string, string | undefined>>
   /** Main file of the measured program; by default this one. */
   readonly main?: string
+  /** Returns the port at which validators reach the one that listens on `port`, such as that of a proxy. */
+  readonly portTo?: (port: number) => Promise<number>
 }
 
 interface BenchNode {
@@ -61,7 +63,8 @@ export class BenchNetwork {
       { ...defaultTestnetOptions, chain: 'bench', validators, ...ports },
       Date.now(),
     )
-    const network = new BenchNetwork(folder, options, testnet)
+    const env = { ...options.env, ...(await detours(testnet, options)) }
+    const network = new BenchNetwork(folder, { ...options, env }, testnet)
     try {
       await network.#untilReady()
     } catch (error) {
@@ -130,6 +133,19 @@ export class BenchNetwork {
       }
     }
   }
+}
+
+/** Variables that make the validators dial each other through `portTo`, and learn no other addresses. */
+async function detours(
+  { genesis, options }: Testnet,
+  { portTo }: BenchNetworkOptions,
+): Promise<Record<string, string>> {
+  const ports = await Promise.all(genesis.validators.map((_, index) => portTo?.(options.baseP2pPort + index)))
+  if ((ports[0] ?? options.baseP2pPort) === options.baseP2pPort) return {}
+  const addresses = genesis.validators.map(
+    ({ peerId }, index) => `/ip4/${host}/tcp/${ports[index]}/p2p/${peerId}`,
+  )
+  return { DISEQ_PEX: 'off', DISEQ_BOOTSTRAP: addresses.join(',') }
 }
 
 function spawnNode(node: TestnetNode, { profileTo, env, main }: BenchNetworkOptions): ChildProcess {
