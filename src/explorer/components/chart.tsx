@@ -14,7 +14,7 @@ const spanMs = 5 * 60_000
 /** Keeps the x axis from rescaling constantly at first. */
 const spanMinMs = 30_000
 const drawMs = 1_000
-const heightPx = 170
+const heightPx = 300
 
 function recentBlocks(): readonly HeightSummary[] {
   const since = nodeNow() - spanMs

@@ -59,11 +59,18 @@ export function phasePercentiles(blocks: readonly HeightSummary[]): readonly Pha
 
 const rateWindowMs = 60_000
 
-/** Messages per second over the last minute, or over as much of it as `blocks` covers.
+/** Messages and blocks per second over the last minute, or over as much of it as `blocks` covers.
  *  @param blocks consecutive and ascending, ending at the latest block. */
-export function throughput(blocks: readonly HeightSummary[], now: number): number {
+export function throughput(
+  blocks: readonly HeightSummary[],
+  now: number,
+): { messages: number; blocks: number } {
   const [oldest] = blocks
   const since = Math.max(now - rateWindowMs, oldest === undefined || oldest.height === 1 ? 0 : oldest.time)
-  const count = blocks.reduce((sum, { time, messageCount }) => (time > since ? sum + messageCount : sum), 0)
-  return (1_000 * count) / Math.max(1_000, now - since)
+  const recent = blocks.filter(({ time }) => time > since)
+  const seconds = Math.max(1, (now - since) / 1_000)
+  return {
+    messages: recent.reduce((sum, { messageCount }) => sum + messageCount, 0) / seconds,
+    blocks: recent.length / seconds,
+  }
 }

@@ -1,5 +1,4 @@
 // The home view: network health, headline figures, and the latest blocks and messages.
-import { durationOf } from '../../codec/index.ts'
 import { FinalityChart } from '../components/chart.tsx'
 import { countOf, isActive, Link, Page, Stats, sizeOf, Verdict } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
@@ -16,7 +15,7 @@ import {
   validators,
 } from '../data/feed.ts'
 import { listNamespaces } from '../data/namespaces.ts'
-import { phasePercentiles, throughput } from '../logic/stats.ts'
+import { throughput } from '../logic/stats.ts'
 
 export function OverviewView() {
   // Nothing else from this node is worth showing.
@@ -41,7 +40,6 @@ export function OverviewView() {
 
 function Totals() {
   const now = useNow()
-  const recent = blocks.peek()
   const view = live.value
   const set = validators.value
   const active = set?.validators.filter(isActive) ?? []
@@ -49,22 +47,13 @@ function Totals() {
   const list = useAsync(loadNamespaces, [], { pollMs: () => 10_000 }).value
   const more = list?.next === null ? '' : '+'
   const total = list?.namespaces.reduce((sum, { messageCount }) => sum + messageCount, 0)
-  const rate = throughput(recent, now)
-  const { p50, p99 } = phasePercentiles(recent.slice(-100)).at(-1) ?? {}
+  const rate = throughput(blocks.value, now)
   return (
     <Stats
       items={[
         ['Block height', view?.finalHeight.toLocaleString(), 'latest final block'],
-        [
-          'Throughput',
-          view && rate.toLocaleString([], { maximumFractionDigits: rate < 100 ? 1 : 0 }),
-          'messages/s',
-        ],
-        [
-          'Finality',
-          p50 === undefined ? undefined : durationOf(p50),
-          p99 === undefined ? 'median' : `p99 ${durationOf(p99)}`,
-        ],
+        ['Throughput', view && formatRate(rate.messages), 'messages/s'],
+        ['Block rate', view && formatRate(rate.blocks), 'blocks/s'],
         [
           'Namespaces',
           list && `${list.namespaces.length}${more}`,
@@ -75,6 +64,10 @@ function Totals() {
       ]}
     />
   )
+}
+
+function formatRate(rate: number): string {
+  return rate.toLocaleString([], { maximumFractionDigits: rate < 1 ? 2 : rate < 100 ? 1 : 0 })
 }
 
 async function loadNamespaces() {

@@ -142,9 +142,9 @@ test('sums phases only where the node saw all of them', () => {
 
 test('throughput covers the last minute, or only the blocks that are loaded', () => {
   const blocks = (first, times) => times.map((time, at) => ({ height: first + at, time, messageCount: 60 }))
-  assert.equal(throughput(blocks(1, [10_000, 50_000, 90_000]), 100_000), 2)
-  assert.equal(throughput(blocks(1, [99_000]), 100_000), 1)
-  assert.equal(throughput(blocks(500, [98_000, 99_000, 100_000]), 100_000), 60)
-  assert.equal(throughput(blocks(500, [10_000]), 100_000), 0)
-  assert.equal(throughput([], 100_000), 0)
+  assert.equal(throughput(blocks(1, [10_000, 50_000, 90_000]), 100_000).messages, 2)
+  assert.equal(throughput(blocks(1, [99_000]), 100_000).messages, 1)
+  assert.deepEqual(throughput(blocks(500, [98_000, 99_000, 100_000]), 100_000), { messages: 60, blocks: 1 })
+  assert.equal(throughput(blocks(500, [10_000]), 100_000).messages, 0)
+  assert.equal(throughput([], 100_000).messages, 0)
 })
