@@ -222,6 +222,8 @@ export interface ProgressView {
   readonly finalized: readonly ValidatorIndex[]
   /** Validators to which this node is connected, and itself. */
   readonly connected: readonly ValidatorIndex[]
+  /** Those, and validators whose heartbeats or votes other nodes relay. */
+  readonly online: readonly ValidatorIndex[]
 }
 
 /** A final block at a glance. */

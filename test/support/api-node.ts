@@ -266,7 +266,13 @@ export class FakeNode implements ApiPorts {
 
   progress(): ProgressView {
     const height = this.#blocks.length
-    const votes = { committed: [0, 1], notarized: [], finalized: [], connected: [0, 1, 3] }
+    const votes = {
+      committed: [0, 1],
+      notarized: [],
+      finalized: [],
+      connected: [0, 1, 3],
+      online: [0, 1, 2, 3],
+    }
     return { height, view: 0, leader: 2, phase: 'collect', phaseMs: 3, ...votes }
   }
 

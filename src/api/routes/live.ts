@@ -12,7 +12,7 @@ const tags = ['node']
 const maxHeights = 500
 
 const description =
-  'Server-Sent Events. Each `live` event is one line of JSON, sent on change and at most five times per second:\n`{"finalHeight","height","view","leader","phase","committed","notarized","finalized","connected","pool":{"messageCount","sizeBytes"}}`.\n`phase` is the current consensus phase (null while idle). The lists hold validator indexes: those whose pool commitments and\nvotes this node has for the current view, and those it is connected to. A slow client skips intermediate states.'
+  'Server-Sent Events. Each `live` event is one line of JSON, sent on change and at most five times per second:\n`{"finalHeight","height","view","leader","phase","committed","notarized","finalized","connected","online","pool":{"messageCount","sizeBytes"}}`.\n`phase` is the current consensus phase (null while idle). The lists hold validator indexes: those whose pool commitments and\nvotes this node has for the current view, those it is connected to, and those it knows to be online, directly or through\nrelays. A slow client skips intermediate states.'
 
 export function registerLiveRoutes(scope: FastifyInstance, context: ApiContext): void {
   addLive(scope, context)

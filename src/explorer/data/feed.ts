@@ -127,8 +127,8 @@ function watch(): void {
   opened.addEventListener('live', ({ data }: MessageEvent<string>) => {
     isReachable.value = true
     const view = JSON.parse(data) as LiveView
-    // A validator connected or disconnected, which changes the health summary.
-    if (String(view.connected) !== String(live.value?.connected)) void refreshStatus()
+    // A validator came online or went offline, which changes the health summary.
+    if (String(view.online) !== String(live.value?.online)) void refreshStatus()
     live.value = view
     void fetchBlocks()
   })

@@ -24,7 +24,7 @@ export interface LiveView {
   readonly committed: readonly number[]
   readonly notarized: readonly number[]
   readonly finalized: readonly number[]
-  readonly connected: readonly number[]
+  readonly online: readonly number[]
   readonly pool: { readonly messageCount: number; readonly sizeBytes: number }
 }
 

@@ -43,7 +43,7 @@ function Totals() {
   const view = live.value
   const set = validators.value
   const active = set?.validators.filter(isActive) ?? []
-  const online = active.filter(({ index }) => view?.connected.includes(index))
+  const online = active.filter(({ index }) => view?.online.includes(index))
   const list = useAsync(loadNamespaces, [], { pollMs: () => 10_000 }).value
   const more = list?.next === null ? '' : '+'
   const total = list?.namespaces.reduce((sum, { messageCount }) => sum + messageCount, 0)

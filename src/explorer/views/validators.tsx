@@ -37,7 +37,7 @@ export function ValidatorsView({ to }: { to?: number }) {
     )
   const { heights, evidence } = loaded.value
   const active = set.validators.filter(isActive)
-  const isOnline = (index: number) => live.value?.connected.includes(index) === true
+  const isOnline = (index: number) => live.value?.online.includes(index) === true
   const deltaMs = status.value?.synchrony?.deltaMs
   const tolerance = `${set.faultModel === 'crash' ? 'crashed' : 'Byzantine'} power${deltaMs === undefined ? '' : `, if delays stay below ${durationOf(deltaMs)}`}`
   return (

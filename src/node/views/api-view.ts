@@ -187,7 +187,7 @@ function proofPorts(
   }
 }
 
-function progressView({ replica, network, heights }: ApiViewOptions): ProgressView {
+function progressView({ replica, network, heights, presence }: ApiViewOptions): ProgressView {
   const { validator } = replica
   const { context, view, views, commitments } = replica.core
   const votes = views.get(view)
@@ -203,6 +203,7 @@ function progressView({ replica, network, heights }: ApiViewOptions): ProgressVi
     notarized: ascending(votes?.notarizes.keys() ?? []),
     finalized: ascending(votes?.finalizes.keys() ?? []),
     connected: ascending(present),
+    online: ascending(new Set([...present, ...presence.relayed()])),
   }
 }
 

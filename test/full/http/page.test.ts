@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { encodeAnswer, encodeCall } from '../../../src/codec/index.ts'
+import { makeHome } from '../../../src/home/home.ts'
 import { refusalSentences } from '../../../src/proofs/refusal-sentences.ts'
 import { senderOfSeed, signMessage, trustGenesis, VerifiedClient } from '../../../src/index.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
-import { aLocalNetwork } from '../../support/local-network.ts'
+import { aLocalNetwork, startLocalNode } from '../../support/local-network.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
 import { waitFor } from '../../support/wait.ts'
 
@@ -427,6 +429,19 @@ test('the explorer', { skip: noBrowser }, async (t) => {
       'the log level is warn',
       async () => (await (await fetch(`${node}/v1/operator`)).json()).logLevel === 'warn',
     )
+    await page.close()
+  })
+
+  await t.test('a follower with one peer counts the validators behind it as online', async (t) => {
+    const { genesis, options } = network.testnet
+    const home = join(network.folder, 'follower')
+    makeHome({ home, genesis, config: {} })
+    const bootstrap = `/ip4/127.0.0.1/tcp/${options.baseP2pPort}/p2p/${genesis.validators[0].peerId}`
+    const flags = { bootstrap, pex: 'off', p2p: '/ip4/127.0.0.1/tcp/0', http: '127.0.0.1:0' }
+    const page = await open('', { address: (await startLocalNode(t, home, flags)).httpAddress })
+    await statOf(page, 'Validators').getByText('4 / 4').waitFor()
+    await follow(page, 'Node')
+    await seen(page, '1 connected')
     await page.close()
   })
 
