@@ -1,4 +1,5 @@
 // Namespaces as logs for the API: positions from the index, messages from their blocks.
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { LogMessage, LogQuery, NamespacePort } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
@@ -22,6 +23,8 @@ interface Sources {
 
 /** A page ends with the message that exceeds this much data, or this much read from disk: a message is read with its batch. */
 const pageBytesMax = { data: 4 * 1024 * 1024, read: 16 * 1024 * 1024 }
+/** Reads are synchronous, so after this many blocks consensus gets a turn. */
+const blocksPerTurn = 100
 
 export function namespacePorts(sources: Sources): NamespacePort {
   const { index, tipHeight } = sources
@@ -77,7 +80,9 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
 async function messagesAt({ store }: Sources, places: readonly MessagePlace[]) {
   const messages: LogMessage[] = []
   const left = { ...pageBytesMax }
+  let blockCount = 0
   for (const [height, ofBlock] of Map.groupBy(places, (place) => place.height)) {
+    if (++blockCount % blocksPerTurn === 0) await nextTurn()
     const indexes = ofBlock.map(({ index }) => index)
     const read = await store.checkedMessagesAt(height, indexes, left.read)
     const time = (await store.readHeader(height))?.header.time

@@ -99,4 +99,22 @@ export default [
     },
     killedBy: 'a synced block with a batch too few or too many',
   },
+  {
+    name: 'namespace-index-behind-claimed-the-end',
+    patch: {
+      file: 'node/views/namespace-view.ts',
+      from: 'following === undefined && isComplete',
+      to: 'following === undefined',
+    },
+    killedBy: 'an index that is behind serves what it has',
+  },
+  {
+    name: 'namespace-count-included-pruned-messages',
+    patch: {
+      file: 'storage/namespaces/queries.ts',
+      from: 'head.firstHeight >= view.firstHeight',
+      to: 'true',
+    },
+    killedBy: 'a pruned node starts at its oldest block',
+  },
 ] satisfies Mutant[]

@@ -13,10 +13,18 @@ import { homePaths, readIdentity } from '../../../src/home/home.ts'
 import { receiptSignerOf } from '../../../src/node/signing/own-keys.ts'
 import { ProofMaker } from '../../../src/node/views/proof-maker.ts'
 import { loadChain, openStateTrie } from '../../../src/replica/index.ts'
-import { ChainStore, LevelStore, movePeers, PeerFile } from '../../../src/storage/index.ts'
+import {
+  ChainStore,
+  LevelStore,
+  listNamespaces,
+  movePeers,
+  NamespaceIndex,
+  PeerFile,
+} from '../../../src/storage/index.ts'
 import { formatVersion, metaKeys } from '../../../src/storage/keys.ts'
 import { decodeVersion } from '../../../src/storage/records.ts'
 import type { MessageId } from '../../../src/types/index.ts'
+import { settle } from '../../support/chains/indexed-node.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
 interface OldHomes {
@@ -81,6 +89,13 @@ for (const format of [5, 6, 7]) {
       const trie = await openStateTrie({ store })
       // Throws unless each block's root is that of its header.
       await loadChain({ store, genesis, trie })
+      const index = new NamespaceIndex(level, store)
+      await settle(index)
+      await index.flush()
+      const listed = await index.query((view) =>
+        listNamespaces(view, { prefix: 'alpha', after: '', limit: 1 }),
+      )
+      assert.equal(listed?.namespaces[0]?.namespace, 'alpha')
       assert.equal(decodeVersion(level.get(metaKeys.format)), formatVersion)
       await level.close()
       assert.deepEqual((await checkHome({ home })).problems, [])
