@@ -1,11 +1,8 @@
 // Reads proofs from outside. It decides only whether the input has the form of a proof; `verify.ts` decides the rest.
 //
 // The original's reader accepts more than it writes: unknown fields, missing fields for null, a list instead of an
-// object. This reader accepts only the written form with every field exactly once. So two programs cannot read one text
-// as two proofs, and a proof carries no unread data. It also refuses everything that the original refuses. The order of
-// fields and the blanks between them are free. Portable.
+// object. This reader accepts only the written form, so a proof carries no unread data. Portable.
 
-import { readJsonText } from './json-text.ts'
 import {
   type AbsenceProof,
   type JsonBytes,
@@ -16,22 +13,9 @@ import {
   type ProofStep,
 } from './proof.ts'
 
-export type Reading<T> =
-  | { readonly ok: true; readonly proof: T }
-  | { readonly ok: false; readonly reason: string }
+type Reading<T> = { readonly ok: true; readonly proof: T } | { readonly ok: false; readonly reason: string }
 
-/** Reads an inclusion proof from its JSON text, or from a parsed value, which no longer shows duplicate fields and
- *  `120.0`. Never throws on JSON; the reason is for people. */
-export function parseProofJson(input: unknown): Reading<MerkleProof> {
-  return parse(input, readProofValue)
-}
-
-/** As `parseProofJson`, for an absence proof. */
-export function parseAbsenceProofJson(input: unknown): Reading<AbsenceProof> {
-  return parse(input, readAbsenceProofValue)
-}
-
-/** As `parseProofJson`, for a value that the caller parsed. Accepts no text. */
+/** Reads an inclusion proof from a parsed JSON value. Never throws; the reason is for people. */
 export function readProofValue(value: unknown): Reading<MerkleProof> {
   return readingOf(() => ({ nodes: readSteps(fieldsOf(value, ['nodes'], 'the proof').nodes) }))
 }
@@ -55,12 +39,6 @@ class Malformed extends Error {}
 
 function demand(condition: boolean, reason: string): asserts condition {
   if (!condition) throw new Malformed(reason)
-}
-
-function parse<T>(input: unknown, read: (value: unknown) => Reading<T>): Reading<T> {
-  if (typeof input !== 'string') return read(input)
-  const json = readJsonText(input)
-  return json.ok ? read(json.value) : json
 }
 
 function readingOf<T>(read: () => T): Reading<T> {

@@ -35,7 +35,7 @@ export { keyFromBits, keyToBits } from './encoding.ts'
 export * from './proof.ts'
 export * from './proof-reader.ts'
 
-/** Reasons to refuse a proof. `malformed`: the input does not have the form of a proof (`parseProofJson` says
+/** Reasons to refuse a proof. `malformed`: the input does not have the form of a proof (`readProofValue` says
  *  where). */
 export type ProofRefusal =
   | 'malformed'

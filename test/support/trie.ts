@@ -1,5 +1,6 @@
 // The trie in single steps, as tests use it: they have keys and texts where a node has paths and groups.
 
+import { parseStrictJson } from '../../src/codec/index.ts'
 import { firstDifferenceAt } from '../../src/trie/encoding.ts'
 import {
   absenceOf,
@@ -16,7 +17,16 @@ import {
   type TriePages,
   type TrieRoot,
 } from '../../src/trie/index.ts'
-import { parseAbsenceProofJson, parseProofJson } from '../../src/trie/proof-reader.ts'
+import { readAbsenceProofValue, readProofValue } from '../../src/trie/proof-reader.ts'
+
+/** Reads a text as `diseq/verify` does, or a parsed value. */
+function fromJson<T>(input: unknown, read: (value: unknown) => T) {
+  const json = typeof input === 'string' ? parseStrictJson(input) : { ok: true as const, value: input }
+  return json.ok ? read(json.value) : json
+}
+
+export const parseProofJson = (input: unknown) => fromJson(input, readProofValue)
+export const parseAbsenceProofJson = (input: unknown) => fromJson(input, readAbsenceProofValue)
 
 export const firstDifference = (a: Uint8Array, b: Uint8Array) => firstDifferenceAt(a, 0, b, 0)
 

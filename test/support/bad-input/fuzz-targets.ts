@@ -42,9 +42,9 @@ import { run, scenarioOf } from '../../../src/simulation/index.ts'
 import { genesisOf, peerIdOfNode } from '../../../src/simulation/network-of.ts'
 import { realSchemes } from '../../../src/simulation/schemes.ts'
 import { verifierOf } from '../../../src/simulation/verifier.ts'
-import { parseAbsenceProofJson, parseProofJson } from '../../../src/trie/verify.ts'
 import type { BlockId, Genesis } from '../../../src/types/index.ts'
 import { fixedSets } from '../fixed-sets.ts'
+import { parseAbsenceProofJson, parseProofJson } from '../trie.ts'
 import type { FuzzTarget } from './fuzz.ts'
 
 interface ProofVectors {

@@ -1,14 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  keyOf,
-  type MerkleProof,
-  parseAbsenceProofJson,
-  parseProofJson,
-  proofToJsonText,
-} from '../../../src/trie/index.ts'
+import { keyOf, type MerkleProof, proofToJsonText } from '../../../src/trie/index.ts'
 import { fc } from '../../support/fast-check.ts'
-import { proveAbsence, proveInclusion } from '../../support/trie.ts'
+import { parseAbsenceProofJson, parseProofJson, proveAbsence, proveInclusion } from '../../support/trie.ts'
 import { sha256, someMessages, trieOf } from './memory-trie.ts'
 import { forged, tries } from './seed-vectors.ts'
 
@@ -20,7 +14,8 @@ const SMALL =
 describe('reading the JSON of a proof', () => {
   for (const { name, text, seedReads } of forged.jsonTexts) {
     // Only written forms: nobody writes these two, although the original reads them.
-    const isRead = seedReads && !['Leaf.prefix missing', 'unknown extra field'].includes(name)
+    const isWritten = !['Leaf.prefix missing', 'unknown extra field'].includes(name)
+    const isRead = (seedReads && isWritten) || name === '1.20e2 for 120'
     it(`${isRead ? 'reads' : 'refuses'} the text: ${name}`, () => {
       assert.equal(parseProofJson(text).ok, isRead)
     })
@@ -49,6 +44,15 @@ describe('reading the JSON of a proof', () => {
     )
   })
 
+  it('takes any JSON text of the same value', () => {
+    const texts = [
+      SMALL.replace('"nodes"', '"node\\u0073"'),
+      SMALL.replace('[4]', '[4.0e0]'),
+      `\uFEFF${SMALL}`,
+    ]
+    for (const text of texts) assert.deepEqual(parseProofJson(text), parseProofJson(SMALL))
+  })
+
   const wrongTexts: [string, string][] = [
     ['a field twice at the top', SMALL.replace('{"nodes"', '{"nodes":[],"nodes"')],
     ['a field twice, the same value', SMALL.replace('"left":null', '"left":null,"left":null')],
@@ -58,14 +62,11 @@ describe('reading the JSON of a proof', () => {
     ['a field left out', SMALL.replace('"hash":[1],', '')],
     ['a positional proof', SMALL.slice('{"nodes":'.length, -1)],
     ['a positional node', SMALL.replace('{"hash":[1],"left":null,"right":[2]}', '[[1],null,[2]]')],
-    ['a name with an escape', SMALL.replace('"nodes"', '"node\\u0073"')],
     ['a byte with a sign', SMALL.replace('[255]', '[+255]')],
     ['minus zero', SMALL.replace('[4]', '[-0]')],
     ['a byte with a leading zero', SMALL.replace('[4]', '[04]')],
     ['two zeros', SMALL.replace('[4]', '[00]')],
     ['a byte above 255', SMALL.replace('[255]', '[256]')],
-    ['an exponent', SMALL.replace('[4]', '[4e0]')],
-    ['a fraction of nothing', SMALL.replace('[4]', '[4.0]')],
     ['a comma before the end of a list', SMALL.replace('[4]', '[4,]')],
     ['a comma before the end of an object', SMALL.replace('[4]}', '[4],}')],
     ['a list in a list', SMALL.replace('[4]', '[[4]]')],
@@ -75,7 +76,6 @@ describe('reading the JSON of a proof', () => {
     ['null for a flag', SMALL.replace('[true,', '[null,')],
     ['text after the proof', `${SMALL} x`],
     ['a second proof', SMALL + SMALL],
-    ['a byte order mark', `\uFEFF${SMALL}`],
     ['a comment', SMALL.replace('[4]', '[4/**/]')],
     ['another blank', SMALL.replace('[4]', '[\u00a04]')],
     ['nothing', ''],
