@@ -26,7 +26,7 @@ export interface SealedReaderOptions extends ClientOptions {
   readonly waitTimeoutMs?: number
   /** Stops the reader. */
   readonly signal?: AbortSignal
-  /** Called when a node fails. The reader tries the others, and keeps trying once any has answered. */
+  /** Called when a node fails after the first successful read. The reader tries the others, and keeps trying. */
   readonly onFailure?: (error: ClientError) => void
   /** A native X25519. Opening a bid takes one multiplication for each validator. */
   readonly x25519?: X25519
@@ -158,18 +158,22 @@ async function* read(
   const waitTimeoutMs = demandDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
   if (options.trust.genesis.faultModel === 'synchronous')
     throw new RangeError(String(committeeAt(options.trust, Infinity)))
-  const light = new LightClient({ ...options, checkpoint: start, pageBlocks })
+  let hasRead = false
+  const isTransient = (error: unknown): boolean =>
+    hasRead && error instanceof ClientError && error.code !== 'other-chain' && !isPruned(error)
+  const light = new LightClient({
+    ...{ ...options, checkpoint: start, pageBlocks },
+    onFailure: (error) => isTransient(error) && onFailure?.(error),
+  })
   // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.
   const caller = new Client({ ...timeouts, ...options, isSpread: options.fanout === undefined })
-  let hasRead = false
   while (signal?.aborted !== true) {
     let blocks: readonly NamespaceBlock[] = []
     try {
       blocks = await light.nextBlocks(namespace)
       hasRead = true
     } catch (error) {
-      if (!(error instanceof ClientError) || !hasRead || error.code === 'other-chain' || isPruned(error))
-        throw error
+      if (!isTransient(error)) throw error
     }
     const trust = { ...light.trust, x25519 }
     for (const block of blocks) auctions.add(trust, block, now())

@@ -7,11 +7,16 @@ import { encodeCall, encodeSealed } from '../../src/codec/index.ts'
 import type { PublicKey } from '../../src/types/index.ts'
 import { Auction, sealedCallsOf } from '../support/auction.ts'
 import { heightOf } from '../support/chains.ts'
+import { sourceCommandFile } from '../support/command.ts'
 import { Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
-import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
+import { isCommitMissing, unpackRelease } from '../support/programs/earlier-release.ts'
 import { SignerProcess } from '../support/signer-process.ts'
+import { spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
+
+/** The last one whose signer does not know sealed messages. */
+const earlierRelease = '1479cd204dc58a7d6aa654c65ad1ff879aaab644'
 
 async function change(operators: Operators, by: readonly NodeProcess[], ...args: string[]): Promise<void> {
   const at = by[0] ?? assert.fail()
@@ -20,7 +25,7 @@ async function change(operators: Operators, by: readonly NodeProcess[], ...args:
   assert.equal(code, 0, err)
 }
 
-test('bids of two validator sets open after a restart of all nodes, with one killed and the outgoing one needed', async (t) => {
+test('bids of two validator sets open after a restart of all nodes, once the outgoing validator is back', async (t) => {
   const network = await TestNetwork.running(t)
   const [first, second, third, outgoing] = network.nodes as [
     NodeProcess,
@@ -65,7 +70,18 @@ test('a bid opens after every node has pruned its block, for a reader that was r
   await auction.bid(node, 'alice', '120')
   const height = await heightOf(node)
   const reading = auction.open(node)
-  await change(new Operators(t), [node], '--set', 'eraBlocks=8')
+  // This process would refuse so short an era.
+  const validators = async (...args: string[]) => {
+    const command = ['--import', preload.href, sourceCommandFile, 'validators', ...args]
+    const child = spawn(t, process.execPath, [...command, '--home', node.home, '--node', node.url])
+    child.process.stdin?.end('yes\n'.repeat(3))
+    await child.ended
+    assert.equal(child.process.exitCode, 0, child.err)
+    return child.out
+  }
+  const files = new Operators(t)
+  const request = files.file('change.json', await validators('propose', '--set', 'eraBlocks=8'))
+  await validators('submit', request, files.file('approval.json', await validators('sign', request)))
   let count = 0
   await waitFor(
     "the bid's block is pruned",
@@ -78,7 +94,7 @@ test('a bid opens after every node has pruned its block, for a reader that was r
   assert.equal(await sealedCallsOf(node, 'shares'), 0)
   const late = await auction.open(node)
   assert.deepEqual([late.code, late.out], [1, '\n'], late.err)
-  assert.match(late.err, /prun/)
+  assert.match(late.err, /^Waiting until .*\ndiseq: .*only has blocks from height \d+.*$/)
   const { code, out, err } = await reading
   assert.deepEqual([code, out], [0, 'alice  "120"\n'], err)
 })
@@ -111,14 +127,14 @@ test('a flood of calls in another namespace delays neither an auction nor a plai
   await waitFor('the flood is worked off', async () => (await sealedCallsOf(node, 'ignored')) === floodCount)
 })
 
-test('a signer of the last release keeps voting and does not answer, until it is upgraded', {
-  skip: isCommitMissing(lastRelease) && 'the history lacks the last release',
+test('a signer of an earlier release keeps voting and does not answer, until it is upgraded', {
+  skip: isCommitMissing(earlierRelease) && 'the history lacks that release',
 }, async (t) => {
-  const network = await TestNetwork.make(t, { powers: [1] })
+  const network = await TestNetwork.make(t, { powers: [1], protocol: 1 })
   const node = network.node(0)
   const signer = new SignerProcess(t, node.home)
   const current = signer.program
-  signer.program = join(unpackRelease(lastRelease), 'src', 'cli', 'main.ts')
+  signer.program = join(unpackRelease(earlierRelease), 'src', 'cli', 'main.ts')
   await signer.start()
   await node.start('--signer', signer.socket)
   await network.finalize('before')

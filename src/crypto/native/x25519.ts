@@ -1,4 +1,4 @@
-// X25519 (RFC 7748) by libsodium, about 30 times as fast as the portable code that stands in for it.
+// X25519 (RFC 7748) by libsodium, or by the slower portable code if libsodium cannot be loaded.
 import { x25519 as portable } from '@noble/curves/ed25519.js'
 import { sodium } from './sodium.ts'
 

@@ -34,7 +34,7 @@ export default [
       from: 'equalBytes(encodeSealed(again), encodeSealed(sealed))',
       to: 'again.key === sealed.key',
     },
-    killedBy: 'for any dealing',
+    killedBy: 'a share that only one validator cannot decrypt',
   },
   {
     name: 'sealed-sender-not-bound',
@@ -63,7 +63,7 @@ export default [
   {
     name: 'complaints-counted-twice',
     patch: { file: 'sealed/tally.ts', from: 'if (this.#complainers.has(answer.validator)) return', to: '' },
-    killedBy: 'for any dealing',
+    killedBy: 'a share that only one validator cannot decrypt',
   },
   {
     name: 'late-bid-counts',

@@ -16,6 +16,7 @@ import {
 } from '../../../src/sealed/index.ts'
 import type { BlockId, Message } from '../../../src/types/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
+import { fetchOf } from '../../support/chain-node.ts'
 import { powerChange } from '../../support/power-change.ts'
 import { blockIdAt } from '../../support/set-changes.ts'
 import { callFor, deadline, World } from './world.ts'
@@ -228,7 +229,13 @@ test('a reader survives the outage of its node, and stops at its signal', async 
   const reader = world.reader(() => pauses++)
   const flaky: typeof fetch = (...request) =>
     pauses === 1 || pauses === 2 ? Promise.reject(new Error('down')) : (reader.fetch ?? fetch)(...request)
-  assert.deepEqual(texts(await openAuction({ ...reader, ...terms, fetch: flaky })), ['120'])
+  const failures: string[] = []
+  const noting = { ...reader, ...terms, onFailure: ({ code }: { code: string }) => failures.push(code) }
+  assert.deepEqual(texts(await openAuction({ ...noting, fetch: flaky })), ['120'])
+  assert.deepEqual(failures.splice(0), ['unreachable', 'unreachable'])
+  // A failure that ends the reader is reported only once, as its error.
+  await assert.rejects(openAuction({ ...noting, fetch: fetchOf({}) }), { code: 'unreachable' })
+  assert.deepEqual(failures, [])
   await assert.rejects(
     openAuction({ ...reader, ...terms, signal: AbortSignal.abort(new Error('enough')) }),
     /enough/,

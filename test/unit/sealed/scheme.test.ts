@@ -195,6 +195,23 @@ test('for any dealing, Byzantine validators and order of answers, the honest one
   fc.assert(property, { numRuns: 60 })
 })
 
+test('a share that only one validator cannot decrypt makes a message invalid, but its complaints alone do not', () => {
+  const committee = demand(committeeWith([1, 1, 1, 1]))
+  const right = deal(trust, committee, { opensAt, secret, content })
+  const points = right.points.map((point, at) =>
+    at === 3 ? { ...point, share: flipped(point.share) } : point,
+  )
+  const sealed = demand(
+    verifySealed(trust, withSealedData(trust, fields, { sealed: { ...right, points }, secret })),
+  )
+  const tally = new Tally(trust, committee, sealed)
+  const verdicts = [3, 3, 0, 1].map((validator) => {
+    tally.add(honestAnswer(trust, committee, sealed, { validator }))
+    return tally.outcome.verdict
+  })
+  assert.deepEqual(verdicts, ['pending', 'pending', 'pending', 'invalid'])
+})
+
 test('a sealed message with any field changed, or under another sender, is not one', async () => {
   const signed = (await seal({
     trust,
