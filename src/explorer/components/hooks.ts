@@ -1,3 +1,4 @@
+import { signal } from '@preact/signals'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { nodeNow } from '../data/clock.ts'
 
@@ -44,13 +45,13 @@ export function useAsync<T>(
   return state
 }
 
-/** The node's time, updated every second. */
+/** One timer for all components, so that ages change together. */
+const tick = signal(0)
+setInterval(() => tick.value++, 1_000)
+
+/** The node's time. The calling component re-renders every second. */
 export function useNow(): number {
-  const [, setTick] = useState(0)
-  useEffect(() => {
-    const timer = setInterval(() => setTick((tick) => tick + 1), 1_000)
-    return () => clearInterval(timer)
-  }, [])
+  void tick.value
   return nodeNow()
 }
 

@@ -104,11 +104,13 @@ const unreachable = {
 
 function Health() {
   const health = isReachable.value ? status.value?.health : unreachable
-  if (health === undefined) return <h1 class="health">Connecting…</h1>
+  const label = health && healthLabels[health.state]
   return (
-    <h1 class="health">
-      <span class={`badge ${health.state}`}>{healthLabels[health.state]}</span>{' '}
-      <span role="status">{health.sentence.replace(`${healthLabels[health.state]}: `, '')}</span>
-    </h1>
+    <div class="health" role="status">
+      <h1>
+        {health && <span class={`badge ${health.state}`}>{label}</span>}{' '}
+        {health?.sentence.replace(`${label}: `, '') ?? 'Connecting…'}
+      </h1>
+    </div>
   )
 }
