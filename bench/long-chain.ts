@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Usage, usageOf } from '../src/bench/processes.ts'
 import { protocolNumber } from '../src/codec/index.ts'
+import { applyHeapSettings } from '../src/cli/heap-settings.ts'
 import { LevelStore } from '../src/storage/index.ts'
 import { defaultCheckpointRule } from '../src/trie/index.ts'
 import { ChainBuilder } from '../test/support/chain-builder.ts'
@@ -28,6 +29,7 @@ const [blockMessages, sizeBytes] = [Number(values.block), Number(values.size)]
 /** A block with more messages has several batches. */
 const batchMessages = Math.ceil(200_000 / Math.max(200, sizeBytes))
 
+applyHeapSettings()
 const folder = mkdtempSync(join(values.folder, 'diseq-long-chain-'))
 try {
   const store = await LevelStore.open(folder)

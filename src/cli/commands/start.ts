@@ -13,6 +13,7 @@ import { addConfigFlags, flagsGiven } from '../config-flags.ts'
 import { exitCodes, Failure, lineOf } from '../errors.ts'
 import { shellWord } from '../format.ts'
 import { answerHeapRequests } from '../heap-requests.ts'
+import { applyHeapSettings } from '../heap-settings.ts'
 import { demandHome } from '../home-folder.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -52,6 +53,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
     log.warn('forced shutdown on a second signal; the node will recover on the next start')
     process.exit(exitCodes.failed)
   })
+  applyHeapSettings()
   const { startNode } = await import('../../node/node.ts')
   const { prepareRepair } = await import('../../node/history/repair.ts')
   const { JoinedEra } = await import('../../node/history/history.ts')

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { test } from 'node:test'
+import { heapFlagsFor } from '../../../src/cli/heap-settings.ts'
+
+test('this Node knows every flag that a node sets for it', () => {
+  const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })
+  for (const flag of heapFlagsFor(process.versions.v8, []))
+    assert.ok(known.includes(`${flag.split('=')[0]} (`), flag)
+})
+
+test('other versions of V8 get no flag, and the flags of the operator win', () => {
+  assert.equal(heapFlagsFor('14.6.202', []).length, 2)
+  assert.deepEqual(heapFlagsFor('12.4.254', []), [])
+  const own = ['--no-external-memory-accounted-in-global-limit', '--heap_growing_percent=50']
+  assert.deepEqual(heapFlagsFor('14.6.202', own), [])
+})
