@@ -42,7 +42,11 @@ export default [
   },
   {
     name: 'index-reads-one-page',
-    patch: { file: 'storage/message-index/run.ts', from: 'page < pageCount &&', to: 'page === low &&' },
+    patch: {
+      file: 'storage/message-index/run.ts',
+      from: 'page < pageCount &&',
+      to: 'page < Math.min(pageCount, low + 1) &&',
+    },
     killedBy: 'finds ids that share their prefix across pages',
   },
   {

@@ -106,11 +106,14 @@ describe('the index of messages', () => {
   })
 
   it('loses nothing if a block and pruning are written at the same time', async () => {
-    const { store, index } = await filled(4, [4, 4])
-    const block = blockOf(3, 4)
-    await Promise.all([prune(index, 3), add(store, index, block)])
-    await assertFinds(await MessageIndex.open(store), block)
-    assert.deepEqual(await problemsOf(store, block), [])
+    for (const isBlockFirst of [true, false]) {
+      const { store, index } = await filled(4, [4, 4])
+      const block = blockOf(3, 4)
+      const changes = [() => add(store, index, block), () => prune(index, 3)]
+      await Promise.all((isBlockFirst ? changes : changes.toReversed()).map((change) => change()))
+      await assertFinds(await MessageIndex.open(store), block)
+      assert.deepEqual(await problemsOf(store, block), [])
+    }
   })
 
   it('finds an id whose page is merged and deleted during the lookup', async () => {
