@@ -173,6 +173,23 @@ export class LevelStore implements KeyValueStore {
     this.#guard.assertWhole()
   }
 
+  /** Makes the operations when all earlier writes have ended, and syncs them before any later write begins. */
+  async #writeAlone(make: () => WriteOperation[]): Promise<void> {
+    this.#waitingCount += 1
+    const writing = this.#written.then(async () => {
+      try {
+        this.#guard.assertWhole()
+        await this.#database.batch(make(), { sync: true })
+      } catch (error) {
+        throw this.#guard.fail(writeFailure(error))
+      } finally {
+        this.#waitingCount -= 1
+      }
+    })
+    this.#written = writing.catch(() => undefined)
+    await writing
+  }
+
   async *iterate(range: KeyRange): AsyncGenerator<KeyValueEntry> {
     this.#assertOpen()
     const lt = Buffer.compare(range.lt, firstListKey) < 0 ? range.lt : firstListKey
@@ -218,7 +235,7 @@ export class LevelStore implements KeyValueStore {
       const files = this.#values.sweep({
         get: (key) => this.#database.getSync(key),
         iterate: (range) => this.#entriesOf(range),
-        write: (operations) => this.#write(operations, { sync: true }),
+        writeAlone: (make) => this.#writeAlone(make),
         written: () => this.#written.then(() => this.#guard.assertWhole()),
       })
       while (!this.#isClosing && (await files.next()).done !== true);

@@ -21,6 +21,8 @@ const laneKinds: ReadonlySet<number | undefined> = new Set([
   kinds.poolBatch,
 ])
 
+export const poolLane: Lane = kinds.poolBatch * 0x100
+
 /** Lane of a key: its kind, and for the message index the level. Undefined if its value always stays in the database. */
 export function laneOf([kind = 0, level = 0]: Uint8Array): Lane | undefined {
   if (kind === kinds.indexPage) return kind * 0x100 + level

@@ -16,6 +16,7 @@ import {
   type Lane,
   laneOf,
   listKey,
+  poolLane,
   putList,
   type Reference,
 } from './references.ts'
@@ -26,6 +27,9 @@ const defaultFileBytesMax = 32 * 1024 * 1024
 const appendBytesMin = 32 * 1024
 /** Smaller values cost the database little more than their references would. */
 const valueBytesMin = 256
+/** One batch that lingers in the pool would keep a whole file. So when the pool has begun this many later files, what is
+ *  left of one moves into the database. */
+const laterPoolFilesMax = 8
 
 type Put = Extract<WriteOperation, { readonly type: 'put' }>
 
@@ -34,8 +38,8 @@ export interface ReferenceStore {
   get(key: Uint8Array): Uint8Array | undefined
   /** Several entries at a time. */
   iterate(range: KeyRange): AsyncIterable<readonly KeyValueEntry[]>
-  /** Synced. */
-  write(operations: readonly WriteOperation[]): Promise<void>
+  /** A synced write. No other comes between the call of `make` and its end. */
+  writeAlone(make: () => WriteOperation[]): Promise<void>
   /** Resolves when all writes so far have succeeded. */
   written(): Promise<unknown>
 }
@@ -57,6 +61,8 @@ export class ValueFiles {
   readonly #open = new Map<Lane, OpenFile>()
   /** Lanes whose files may have fallen free since the last sweep. */
   readonly #unswept: Set<Lane>
+  /** Numbers of the pool's latest files, also of deleted ones. */
+  #latestPoolFiles: number[] = []
   #nextNumber: number
 
   private constructor(directory: string, lanes: Map<number, Lane>, fileBytesMax: number) {
@@ -141,14 +147,30 @@ export class ValueFiles {
     // The last references to these files, and the deletions that were noted, may be on their way.
     await store.written()
     for (const [number, lane] of closed) {
+      const isOverdue = lane === poolLane && number < (this.#latestPoolFiles.at(-laterPoolFilesMax) ?? 0)
+      if (isOverdue) await this.#evacuate(store, number)
       const lists = await listsIfUnused(store, number)
       if (lists !== undefined) {
-        await store.write(lists.map((key) => ({ type: 'del', key })))
+        await store.writeAlone(() => lists.map((key) => ({ type: 'del', key })))
         await rm(this.#pathOf(lane, number), { force: true })
         this.#lanes.delete(number)
       }
       yield
     }
+  }
+
+  /** Moves the values that are still in a file into the database. */
+  async #evacuate(store: ReferenceStore, file: number): Promise<void> {
+    const keys: Uint8Array[] = []
+    for await (const entries of store.iterate(listsOf(file)))
+      for (const entry of entries) keys.push(...(decodeList(...entry) ?? []))
+    await store.writeAlone(() =>
+      keys.flatMap((key) => {
+        const reference = decodeReference(key, store.get(key))
+        const value = reference?.file === file ? this.read(key, reference) : undefined
+        return value === undefined ? [] : [{ type: 'put', key, value }]
+      }),
+    )
   }
 
   /** Waits for running appends and closes the files. */
@@ -169,6 +191,8 @@ export class ValueFiles {
     this.#nextNumber += 1
     this.#lanes.set(file.number, lane)
     this.#open.set(lane, file)
+    if (lane === poolLane)
+      this.#latestPoolFiles = [...this.#latestPoolFiles, file.number].slice(-laterPoolFilesMax)
     return file
   }
 
@@ -193,11 +217,15 @@ export class ValueFiles {
   }
 }
 
-/** Keys of a file's lists; undefined if a key still refers to the file, or might. The newest are the likeliest to. */
+/** Newest first, because their keys are the likeliest to be in use. */
+function listsOf(file: number): KeyRange {
+  return { gte: listKey(file, 0), lt: listKey(file + 1, 0), reverse: true }
+}
+
+/** Keys of a file's lists; undefined if a key still refers to the file, or might. */
 async function listsIfUnused(store: ReferenceStore, file: number): Promise<Uint8Array[] | undefined> {
   const lists: Uint8Array[] = []
-  const range = { gte: listKey(file, 0), lt: listKey(file + 1, 0), reverse: true }
-  for await (const entries of store.iterate(range))
+  for await (const entries of store.iterate(listsOf(file)))
     for (const [key, stored] of entries) {
       const keys = decodeList(key, stored)
       if (keys === undefined || keys.some((each) => decodeReference(each, store.get(each))?.file === file))

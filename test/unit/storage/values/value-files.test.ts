@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { checkDatabase } from '../../../../src/check/check.ts'
 import { ChainStore, LevelStore, OldDatabase, type StorageError } from '../../../../src/storage/index.ts'
-import { allOf, blockBatchKey, heightKey, indexPageKey } from '../../../../src/storage/keys.ts'
+import { allOf, blockBatchKey, heightKey, indexPageKey, kinds } from '../../../../src/storage/keys.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
@@ -106,10 +106,17 @@ describe('values in files', () => {
     assert.deepEqual(filesIn(folder), [third])
   })
 
-  it('take bounded room if each is deleted soon, as in the pool', async (t) => {
-    const { store, folder } = await aStore(t)
-    for (let number = 1; number <= 40; number += 1) await store.write([put(number), del(number - 1)], synced)
-    assert.ok(filesIn(folder).length <= 5, String(filesIn(folder).length))
+  it('take bounded room in the pool, although a batch of every file lingers', async (t) => {
+    const { store, folder, sweep } = await aStore(t)
+    const poolKey = (number: number) => Uint8Array.of(kinds.poolBatch, number)
+    for (let number = 1; number <= 40; number += 1) {
+      const gone = number % 2 === 1 ? [{ type: 'del', key: poolKey(number - 1) } as const] : []
+      await store.write([{ ...put(number), key: poolKey(number) }, ...gone], synced)
+    }
+    await sweep()
+    assert.equal(filesIn(folder).length, 8)
+    for (let number = 1; number < 40; number += 1)
+      assert.equal(isEqual(store.get(poolKey(number)), large(number)), number % 2 === 1, `batch ${number}`)
   })
 
   it('are skipped, not reported as damaged, if their file is deleted during an iteration', async (t) => {
