@@ -45,7 +45,7 @@ test('the package installs fewer than 40 packages, and has the command but no so
   )
   for (const name of ['config', 'docs', 'LICENSE', 'SECURITY.md']) assert.ok(files.includes(name), name)
   const main = join(shipped, 'dist', 'cli', 'main.js')
-  assert.match(run(process.execPath, [main, 'testnet', '--output', 'net'], app).stdout, /^Made 4 nodes/)
+  assert.match(run(process.execPath, [main, 'testnet', '--output', 'net'], app).stdout, /^Created 4 nodes/)
 })
 
 test('the Python verifier is installed as a command', { skip: skip || lacksPython() }, () => {
