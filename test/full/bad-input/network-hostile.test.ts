@@ -147,8 +147,12 @@ test('a peer of another genesis is sent away with a reason in the log', async ()
   const stranger = aNode(other, 3, { bootstrap: victim().network.addresses() })
   try {
     await stranger.network.start()
-    const isLogged = ({ handler }: TestNode) => handler.lines.some((line) => line.includes('another genesis'))
-    await waitFor('both sides know why', () => isLogged(victim()) && isLogged(stranger))
+    const isLogged = ({ handler }: TestNode, { genesis }: typeof other) =>
+      handler.lines.some((line) => line.includes(genesis.hash))
+    await waitFor(
+      'both sides know why',
+      () => isLogged(victim(), other) && isLogged(stranger, victim().handler.chain),
+    )
     await waitFor('they part', () => stranger.network.peers().length === 0)
     assert.equal(stranger.handler.frames.length, 0)
     assert.ok(!victim().network.chainPeers().includes(stranger.network.peerId))
