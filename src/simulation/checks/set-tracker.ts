@@ -21,7 +21,7 @@ export class SetTracker implements KnownPowers {
   constructor(genesis: Genesis, report: Report) {
     this.#genesis = genesis
     this.#report = report
-    const { validators, limits } = genesis
+    const { validators, limits, eraBlocks = 0 } = genesis
     this.#sets = [
       {
         from: 1,
@@ -29,8 +29,8 @@ export class SetTracker implements KnownPowers {
         powers: validators.map(({ power }) => power),
         keys: validators.map(({ votingKey }) => votingKey),
         limits,
-        eraBlocks: 0,
-        firstEra: 0,
+        eraBlocks,
+        firstEra: eraBlocks === 0 ? 0 : 1 + eraBlocks,
       },
     ]
   }
