@@ -4,8 +4,7 @@
 // length u16, big-endian · bytes · CRC-32 over the page's number and them, u32, big-endian
 //
 // A crash may tear pages that no checkpoint names yet. The next start cuts them off.
-import { readSync } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PagePiece } from '../../trie/ports.ts'
 import { likelyCause, StorageError } from '../errors.ts'
@@ -13,6 +12,7 @@ import { syncDirectory, writeAll } from '../whole-file.ts'
 import { WriteGuard } from '../write-guard.ts'
 import { firstPageOf, PageSource, pageFileName, setChecksums } from './page-bytes.ts'
 import { assertNext, type PageLog, type PageRange } from './page-log.ts'
+import { ReadDescriptors } from './read-descriptors.ts'
 
 /** A file of this size gets no further pages. */
 const fileBytesMax = 64 * 1024 * 1024
@@ -29,7 +29,8 @@ export interface PageFileOptions {
 interface PageFile {
   readonly first: number
   readonly path: string
-  readonly handle: FileHandle
+  /** Open from the first append until the file is full and synced. */
+  handle?: FileHandle | undefined
   /** Readable bytes of the file. */
   sizeBytes: number
   /** Bytes that a sync has made durable. */
@@ -38,6 +39,7 @@ interface PageFile {
 
 export class PageFiles extends PageSource implements PageLog {
   readonly #directory: string
+  readonly #descriptors: ReadDescriptors
   readonly #fileBytesMax: number
   readonly #unsyncedBytesMax: number
   /** Ascending. */
@@ -55,6 +57,7 @@ export class PageFiles extends PageSource implements PageLog {
   private constructor(directory: string, files: PageFile[], options: Required<PageFileOptions>) {
     super()
     this.#directory = directory
+    this.#descriptors = new ReadDescriptors(directory)
     this.#files = files
     this.#fileBytesMax = options.fileBytesMax
     this.#unsyncedBytesMax = options.unsyncedBytesMax
@@ -70,10 +73,12 @@ export class PageFiles extends PageSource implements PageLog {
       if (madeFirst !== undefined) await syncDirectory(dirname(madeFirst))
       for (const name of (await readdir(directory)).sort()) {
         const first = firstPageOf(name)
-        if (first !== undefined) files.push(await openFile(join(directory, name), first, 'r+'))
+        if (first === undefined) continue
+        const path = join(directory, name)
+        const { size } = await stat(path)
+        files.push({ first, path, sizeBytes: size, syncedBytes: size })
       }
     } catch (error) {
-      await Promise.all(files.map(({ handle }) => handle.close()))
       const message = `${directory} cannot be opened: ${reasonOf(error)}`
       throw new StorageError('open-failed', message, { cause: error })
     }
@@ -115,7 +120,7 @@ export class PageFiles extends PageSource implements PageLog {
     await this.#syncing
     const files = this.#files
     this.#files = []
-    await Promise.all(files.map(({ handle }) => handle.close()))
+    await Promise.all(files.map((file) => this.#closeFile(file)))
   }
 
   async #append(piece: PagePiece): Promise<void> {
@@ -124,6 +129,7 @@ export class PageFiles extends PageSource implements PageLog {
     assertNext(piece, last === undefined ? undefined : endOf(last))
     const file =
       last === undefined || last.sizeBytes >= this.#fileBytesMax ? await this.#begin(piece.firstId) : last
+    file.handle ??= await open(file.path, 'r+')
     setChecksums(piece)
     await writeAll(file.handle, piece.bytes, file.sizeBytes)
     this.#unsyncedBytes += piece.bytes.length
@@ -153,7 +159,7 @@ export class PageFiles extends PageSource implements PageLog {
     if (!isWhole || last === undefined) return isWhole
     last.sizeBytes = next - last.first
     last.syncedBytes = Math.min(last.syncedBytes, last.sizeBytes)
-    await last.handle.truncate(last.sizeBytes)
+    await truncate(last.path, last.sizeBytes)
     return true
   }
 
@@ -185,7 +191,7 @@ export class PageFiles extends PageSource implements PageLog {
 
   async #begin(first: number): Promise<PageFile> {
     const path = join(this.#directory, pageFileName(first))
-    const file = await openFile(path, first, 'w+')
+    const file = { first, path, handle: await open(path, 'w', 0o600), sizeBytes: 0, syncedBytes: 0 }
     this.#files.push(file)
     this.#hasNewName = true
     return file
@@ -198,9 +204,10 @@ export class PageFiles extends PageSource implements PageLog {
     for (const file of this.#files) {
       // Bytes written during the sync may not be covered.
       const { sizeBytes } = file
-      if (file.syncedBytes >= sizeBytes) continue
-      await file.handle.datasync()
+      if (file.handle === undefined) continue
+      if (file.syncedBytes < sizeBytes) await file.handle.datasync()
       file.syncedBytes = Math.max(file.syncedBytes, sizeBytes)
+      if (file !== this.#files.at(-1) && file.syncedBytes >= file.sizeBytes) await this.#closeFile(file)
     }
     if (hasNewName) await syncDirectory(this.#directory)
   }
@@ -211,12 +218,19 @@ export class PageFiles extends PageSource implements PageLog {
     if (gone.length === 0) return
     await this.#syncing
     this.#files = kept
-    for (const { handle, path } of gone) {
-      await handle.close()
-      await rm(path, { force: true })
+    for (const file of gone) {
+      await this.#closeFile(file)
+      await rm(file.path, { force: true })
     }
     // A removed file that returned after a loss of power would stand at the place of newer ones.
     await syncDirectory(this.#directory)
+  }
+
+  async #closeFile(file: PageFile): Promise<void> {
+    const { first, handle } = file
+    file.handle = undefined
+    this.#descriptors.close(first)
+    await handle?.close()
   }
 
   protected override read(id: number, into: Buffer): Buffer | undefined {
@@ -224,13 +238,7 @@ export class PageFiles extends PageSource implements PageLog {
     const file = this.#files.findLast(({ first }) => first <= id)
     const at = id - (file?.first ?? 0)
     if (file === undefined || at >= file.sizeBytes) return undefined
-    try {
-      const read = readSync(file.handle.fd, into, 0, Math.min(into.length, file.sizeBytes - at), at)
-      return into.subarray(0, read)
-    } catch (error) {
-      const message = `${file.path} could not be read: ${reasonOf(error)}`
-      throw new StorageError('read-failed', message, { cause: error })
-    }
+    return this.#descriptors.read(file.first, id, into.subarray(0, file.sizeBytes - at))
   }
 
   #writeFailure(error: unknown): StorageError {
@@ -238,12 +246,6 @@ export class PageFiles extends PageSource implements PageLog {
     const message = `${this.#directory} could not be written (${reasonOf(error)}); ${likelyCause(error)}`
     return new StorageError('write-failed', message, { cause: error })
   }
-}
-
-async function openFile(path: string, first: number, flags: 'r+' | 'w+'): Promise<PageFile> {
-  const handle = await open(path, flags, 0o600)
-  const sizeBytes = (await handle.stat()).size
-  return { first, path, handle, sizeBytes, syncedBytes: sizeBytes }
 }
 
 function endOf({ first, sizeBytes }: PageFile): number {

@@ -50,6 +50,24 @@ test('it goes on behind files that are removed, whether it had them open or not'
   assert.equal(new PageFileReader(directory).get(1), undefined)
 })
 
+test('the number of open files does not grow with the log, also after a restart', async () => {
+  const directory = join(parent, 'long')
+  const countOpen = async () => (await readdir('/dev/fd')).length
+  const before = await countOpen()
+  const pages = somePages(80)
+  let log = await PageFiles.open(directory, { fileBytesMax: 1 })
+  for (const page of pages) await log.append(pieceOf([page]))
+  await log.sync()
+  assert.deepEqual(readAll(log, 1), pages)
+  assert.ok((await countOpen()) - before <= 17)
+  await log.close()
+  assert.equal(await countOpen(), before)
+  log = await PageFiles.open(directory)
+  opened.push(log)
+  for (const source of [log, new PageFileReader(directory)]) assert.deepEqual(readAll(source, 1), pages)
+  assert.ok((await countOpen()) - before <= 32)
+})
+
 test('a page that is damaged or cut short is told of by name, and by who goes through the log when it comes to it', async () => {
   const { log, reader, directory } = await aLog()
   const [one, two] = somePages(2)

@@ -1,0 +1,56 @@
+// Keeps a bounded number of page files open for reading. The log gains a file with every half a million messages, and the
+// node's budget of open files has a fixed share for them (node/open-files.ts).
+import { closeSync, openSync, readSync } from 'node:fs'
+import { join } from 'node:path'
+import { StorageError } from '../errors.ts'
+import { pageFileName } from './page-bytes.ts'
+
+const descriptorsMax = 16
+
+/** A file is identified by the number of its first page. */
+export class ReadDescriptors {
+  readonly #directory: string
+  /** By file, in the order in which they were opened. */
+  readonly #open = new Map<number, number>()
+
+  constructor(directory: string) {
+    this.#directory = directory
+  }
+
+  /** Reads from page `id` on; undefined if the file ends before it, or is gone. @throws StorageError `read-failed`. */
+  read(file: number, id: number, into: Buffer): Buffer | undefined {
+    try {
+      const length = readSync(this.#descriptorOf(file), into, 0, into.length, id - file)
+      return length === 0 ? undefined : into.subarray(0, length)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+      throw readFailure(this.#pathOf(file), error)
+    }
+  }
+
+  /** Does nothing if the file is not open. */
+  close(file: number): void {
+    const descriptor = this.#open.get(file)
+    this.#open.delete(file)
+    if (descriptor !== undefined) closeSync(descriptor)
+  }
+
+  #descriptorOf(file: number): number {
+    const known = this.#open.get(file)
+    if (known !== undefined) return known
+    const [oldest] = this.#open.keys()
+    if (oldest !== undefined && this.#open.size >= descriptorsMax) this.close(oldest)
+    const descriptor = openSync(this.#pathOf(file), 'r')
+    this.#open.set(file, descriptor)
+    return descriptor
+  }
+
+  #pathOf(file: number): string {
+    return join(this.#directory, pageFileName(file))
+  }
+}
+
+export function readFailure(path: string, error: unknown): StorageError {
+  const reason = error instanceof Error ? error.message : String(error)
+  return new StorageError('read-failed', `${path} could not be read: ${reason}`, { cause: error })
+}
