@@ -8,6 +8,7 @@ import { leaderOf } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { AnySigning, Replica } from '../../replica/index.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
+import type { StateTrie } from '../../trie/index.ts'
 import type { Genesis, PeerId, Vote } from '../../types/index.ts'
 import { takeSigned } from '../signed-admission.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
@@ -34,6 +35,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly replica: Replica
   readonly network: Network
   readonly store: ChainStore
+  readonly trie: Pick<StateTrie, 'search'>
   readonly namespaces: NamespaceIndex
   readonly pendingKeys: PendingKeys
   readonly heights: HeightLog

@@ -18,6 +18,7 @@ import { PendingKeys } from './pending-keys.ts'
 import { permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
+import { reportingDamage } from './trie-view.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
@@ -43,6 +44,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
   const disk = Disks.of([home.home, home.paths.database])
   disk.start()
   parts.add(() => disk.stop())
+  const trie = reportingDamage(replica.trie, home.fail)
   const view: ApiViewOptions = {
     ...{
       genesis,
@@ -58,6 +60,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
       disk,
     },
     log,
+    trie,
     namespaces: home.namespaces,
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
@@ -77,7 +80,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
     startedAt,
     proofs: new ProofMaker({
       store,
-      trie: replica.trie,
+      trie,
       sha256,
       receiptSigner: receiptSignerOf(basis),
       clock: systemClock,

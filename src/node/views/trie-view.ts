@@ -2,15 +2,30 @@
 import type { ApiPorts } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
-import type { ChainStore } from '../../storage/index.ts'
-import { inclusionOf, proofToJsonText, type TriePath } from '../../trie/index.ts'
+import { type ChainStore, isDamage } from '../../storage/index.ts'
+import { inclusionOf, proofToJsonText, type StateTrie, TrieError, type TriePath } from '../../trie/index.ts'
 import type { PendingKeys } from './pending-keys.ts'
 import { leafData } from './proof-data.ts'
 
 interface TrieOptions {
-  readonly replica: Replica
+  readonly replica: Pick<Replica, 'head' | 'onFinal'>
+  readonly trie: Pick<StateTrie, 'search'>
   readonly store: ChainStore
   readonly pendingKeys: PendingKeys
+}
+
+/** Only searches read closed tries, so nothing else would find their corruption and start the repair. */
+export function reportingDamage(
+  trie: Pick<StateTrie, 'search'>,
+  onDamage: (error: unknown) => void,
+): Pick<StateTrie, 'search'> {
+  return {
+    search: (...query) =>
+      trie.search(...query).catch((error: unknown) => {
+        if (isDamage(error) || error instanceof TrieError) onDamage(error)
+        throw error
+      }),
+  }
 }
 
 export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'merkleProof' | 'waitForKey'> {
@@ -18,7 +33,7 @@ export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'm
   return {
     stateRoot: async () => replica.head.state.trie,
     merkleProof: async (key) => {
-      const { path } = await searchLatest(replica, key)
+      const { path } = await searchLatest(options, key)
       if (path?.leaf === undefined) return undefined
       const data = await leafData(store, path.leaf, sha256)
       const proof = inclusionOf(path, key, () => data)
@@ -31,15 +46,15 @@ export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'm
 /** The path to a key in the state after the last block, if it is there.
  *  @param from skips the tries that were closed before this height. */
 async function searchLatest(
-  { trie, head }: Replica,
+  { trie, replica: { head } }: TrieOptions,
   key: Uint8Array,
   from = 1,
 ): Promise<{ readonly path: TriePath | undefined; readonly height: number }> {
   for (;;) {
     const { height } = head.state
     const found = await trie.search(key, height, { from, pathsMax: 0 })
-    // Otherwise more blocks came meanwhile than are kept.
-    if (found !== undefined) return { path: found.paths[0], height }
+    // The state may have been dropped for newer blocks meanwhile. A node that joins at an era has none before its first block.
+    if (found !== undefined || head.state.height === height) return { path: found?.paths[0], height }
   }
 }
 
@@ -56,7 +71,7 @@ async function waitForKey(options: TrieOptions, key: Uint8Array, signal: AbortSi
   try {
     for (let from = 1; ; ) {
       const seen = blocks
-      const { path, height } = await searchLatest(replica, key, from)
+      const { path, height } = await searchLatest(options, key, from)
       if (path !== undefined) return true
       from = height + 1
       if (signal.aborted) return false

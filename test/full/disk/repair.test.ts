@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { homePaths } from '../../../src/home/home.ts'
 import { writeKeys } from '../../../src/home/keys.ts'
+import { dataKey } from '../../../src/proofs/index.ts'
 import { keptFrom } from '../../../src/sequencing/index.ts'
 import { ChainStore, LevelStore } from '../../../src/storage/index.ts'
-import { ChainBuilder } from '../../support/chain-builder.ts'
+import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { heightOf } from '../../support/chains.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { aNodeProcess } from '../../support/node-process.ts'
@@ -70,6 +71,30 @@ test('a node repairs a damaged database from its own blocks, and forgets neither
     assert.equal(signing.code, 'record-missing')
     await node.stop()
   }
+})
+
+test('it rebuilds corrupted pages that only a proof reads', async (t) => {
+  const home = join(tempDir(t), 'home')
+  const { database } = homePaths(home)
+  const store = await LevelStore.open(database)
+  const chain = await ChainBuilder.create({ store })
+  await chain.addBlock({ messages: Array.from({ length: 100 }, (_, at) => aMessage(`${at}`)) })
+  // A start replays only these.
+  while (chain.state.height < height) await chain.addBlock({ messages: [] })
+  await store.close()
+  const path = largest(join(database, 'pages'), '.pages')
+  writeFileSync(path, Buffer.alloc(statSync(path).size))
+  const node = await aNodeProcess(t, { home, genesis: chain.genesis })
+  await node.start()
+  assert.doesNotMatch(node.logOfLastRun(), /corrupted/)
+  const url = `${node.url}/v1/trie/${dataKey(Buffer.from('7'))}/proof`
+  await waitFor('the proof is served', () =>
+    fetch(url).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  )
+  assert.match(node.logOfLastRun(), /trie pages are corrupted/)
 })
 
 test('so does one that let go of former eras, although no peer has the blocks before its own', async (t) => {
