@@ -173,6 +173,7 @@ export class LocalStateTrie implements StateTrie {
     // The empty trie before an era is not that of the block before it.
     const firstHeight = state.closed[0]?.first ?? state.firstHeight
     if (height > state.height || height < Math.max(firstHeight, this.#oldestHeight)) return undefined
+    if ((scope.to ?? height) < firstHeight) return undefined
     const before = this.#before
     const unwritten = state.closed.findLast(({ last }) => last === before?.height)
     const read = (trie: ClosedTrie): PagedTrie =>

@@ -51,7 +51,7 @@ export interface StateTrie {
    *  it can be executed again. */
   append(executed: ExecutedTrie): Promise<TrieWrites | undefined>
   /** Finds the paths to `key` in the state after block `height`; undefined if that state is no longer kept (protocol
-   *  §5), or does not exist yet. */
+   *  §5) or does not exist yet, or if the scope ends before its era. */
   search(key: Uint8Array, height: number, scope: SearchScope): Promise<SearchResult | undefined>
   /** Call last; no other call may follow. */
   close(): Promise<void>

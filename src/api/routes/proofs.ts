@@ -191,7 +191,7 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
       const { height } = request.query
       const key = hexToBytes(request.params.key)
       const proof = await ports.trieProof(key, height === undefined ? undefined : heightOf(height))
-      if (proof === 'too-old') throw stateNotKept(height)
+      if (proof === 'too-old') throw stateNotKept()
       if (proof === 'too-large')
         throw new ApiError(
           'proof-too-large',
@@ -236,7 +236,7 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
       if (to !== undefined && to < from)
         throw new ApiError('invalid-parameter', 'to must not be less than from.')
       const proof = await ports.trieRangeProof(hexToBytes(request.params.key), { from, to, height })
-      if (proof === 'too-old') throw stateNotKept(query.height)
+      if (proof === 'too-old') throw stateNotKept()
       return sendProof(
         reply,
         await withSets(ports, request, proof),
@@ -246,10 +246,10 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
   )
 }
 
-function stateNotKept(height: string | undefined): ApiError {
+function stateNotKept(): ApiError {
   return new ApiError(
     'not-found',
-    `The trie of block ${height} has been pruned; only the latest 65 are kept.`,
+    'That state has been pruned; only those of the latest 65 blocks are kept, and none of an earlier era.',
   )
 }
 

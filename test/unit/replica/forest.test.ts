@@ -78,6 +78,14 @@ test('a restart at any height restores the root, from genesis with eras too, and
   }
 })
 
+test('a range of heights that ends before the era has no paths', async () => {
+  const { chain } = await aChain({ rules: { protocol: 3, eraBlocks: 4 } })
+  await chain.addBlocksUpTo(5)
+  const search = (to) => chain.trie.search(new Uint8Array(32), 5, { from: 1, to, pathsMax: 1 })
+  assert.equal(await search(4), undefined)
+  assert.equal((await search(5)).paths.length, 1)
+})
+
 test('lost pages are rebuilt from the blocks', async () => {
   const { disk, chain } = await aChain({ rules: { protocol: 3 } })
   for (let height = 1; height <= 12; height += 1) await chain.addBlock({ messages: nextMessages(chain, 8) })
