@@ -20,7 +20,7 @@ function python(...args: string[]): { status: number | null; output: string } {
 }
 
 test('the verifier in Python agrees on every proof vector', options, () => {
-  for (const vectors of ['proofs', 'synchronous']) {
+  for (const vectors of ['proofs', 'synchronous', 'forest']) {
     const { status, output } = python(pythonVectorRunner, '--vectors', path(`../vectors/${vectors}.json`))
     assert.equal(status, 0, output)
   }

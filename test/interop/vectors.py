@@ -1,6 +1,6 @@
 """Runs the Python verifier on the test vectors.
 
-    vectors.py --vectors FILE     test/vectors/proofs.json, set-proofs.json or synchronous.json
+    vectors.py --vectors FILE     test/vectors/proofs.json, set-proofs.json, synchronous.json or forest.json
     vectors.py --genesis FILE     test/vectors/genesis.json
     vectors.py --signatures FILE  test/vectors/ed25519-strict.json
     vectors.py --senders FILE     test/vectors/signed-messages.json

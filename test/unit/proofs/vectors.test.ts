@@ -5,15 +5,17 @@ import { test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
 import type { Genesis } from '../../../src/types/index.ts'
+import { forestVectorsPath } from '../../support/vectors/forest-vectors.ts'
 import { type GenesisVector, genesisVectorsPath } from '../../support/vectors/genesis-vectors.ts'
 import { type ProofVectors, summaryOf, vectorsPath } from '../../support/vectors/proof-vectors.ts'
 import { synchronousVectorsPath } from '../../support/vectors/synchronous-vectors.ts'
 
-for (const [model, path] of [
-  ['byzantine', vectorsPath],
-  ['synchronous', synchronousVectorsPath],
+for (const [subject, path] of [
+  ['the byzantine model', vectorsPath],
+  ['the synchronous model', synchronousVectorsPath],
+  ['a forest', forestVectorsPath],
 ]) {
-  test(`every vector of the ${model} model is accepted or refused as it says, and proves what it says`, () =>
+  test(`every vector of ${subject} is accepted or refused as it says, and proves what it says`, () =>
     checkVectors(JSON.parse(readFileSync(path, 'utf8'))))
 }
 
