@@ -341,7 +341,7 @@ def decode_set(data):
     reader = Reader(data, 'bad-set')
     demand(reader.text(0, 64) == 'diseq/1/set' and 1 <= reader.number(2) <= PROTOCOL, 'bad-set', 'label or protocol')
     number, first_era, era_blocks = reader.number(4), reader.number(8), reader.number(4)
-    demand(number >= 1 and (first_era == 0) == (era_blocks == 0), 'bad-set', 'number or eras')
+    demand((number >= 1 or era_blocks) and (first_era == 0) == (era_blocks == 0), 'bad-set', 'number or eras')
     limits = [reader.number(4) for _ in LIMITS]
     demand(all(least <= value <= most for value, (least, most) in zip(limits, LIMIT_BOUNDS)), 'bad-set')
     demand(limits[0] + 36 <= limits[1] <= limits[4], 'bad-set', 'limits that do not fit each other')

@@ -39,7 +39,7 @@ export function setOfGenesis(genesis: Genesis): ValidatorSet {
   return { ...rules, validators, convicted: [], bytes, hash: validatorsHash }
 }
 
-/** Makes a set with a number from 1 on. */
+/** Makes any set but that of genesis. */
 export function makeSet(fields: Omit<ValidatorSet, 'bytes' | 'hash'>, sha256: Sha256): ValidatorSet {
   const writer = new ByteWriter(4096).text(setLabel).u16(fields.protocol).u32(fields.number)
   writer.u64(fields.firstEra).u32(fields.eraBlocks)
@@ -50,7 +50,7 @@ export function makeSet(fields: Omit<ValidatorSet, 'bytes' | 'hash'>, sha256: Sh
   return { ...fields, bytes, hash: bytesToHex(sha256(bytes)) as Hash }
 }
 
-/** Decodes a set with a number from 1 on whose rules this release knows. The caller compares its hash with that in a final
+/** Decodes any set but that of genesis, if this release knows its rules. The caller compares its hash with that in a final
  *  header. */
 export function decodeSet(bytes: Uint8Array, sha256: Sha256): Decoded<ValidatorSet> {
   const decoded = decodeAnySet(bytes, sha256)
@@ -66,8 +66,8 @@ export function decodeAnySet(bytes: Uint8Array, sha256: Sha256): Decoded<Validat
     if (reader.text(0, 64) !== setLabel) throw new DecodeError('not a validator set')
     protocol = readProtocol(reader)
     const number = reader.u32()
-    if (number === 0) throw new DecodeError('set 0 is that of genesis')
     const firstEra = reader.u64()
+    if (number === 0 && firstEra === 0) throw new DecodeError('set 0 is that of genesis')
     const plan = { protocol, ...readPlan(reader) }
     if ((firstEra === 0) !== (plan.eraBlocks === 0)) throw new DecodeError('a first era without a length')
     let previous = -1

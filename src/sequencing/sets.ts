@@ -22,7 +22,8 @@ export function nextSet({
   readonly sha256: Sha256
 }): ValidatorSet {
   const request = requestIn(messages)
-  if (request === undefined && current.number === 0) return current
+  // With eras every set lists convictions, because a node that joins at an era learns them from nothing else.
+  if (request === undefined && current.number === 0 && current.eraBlocks === 0) return current
   const indexes = [...convicted].sort((a, b) => a - b)
   if (request === undefined) {
     if (indexes.length === current.convicted.length) return current

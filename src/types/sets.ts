@@ -18,7 +18,7 @@ export interface ValidatorSet extends SetPlan {
   readonly number: number
   /** First height of the first era; 0 for none. */
   readonly firstEra: Height
-  /** Validators with evidence against them in the chain, ascending. Always empty in set 0. */
+  /** Validators with evidence against them in the chain, ascending. Always empty in a set 0 without eras. */
   readonly convicted: readonly ValidatorIndex[]
   /** Canonical encoding. */
   readonly bytes: Uint8Array

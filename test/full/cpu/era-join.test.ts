@@ -125,6 +125,22 @@ test('it has the state of everybody else after the last block before the era, an
   assert.deepEqual(check, { problems: [], height: chain.state.height })
 })
 
+test('with eras from genesis, it learns of convictions although no request has changed the set', async () => {
+  const chain = await ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
+  const { genesis } = chain
+  await chain.addBlock({ messages: [chain.evidenceMessage(3)] })
+  while (chain.state.height < 2 * eraBlocks) await chain.addBlock({ messages: [] })
+  const { disk } = await joined(chain)
+  const store = await ChainStore.open({ store: disk, genesis })
+  const state = await loadChain({ genesis, store, trie: await openStateTrie({ store }) })
+  assert.deepEqual([...state.convicted], [3])
+  assert.deepEqual([state.set, state.set.number], [chain.state.set, 0])
+  await chain.addBlock({ messages: [powerChange(chain, [1, 1, 1, 0])] })
+  assert.deepEqual([chain.state.nextSet.number, chain.state.nextSet.convicted], [1, [3]])
+  const check = await checkDatabase({ genesis, stored: disk, rebuild: async () => new MemoryStore() })
+  assert.deepEqual(check.problems, [])
+})
+
 test('nothing that a peer makes up is taken', async () => {
   const chain = await aChain(firstEra + 2)
   const lies: Record<string, Parameters<typeof joined>[1]> = {

@@ -73,6 +73,10 @@ export async function makeForestVectors(): Promise<ProofVectors> {
   add(true, 'absence from the empty state of a new era', await maker.trie.range(present, { from: 1 }))
   await builder.addBlock({ messages: [aMessage('next era', { lastHeight: eraBlocks + 2 })] })
   add(true, 'absence from the single trie of a new era', await maker.trie.range(present, { from: 1 }))
+
+  await builder.addBlock({ messages: [builder.evidenceMessage(0)] })
+  await builder.addBlock({ messages: [] })
+  add(true, 'a conviction changes set 0, because it has eras', await maker.sets(0))
   return {
     about: 'Written by test/support/vectors/forest-vectors.ts; docs/proofs.md says what a verifier checks.',
     genesis: JSON.parse(genesisText),

@@ -124,8 +124,9 @@ test('convicted validators are ascending places of the roll', () => {
   for (const convicted of [[5], [1, 1], [2, 1]]) assert.equal(setWith({ convicted }).ok, false)
 })
 
-test('set 0 has the form of genesis only', () => {
-  assert.equal(setWith({ number: 0 }).ok, false)
+test('set 0 has the form of genesis only, unless it has eras', () => {
+  assert.equal(setWith({ number: 0, firstEra: 0, eraBlocks: 0 }).ok, false)
+  assert.equal(setWith({ number: 0, firstEra: 8_193, eraBlocks: 8_192 }).ok, true)
   assert.equal(decodeSet(first.bytes, sha256).ok, false)
 })
 
