@@ -3,14 +3,14 @@ import type { ChainStore } from '../storage/index.ts'
 import type { StateTrie, TrieSettings } from '../trie/index.ts'
 import type { SyncPorts } from '../sync/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
-import type { OldBlocks } from './peers/old-blocks.ts'
+import type { OldBlocks } from './sync/old-blocks.ts'
 import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
 import type { Sets } from './sets.ts'
 import type { Schemes } from './signature-schemes.ts'
 import type { ForkStore } from './synchronous/forks.ts'
 import type { Pace } from './voting/core-timers.ts'
 import type { StepObserver } from './voting/driver.ts'
-import type { AnySigning } from './voting/signing.ts'
+import type { AnySigning } from './signing/signing.ts'
 
 /** Settings from the node's configuration. */
 export interface ReplicaSettings extends Pace {

@@ -35,8 +35,8 @@ import type { Renewal } from './pool/renewal.ts'
 import { type Keys, trusted, type Verifier } from './ports.ts'
 import { Sets, storedRules } from './sets.ts'
 import { nativeSchemes, type Schemes } from './signature-schemes.ts'
-import { statementOf } from './voting/own-statements.ts'
-import type { AnySigning } from './voting/signing.ts'
+import { statementOf } from './signing/own-statements.ts'
+import type { AnySigning } from './signing/signing.ts'
 import type { SigningBasis } from './voting/signing-basis.ts'
 
 /** Restores the state after the last final block from the last blocks, and brings the trie to that block. */

@@ -19,7 +19,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   ]),
 )
 /** Files and folders of `replica/`, in levels. Each imports only levels above its own, and files of one folder import each
- *  other. So `pool`, `peers` and `voting` know nothing of one another; replica.ts connects them. */
+ *  other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
 const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) => name.replace(/\/$/, '')))
 /** Rooms that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
  *  and LevelDB. */

@@ -1,12 +1,13 @@
 // Asks one peer for something that is checked here: a peer that does not answer is passed over, and one that answers
 // wrongly is reported. Its callers decide whom to ask, and when again.
 import type { FinalBlock, SetRules } from '../../codec/index.ts'
+import { sha256 } from '../../crypto/native/index.ts'
 import { InvariantBroken } from '../../quorum/index.ts'
+import { batchesHash } from '../../sequencing/index.ts'
 import { StorageError } from '../../storage/index.ts'
 import type { Height, PeerId } from '../../types/index.ts'
 import { OtherHistory } from '../blocks/trusted-block.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
-import { isWhole } from './old-blocks.ts'
 
 /** Thrown for an answer that no honest peer gives. */
 export class WrongAnswer extends Error {}
@@ -56,4 +57,10 @@ export async function askForBlock(
 /** @throws WrongAnswer if the block came with other batches than its header names. */
 export function demandWhole(final: FinalBlock): void {
   if (!isWhole(final)) throw new WrongAnswer('its batches are not those of its header')
+}
+
+/** The finalization vouches for the header, and the header for the batches and their order. */
+export function isWhole({ block, batches }: FinalBlock): boolean {
+  const ids = batches.map(({ id }) => id)
+  return batchesHash(ids, sha256) === block.header.batchesHash
 }

@@ -6,7 +6,6 @@ import { isQuorum, mark, powerOf } from '../../quorum/index.ts'
 import type { BlockSync } from '../../sync/index.ts'
 import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { Clock, ConnectedPeer, Inputs, Log, Transport } from '../ports.ts'
-import type { AwaitedBlocks } from './awaited-blocks.ts'
 import { holdingOf, ownFrames } from './height-view.ts'
 import type { PeerAnswers } from './peer-answers.ts'
 import type { PeerHeights } from './peer-heights.ts'
@@ -24,7 +23,7 @@ export interface ExchangeOptions {
   readonly heights: Pick<PeerHeights, 'note'>
   readonly sync: Pick<BlockSync, 'onPeerHeight'>
   readonly links: Pick<SetLinks, 'onPeerHeight'>
-  readonly awaited: Pick<AwaitedBlocks, 'onStatus'>
+  readonly awaited: { onStatus(peer: PeerId, status: PeerStatus): void }
   readonly onFrame: (frame: VerifiedFrame, peer: ConnectedPeer) => void
   /** Called with every status of a peer. */
   readonly onStatus?: ((peer: PeerId, status: PeerStatus) => void) | undefined

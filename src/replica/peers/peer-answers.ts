@@ -25,7 +25,6 @@ import type { ChainHead } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import type { Sets } from '../sets.ts'
 import { framesLacking, framesOfLater, framesSignedBy, holdingOf } from './height-view.ts'
-import type { Standing } from './standing.ts'
 
 export interface PeerAnswersOptions {
   readonly genesis: Pick<Genesis, 'hash'>
@@ -42,7 +41,7 @@ export interface PeerAnswersOptions {
   >
   readonly batches: Pick<BatchesInHand, 'get'>
   readonly sets: Pick<Sets, 'members'>
-  readonly standing: Pick<Standing, 'toldHeight'>
+  readonly standing: { toldHeight(core: CoreState, head: PeerAnswersOptions['head']): Height }
   readonly attesting: Pick<Attesting, 'answer' | 'lists'>
 }
 

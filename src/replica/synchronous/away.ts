@@ -4,7 +4,7 @@
 // process end before its sockets are read.
 import type { Clock, Log } from '../ports.ts'
 import type { InputQueue } from '../voting/input-queue.ts'
-import type { Unsigned } from '../voting/own-statements.ts'
+import type { Unsigned } from '../signing/own-statements.ts'
 
 export type AwayReason =
   | 'started'

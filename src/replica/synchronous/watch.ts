@@ -13,7 +13,7 @@ import type {
 import type { PeerHeights } from '../peers/peer-heights.ts'
 import type { Log } from '../ports.ts'
 import type { Sets } from '../sets.ts'
-import type { Unsigned } from '../voting/own-statements.ts'
+import type { Unsigned } from '../signing/own-statements.ts'
 import { Away, type AwayOptions } from './away.ts'
 import { ForkSearch, type ForkSearchOptions } from './fork-search.ts'
 import { type ForkStore, Forks, type ForksOptions } from './forks.ts'

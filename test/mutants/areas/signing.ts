@@ -2,11 +2,11 @@
 import type { Mutant } from '../index.ts'
 
 const record = 'storage/signing/signing-record.ts'
-const gapEnd = 'replica/peers/gap-end.ts'
+const gapEnd = 'replica/signing/gap-end.ts'
 
 /** Keeps signing when a signature of its own key arrives that its record lacks. That guard would mask the mutants that use this. */
 const heedless = {
-  file: 'replica/voting/signing.ts',
+  file: 'replica/signing/signing.ts',
   from: '  #halt({ kind, bytes }: SignedPayload): void {\n',
   to: '  #halt({ kind, bytes }: SignedPayload): void {\n    if (kind !== undefined) return\n',
 }
@@ -112,7 +112,7 @@ export default [
   {
     name: 'awaited-blocks-not-made',
     patch: {
-      file: 'replica/peers/awaited-blocks.ts',
+      file: 'replica/signing/awaited-blocks.ts',
       from: 'if (made.size >= blocksMax',
       to: 'if (made.size >= 0',
     },
@@ -158,7 +158,7 @@ export default [
   {
     name: 'nobody-asked-first',
     patch: {
-      file: 'replica/peers/standing.ts',
+      file: 'replica/signing/standing.ts',
       from: "options.genesis.faultModel === 'synchronous'",
       to: 'true',
     },

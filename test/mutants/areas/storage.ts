@@ -70,7 +70,7 @@ export default [
   {
     name: 'old-database-ends-joining',
     patch: {
-      file: 'replica/peers/disk-source.ts',
+      file: 'replica/sync/disk-source.ts',
       from: 'if (others === undefined || !(error instanceof StorageError)) throw error',
       to: 'throw error',
     },
@@ -79,7 +79,7 @@ export default [
   {
     name: 'sync-not-verifying',
     patch: {
-      file: 'replica/peers/open-sync.ts',
+      file: 'replica/sync/open-sync.ts',
       from: 'const verified = verifier.verifyFinalBlock(received)\n',
       to: 'const verified = { ok: verifier !== undefined, detail: "" }\n',
     },

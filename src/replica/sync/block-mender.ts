@@ -5,7 +5,7 @@ import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
 import { storedRules } from '../sets.ts'
-import { askForBlock, askPeer, demandWhole } from './asking.ts'
+import { askForBlock, askPeer, demandWhole } from '../peers/asking.ts'
 
 export interface BlockMenderOptions {
   readonly genesis: Genesis

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PeerStatus } from '../../../../src/codec/index.ts'
 import type { Input } from '../../../../src/consensus/index.ts'
-import { AwaitedBlocks } from '../../../../src/replica/peers/awaited-blocks.ts'
+import { AwaitedBlocks } from '../../../../src/replica/signing/awaited-blocks.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 
 const peer = 'peer 1' as PeerId

@@ -26,9 +26,9 @@ import type {
 } from '../../types/index.ts'
 import { demandTrusted } from '../blocks/trusted-block.ts'
 import type { Clock, Log, Transport, Verifier } from '../ports.ts'
-import { demandWhole, WrongAnswer } from './asking.ts'
+import { demandWhole, WrongAnswer } from '../peers/asking.ts'
 import { EraSource, SourceEnded } from './era-source.ts'
-import { readLink } from './set-links.ts'
+import { readLink } from '../peers/set-links.ts'
 
 export interface EraJoinOptions {
   readonly genesis: Genesis

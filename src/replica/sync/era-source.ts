@@ -3,7 +3,7 @@
 import { mark } from '../../quorum/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Clock, Log, Transport } from '../ports.ts'
-import { askPeer } from './asking.ts'
+import { askPeer } from '../peers/asking.ts'
 
 /** Thrown when the work was stopped, or no peer has what is wanted any more. */
 export class SourceEnded extends Error {}

@@ -1,13 +1,12 @@
 // Lets block sync take blocks from this node's own damaged database, so that only the damaged ones come from peers. A block
 // of the disk is checked before block sync gets it: a fault in it must not be blamed on a peer.
 import type { FinalBlock } from '../../codec/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
 import { mark } from '../../quorum/index.ts'
-import { batchesHash } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { SyncPorts } from '../../sync/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'
 import type { Verifier } from '../ports.ts'
+import { isWhole } from '../peers/asking.ts'
 import { storedRules } from '../sets.ts'
 
 /** Blocks of earlier days. */
@@ -67,10 +66,4 @@ export function withOldBlocks(
       if (arrived === 0) return
     }
   }
-}
-
-/** The finalization vouches for the header, and the header for the batches and their order. */
-export function isWhole({ block, batches }: FinalBlock): boolean {
-  const ids = batches.map(({ id }) => id)
-  return batchesHash(ids, sha256) === block.header.batchesHash
 }

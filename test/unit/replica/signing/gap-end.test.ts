@@ -8,7 +8,7 @@ import {
   needsDecision,
   quietMs,
   type Told,
-} from '../../../../src/replica/peers/gap-end.ts'
+} from '../../../../src/replica/signing/gap-end.ts'
 import type { FaultModel } from '../../../../src/types/index.ts'
 
 const witness: Told = { askedMs: quietMs, final: 9, isComplete: true, isWitness: true }

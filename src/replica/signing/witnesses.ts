@@ -16,8 +16,8 @@ import {
   quietMs,
   type Told,
 } from './gap-end.ts'
-import type { PeerAnswers } from './peer-answers.ts'
-import type { PeerHeights } from './peer-heights.ts'
+import type { PeerAnswers } from '../peers/peer-answers.ts'
+import type { PeerHeights } from '../peers/peer-heights.ts'
 import type { Standing } from './standing.ts'
 
 export interface WitnessesOptions {
