@@ -1,6 +1,6 @@
 // Certificates: counts votes until they make one (E1 on the way), and applies each certificate's effects, whatever this
 // validator votes (V6, V7, V8).
-import assert from '../quorum/assert.ts'
+import { assert } from '../util/assert.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type {
   BlockVote,

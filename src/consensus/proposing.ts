@@ -1,5 +1,6 @@
 // Decides when a leader proposes, and which block (P1, P2, P3).
-import { isQuorum, mark, powerOf } from '../quorum/index.ts'
+import { isQuorum, powerOf } from '../quorum/index.ts'
+import { mark } from '../util/marks.ts'
 import type { Block, BlockId, Certificate, Notarization } from '../types/index.ts'
 import { leaderOf } from './leader.ts'
 import type { Output } from './output.ts'

@@ -1,6 +1,7 @@
 // Casts this validator's votes (V1 to V4). Each function is one rule: it does at most one action that is due, and
 // returns whether it changed anything.
-import { exceedsFaulty, mark, powerOf } from '../quorum/index.ts'
+import { exceedsFaulty, powerOf } from '../quorum/index.ts'
+import { mark } from '../util/marks.ts'
 import type { Block, BlockId, View } from '../types/index.ts'
 import { leaderOf } from './leader.ts'
 import type { Output } from './output.ts'

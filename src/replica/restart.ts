@@ -10,7 +10,8 @@ import {
 import { decodingLimits, predecessorsOf } from '../codec/index.ts'
 import type { RestoredHeight } from '../consensus/index.ts'
 import { beaconOf, sha256 } from '../crypto/native/index.ts'
-import { assert, mark } from '../quorum/index.ts'
+import { assert } from '../util/assert.ts'
+import { mark } from '../util/marks.ts'
 import {
   type ChainStore,
   corrupted,

@@ -1,5 +1,5 @@
 // The result of a run.
-import type { Mark } from '../quorum/index.ts'
+import type { Mark } from '../util/marks.ts'
 import type { Violation } from './checks/judge.ts'
 import type { FaultKind } from './scenario.ts'
 

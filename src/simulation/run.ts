@@ -1,7 +1,7 @@
 // Runs a scenario: puts nodes, network, faults and checks together, from the first event to the last. The same scenario
 // gives the same run, bit for bit.
 import { goodSignatures } from '../network/frames/verify.ts'
-import { listenToMarks, type Mark } from '../quorum/index.ts'
+import { listenToMarks, type Mark } from '../util/marks.ts'
 import type { FinalEvent } from '../replica/index.ts'
 import type { MessageId, PeerId } from '../types/index.ts'
 import { Behaviours } from './behaviours.ts'

@@ -1,5 +1,5 @@
 // Sums over many runs, for the progress line and the record of a long search.
-import { type Mark, marks } from '../quorum/index.ts'
+import { type Mark, marks } from '../util/marks.ts'
 import type { RunReport } from './report.ts'
 import type { FaultKind } from './scenario.ts'
 

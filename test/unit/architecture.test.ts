@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 const source = fileURLToPath(new URL('../../src', import.meta.url))
 const architecture = readFileSync(new URL('../../docs/architecture.md', import.meta.url), 'utf8')
 
-/** Allowed imports of each room besides itself and `types`: a room with its index and entries, `room/folder` for
+/** Allowed imports of each room besides itself, `types` and `util`: a room with its index and entries, `room/folder` for
  *  entries in that folder only, or `room/file` for one entry. */
 const core = codesIn(/\*The core\* is ([^.]*)\./.exec(architecture)?.[1])
 const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
@@ -23,16 +23,15 @@ const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
 const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) => name.replace(/\/$/, '')))
 /** Rooms that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
  *  and LevelDB. */
-const openRooms = new Set(['home', 'membership', 'check', 'node'])
+const openRooms = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a room besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(idle-time|waiting)\.ts$/,
   client: /^(durations|replies)\.ts$/,
   sealed: /^scheme\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
-  crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain|recent-map)\.ts$/,
+  crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
-  quorum: /^assert\.ts$/,
   sequencing: /^(eras|evidence|header|merkle|order|roots)\.ts$/,
   proofs: /^(attach-sets|make|refusal-sentences)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
@@ -42,7 +41,7 @@ const entries: Readonly<Record<string, RegExp>> = {
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|codec|quorum|proofs|client|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots)\.ts$/
+  /^(types|util|codec|quorum|proofs|client|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots)\.ts$/
 
 interface Import {
   readonly from: string
@@ -176,7 +175,7 @@ function codesIn(text = ''): string[] {
 
 function isAllowed({ from, isTypeOnly }: Import, target: string): boolean {
   const [room, wanted] = [roomOf(from), roomOf(target)]
-  if (room === wanted || wanted === 'types') return true
+  if (room === wanted || wanted === 'types' || wanted === 'util') return true
   // Rooms implement the ports that others declare.
   if (isTypeOnly && portFiles.test(target.slice(wanted.length + 1))) return true
   const list = allowed[room] ?? []

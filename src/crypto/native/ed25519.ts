@@ -24,7 +24,7 @@ import {
   pointBytes,
   signatureBytes,
 } from '../portable/encoding.ts'
-import { RecentMap } from '../recent-map.ts'
+import { RecentMap } from '../../util/recent-map.ts'
 import { group } from './group.ts'
 import { toHex } from './hex.ts'
 import { type Sodium, sodium } from './sodium.ts'

@@ -10,7 +10,7 @@
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha512 } from '@noble/hashes/sha2.js'
 import type { PublicKey } from '../../types/index.ts'
-import { RecentMap } from '../recent-map.ts'
+import { RecentMap } from '../../util/recent-map.ts'
 import { assertSeed, isCanonicalScalar, pointBytes, signatureBytes } from './encoding.ts'
 import { toHex } from './hex.ts'
 import { decodePublicKey, groupOrder, integerOf, keyBytesOf, Point, sumOfProducts } from './points.ts'

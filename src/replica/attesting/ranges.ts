@@ -2,7 +2,7 @@
 // time, with rests between them.
 import { maxRangeBlocks, type NamespaceBlocks, type NamespaceRange } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
-import { RecentMap } from '../../crypto/recent-map.ts'
+import { RecentMap } from '../../util/recent-map.ts'
 import { sequenceRoot } from '../../sequencing/index.ts'
 import type { MessageId } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'

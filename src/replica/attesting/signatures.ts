@@ -2,7 +2,7 @@
 import { type Attestation, type AttesterList, bytesToHex, encodeAttesters } from '../../codec/index.ts'
 import type { StatementKind } from '../../crypto/domain.ts'
 import { ethereumSignerOf, keccak256, statementHash } from '../../crypto/portable/ethereum.ts'
-import { RecentMap } from '../../crypto/recent-map.ts'
+import { RecentMap } from '../../util/recent-map.ts'
 import type { AttestingOptions } from './options.ts'
 import { spaced, within } from './waiting.ts'
 

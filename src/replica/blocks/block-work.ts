@@ -2,7 +2,9 @@
 // by its id; and appends final ones to the chain. It appends one block at a time, whether voting or block sync made it
 // final.
 import { type FinalBlock, rulesOf } from '../../codec/index.ts'
-import { InvariantBroken, isQuorum, mark, powerOf } from '../../quorum/index.ts'
+import { isQuorum, powerOf } from '../../quorum/index.ts'
+import { InvariantBroken } from '../../util/assert.ts'
+import { mark } from '../../util/marks.ts'
 import { executionsMax } from '../../trie/index.ts'
 import type {
   Batch,

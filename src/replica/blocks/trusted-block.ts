@@ -1,7 +1,7 @@
 // The block of a checkpoint, which the operator trusts from elsewhere. Keys of validators that left long ago could sign
 // another history, and everything in it would verify. So the node takes no other block at this height. It stops where it
 // meets one, because then either its chain or its checkpoint is wrong, and only its operator can tell which.
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { Block, BlockId, Checkpoint, Height } from '../../types/index.ts'
 
 export class OtherHistory extends Error {

@@ -1,7 +1,7 @@
 // A node that is more than an era behind joins the newest era instead of following all blocks (protocol E6, `history:
 // eras`). It collects a second database while the replica runs on. Then the node stops, and the next start takes that
 // database.
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import { isErasBehind, eraLeadBlocks } from '../../sequencing/index.ts'
 import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'

@@ -2,7 +2,7 @@
 // wrongly is reported. Its callers decide whom to ask, and when again.
 import type { FinalBlock, SetRules } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
-import { InvariantBroken } from '../../quorum/index.ts'
+import { InvariantBroken } from '../../util/assert.ts'
 import { batchesHash } from '../../sequencing/index.ts'
 import { StorageError } from '../../storage/index.ts'
 import type { Height, PeerId } from '../../types/index.ts'

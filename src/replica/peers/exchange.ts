@@ -2,7 +2,8 @@
 // own signed frames, and uses the answers like gossip. Decides whom to ask and when.
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
-import { isQuorum, mark, powerOf } from '../../quorum/index.ts'
+import { isQuorum, powerOf } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { BlockSync } from '../../sync/index.ts'
 import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { Clock, ConnectedPeer, Inputs, Log, Transport } from '../ports.ts'

@@ -16,7 +16,7 @@ import {
   type ViewRequest,
 } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'
 import type { Attesting } from '../attesting/attesting.ts'

@@ -9,7 +9,7 @@ import {
   type SetsReply,
 } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { Certificate, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted, type Verifier } from '../ports.ts'
 import type { Sets } from '../sets.ts'

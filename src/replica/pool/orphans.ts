@@ -1,7 +1,7 @@
 // Orphans: batches that arrived before a predecessor (protocol O2), or found no room in the pool. They wait outside it, so nobody
 // lists them and they start no height. A predecessor that never comes costs only this bounded room, and an evicted orphan is
 // handed over again (K4). This file decides when an orphan may try again; pool-admission.ts offers it.
-import { RecentMap } from '../../crypto/recent-map.ts'
+import { RecentMap } from '../../util/recent-map.ts'
 import { chargeOf, type Mempool, type Origin } from '../../mempool/index.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../types/index.ts'
 

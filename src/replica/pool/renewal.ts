@@ -2,7 +2,7 @@
 // behind or partitioned assigns last heights that the chain may have left behind already, although the client set no expiry.
 import { isReserved } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { ChainStore, PoolBatch } from '../../storage/index.ts'
 import type { BatchId, Message, MessageId } from '../../types/index.ts'

@@ -1,7 +1,7 @@
 // A validator whose record had a gap may have to wait for a height (protocol D7). The others make the blocks before it at
 // once, empty ones too, so that it does not wait for traffic.
 import type { PeerStatus } from '../../codec/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Inputs } from '../ports.ts'

@@ -3,7 +3,8 @@
 // when a signature of the own key arrives that the record does not have, because then another process signs with that
 // key (protocol D4).
 import type { Frame } from '../../codec/index.ts'
-import { assert, mark } from '../../quorum/index.ts'
+import { assert } from '../../util/assert.ts'
+import { mark } from '../../util/marks.ts'
 import type {
   Gap,
   HeightFrame,

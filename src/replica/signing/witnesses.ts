@@ -1,7 +1,7 @@
 // After a start, and while its record has a gap, a validator asks the others what they have of it before it signs (protocol
 // D6). This file asks them and judges their answers. standing.ts says what a validator tells about itself.
 import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'

@@ -1,6 +1,6 @@
 // Fetches a block again that the disk has damaged: one of the chain, read for a client or a peer. It is verified as in
 // block sync. Its finalization also proves that it is the same block, because no height has two.
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'

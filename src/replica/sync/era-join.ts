@@ -12,7 +12,8 @@ import {
   setOfGenesis,
 } from '../../codec/index.ts'
 import { merkleRootOfIds, sha256, sha256Hex } from '../../crypto/native/index.ts'
-import { assert, mark } from '../../quorum/index.ts'
+import { assert } from '../../util/assert.ts'
+import { mark } from '../../util/marks.ts'
 import { batchesHash, eraStart, isInItsTime, keptFrom, nextSet } from '../../sequencing/index.ts'
 import { EraBase, type KeyValueStore, messagesOf, type ProvenSet, skippedOf } from '../../storage/index.ts'
 import type {

@@ -1,6 +1,6 @@
 // Asks peer after peer for something that a new node needs, until one of them has it. Whatever comes is verified by the
 // caller, which throws `WrongAnswer` for a peer to blame.
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Clock, Log, Transport } from '../ports.ts'
 import { askPeer } from '../peers/asking.ts'

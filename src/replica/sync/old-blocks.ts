@@ -1,7 +1,7 @@
 // Lets block sync take blocks from this node's own damaged database, so that only the damaged ones come from peers. A block
 // of the disk is checked before block sync gets it: a fault in it must not be blamed on a peer.
 import type { FinalBlock } from '../../codec/index.ts'
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { SyncPorts } from '../../sync/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'

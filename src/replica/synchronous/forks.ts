@@ -1,7 +1,7 @@
 // Two final blocks of one height (protocol X1). In the synchronous model this happens if messages took longer than D, or
 // too many validators lied. No node can tell which of the two others will follow, so it keeps both proofs, reports who
 // signed both, and stops until its operator has chosen.
-import { mark } from '../../quorum/index.ts'
+import { mark } from '../../util/marks.ts'
 import type { Fork } from '../../storage/index.ts'
 import type { BlockId, Finalization, Height, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { EvidenceReports } from '../pool/evidence-reports.ts'

@@ -2,7 +2,7 @@
 // input. signing-basis.ts keeps the data to save before a signature, pool-commitments.ts makes commitments, and
 // core-timers.ts sets timers.
 import type { Output } from '../../consensus/index.ts'
-import { InvariantBroken } from '../../quorum/index.ts'
+import { InvariantBroken } from '../../util/assert.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Block, BlockId, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'

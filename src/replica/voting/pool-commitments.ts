@@ -8,7 +8,7 @@
 import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
-import { assert } from '../../quorum/index.ts'
+import { assert } from '../../util/assert.ts'
 import { certainBatches, listBatches } from '../../sequencing/index.ts'
 import type { BatchId, BlockId, Height, PoolCommitment } from '../../types/index.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'

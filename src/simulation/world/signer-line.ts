@@ -1,6 +1,6 @@
 // The connection of one simulated process to its signer. As signer/client.ts does, it comes back by itself, asks again what
 // was not answered, and learns the signer's state from time to time.
-import { assert } from '../../quorum/index.ts'
+import { assert } from '../../util/assert.ts'
 import type { SharedSigner } from '../../replica/index.ts'
 import { type Client, type SignerDesk, signerProtocol } from '../../signer/index.ts'
 import { type GapEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'

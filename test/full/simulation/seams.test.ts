@@ -2,7 +2,7 @@
 // Of the table of signing again every 57th case runs; DISEQ_TEST_EVERY=1 runs all.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Mark } from '../../../src/quorum/index.ts'
+import type { Mark } from '../../../src/util/marks.ts'
 import {
   type Fault,
   run,

@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import {
-  exceedsFaulty,
-  exceedsLying,
-  InvariantBroken,
-  isQuorum,
-  powerOf,
-  assert as protocolAssert,
-  thresholdsOf,
-} from '../../../src/quorum/index.ts'
+import { exceedsFaulty, exceedsLying, isQuorum, powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
+import { InvariantBroken, assert as protocolAssert } from '../../../src/util/assert.ts'
 import { fc } from '../../support/fast-check.ts'
 
 const equalPowers = (count: number) => Array.from({ length: count }, () => 1)

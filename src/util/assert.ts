@@ -4,6 +4,6 @@ export class InvariantBroken extends Error {
   override readonly name = 'InvariantBroken'
 }
 
-export default function assert(condition: boolean, invariant: string): asserts condition {
+export function assert(condition: boolean, invariant: string): asserts condition {
   if (!condition) throw new InvariantBroken(invariant)
 }

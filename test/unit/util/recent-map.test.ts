@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RecentMap } from '../../../src/crypto/recent-map.ts'
+import { RecentMap } from '../../../src/util/recent-map.ts'
 
 test('holds as many entries as it may and forgets the one not used for longest', () => {
   const map = new RecentMap<string, { n: number }>(2)
