@@ -1,5 +1,5 @@
-// Checks the imports between rooms against the tables of docs/architecture.md. If a new import breaks them, first ask
-// whether the code is in the right room, then whether the table should change.
+// Checks the imports between modules against the tables of docs/architecture.md. If a new import breaks them, first ask
+// whether the code is in the right module, then whether the table should change.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -9,22 +9,22 @@ import { fileURLToPath } from 'node:url'
 const source = fileURLToPath(new URL('../../src', import.meta.url))
 const architecture = readFileSync(new URL('../../docs/architecture.md', import.meta.url), 'utf8')
 
-/** Allowed imports of each room besides itself, `types` and `util`: a room with its index and entries, `room/folder` for
- *  entries in that folder only, or `room/file` for one entry. */
+/** Allowed imports of each module besides itself, `types` and `util`: a module with its index and entries, `module/folder` for
+ *  entries in that folder only, or `module/file` for one entry. */
 const core = codesIn(/\*The core\* is ([^.]*)\./.exec(architecture)?.[1])
 const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
-  rowsOf('room').map(([room, , imports = '']) => [
-    codesIn(room)[0],
+  rowsOf('module').map(([module, , imports = '']) => [
+    codesIn(module)[0],
     [...(imports.includes('the core') ? core : []), ...codesIn(imports)],
   ]),
 )
 /** Files and folders of `replica/`, in levels. Each imports only levels above its own, and files of one folder import each
  *  other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
 const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) => name.replace(/\/$/, '')))
-/** Rooms that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
+/** Modules that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
  *  and LevelDB. */
-const openRooms = new Set(['util', 'home', 'membership', 'check', 'node'])
-/** Entries of a room besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
+const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
+/** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(idle-time|waiting)\.ts$/,
   client: /^(durations|replies)\.ts$/,
@@ -37,7 +37,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
 }
-/** Interfaces are declared by the room that needs them. */
+/** Interfaces are declared by the module that needs them. */
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
@@ -64,14 +64,14 @@ const unusedExportsMax = 139
 /** Names that other files import from each file, or pass on, by path under src. */
 const usedNames = namesUsed(['src', 'test', 'bench', 'scripts', 'examples'])
 
-test('no room imports what the table does not allow it', () => {
+test('no module imports what the table does not allow it', () => {
   const wrong = imports.filter((each) => each.target !== undefined && !isAllowed(each, each.target))
   assert.deepEqual(wrong.map(describeImport), [])
 })
 
-test('every room is in the table', () => {
-  const rooms = new Set(files.filter((path) => path.includes('/')).map(roomOf))
-  const unknown = [...rooms].filter((room) => !Object.hasOwn(allowed, room))
+test('every module is in the table', () => {
+  const modules = new Set(files.filter((path) => path.includes('/')).map(moduleOf))
+  const unknown = [...modules].filter((module) => !Object.hasOwn(allowed, module))
   assert.deepEqual(unknown, [])
 })
 
@@ -81,26 +81,27 @@ test('files of the replica import only what stands above them', () => {
     return replicaOrder.findIndex((names) => names.includes(part))
   }
   const wrong = imports.filter(({ from, target }) => {
-    if (roomOf(from) !== 'replica' || target === undefined || roomOf(target) !== 'replica') return false
+    if (moduleOf(from) !== 'replica' || target === undefined || moduleOf(target) !== 'replica') return false
     const isTogether = dirname(from) === dirname(target) && dirname(from) !== 'replica'
     return !isTogether && levelOf(target) >= levelOf(from)
   })
   assert.deepEqual(wrong.map(describeImport), [])
-  const unplaced = files.filter((path) => roomOf(path) === 'replica' && levelOf(path) === -1)
+  const unplaced = files.filter((path) => moduleOf(path) === 'replica' && levelOf(path) === -1)
   assert.deepEqual(unplaced, [])
 })
 
-test('rooms are entered by their index or a documented entry', () => {
+test('modules are entered by their index or a documented entry', () => {
   const wrong = imports.filter(({ from, target }) => {
-    if (target === undefined || roomOf(from) === roomOf(target) || openRooms.has(roomOf(target))) return false
-    const file = target.slice(roomOf(target).length + 1)
-    return file !== 'index.ts' && !portFiles.test(file) && entries[roomOf(target)]?.test(file) !== true
+    if (target === undefined || moduleOf(from) === moduleOf(target) || openModules.has(moduleOf(target)))
+      return false
+    const file = target.slice(moduleOf(target).length + 1)
+    return file !== 'index.ts' && !portFiles.test(file) && entries[moduleOf(target)]?.test(file) !== true
   })
   assert.deepEqual(wrong.map(describeImport), [])
 })
 
-test('files of a room import their siblings, never their own index', () => {
-  const wrong = imports.filter(({ from, target }) => target === `${roomOf(from)}/index.ts`)
+test('files of a module import their siblings, never their own index', () => {
+  const wrong = imports.filter(({ from, target }) => target === `${moduleOf(from)}/index.ts`)
   assert.deepEqual(wrong.map(describeImport), [])
 })
 
@@ -133,7 +134,7 @@ test('code for browsers imports nothing of Node, directly or indirectly', () => 
 test('the consensus core imports no package and nothing of Node but assert', () => {
   const wrong = imports.filter(
     ({ from, target, specifier }) =>
-      roomOf(from) === 'consensus' && target === undefined && !specifier.startsWith('node:assert'),
+      moduleOf(from) === 'consensus' && target === undefined && !specifier.startsWith('node:assert'),
   )
   assert.deepEqual(wrong.map(describeImport), [])
 })
@@ -144,7 +145,7 @@ test('only the core’s step, its state, inputs and outputs name the synchronous
   const names = /synchron|\btimed\b|\b[A-Z]\d+s\b/
   const wrong = files.filter(
     (path) =>
-      roomOf(path) === 'consensus' &&
+      moduleOf(path) === 'consensus' &&
       !mayName.test(path) &&
       names.test(readFileSync(join(source, path), 'utf8')),
   )
@@ -174,11 +175,11 @@ function codesIn(text = ''): string[] {
 }
 
 function isAllowed({ from, isTypeOnly }: Import, target: string): boolean {
-  const [room, wanted] = [roomOf(from), roomOf(target)]
-  if (room === wanted || wanted === 'types' || wanted === 'util') return true
-  // Rooms implement the ports that others declare.
+  const [module, wanted] = [moduleOf(from), moduleOf(target)]
+  if (module === wanted || wanted === 'types' || wanted === 'util') return true
+  // Modules implement the ports that others declare.
   if (isTypeOnly && portFiles.test(target.slice(wanted.length + 1))) return true
-  const list = allowed[room] ?? []
+  const list = allowed[module] ?? []
   return list.includes(wanted) || list.includes(dirname(target)) || list.includes(target.replace(/\.ts$/, ''))
 }
 
@@ -258,7 +259,7 @@ function namesUsed(folders: readonly string[]): Map<string, Set<string>> {
   return used
 }
 
-function roomOf(path: string): string {
+function moduleOf(path: string): string {
   return path.split('/')[0] ?? ''
 }
 
