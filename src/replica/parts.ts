@@ -22,8 +22,8 @@ import { openSync } from './sync/open-sync.ts'
 import { peerAnswersOf } from './peers/peer-answers.ts'
 import { PeerHeights } from './peers/peer-heights.ts'
 import { SetLinks } from './peers/set-links.ts'
-import { Standing } from './signing/standing.ts'
-import { signsAbove, Witnesses } from './signing/witnesses.ts'
+import { SigningGate } from './signing/signing-gate.ts'
+import { signsAbove, SigningRecovery } from './signing/signing-recovery.ts'
 import { EvidenceReports } from './pool/evidence-reports.ts'
 import { Lease } from './pool/lease.ts'
 import { openPool } from './pool/open-pool.ts'
@@ -54,7 +54,7 @@ export interface Arrivals {
   readonly onFinal: (event: FinalEvent) => void
   readonly onFork: () => void
   /** Called when this validator may sign again, and when it no longer may. */
-  readonly onStanding: () => void
+  readonly onSigningChange: () => void
 }
 
 export type Parts = ReturnType<typeof partsOf>
@@ -67,9 +67,9 @@ interface Loaded {
 /** Parts that many others use: the core's state and inputs, the times, and the batches that this node holds. */
 function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   const { genesis, settings, clock, keys, sets, schemes = nativeSchemes } = options
-  const standing = new Standing(options)
+  const signingGate = new SigningGate(options)
   const selfAt = (height: Height) =>
-    standing.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined
+    signingGate.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined
   const { deltaMs } = genesis
   const inputs = new InputQueue()
   const timers = new CoreTimers({ pace: settings, clock, inputs, deltaMs })
@@ -80,7 +80,7 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   const verifySigned = verifySignedOf(genesis, schemes)
   return {
     attesting: new Attesting({ ...options, head, verifySigned }),
-    ...{ ...options, standing, selfAt, inputs, timers, mempool, orphans, batches, head },
+    ...{ ...options, signingGate, selfAt, inputs, timers, mempool, orphans, batches, head },
     blockPace: new BlockPace(),
     core: createState(head.context().voters, deltaMs),
     verifySigned,
@@ -90,7 +90,7 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
 export function partsOf(
   options: ReplicaOptions,
   loaded: Loaded,
-  { onFrame, onBatch, onFinal, onFork, onStanding }: Arrivals,
+  { onFrame, onBatch, onFinal, onFork, onSigningChange }: Arrivals,
 ) {
   const { genesis, settings, signing, sets, schemes = nativeSchemes } = options
   const { deltaMs } = genesis
@@ -152,13 +152,13 @@ export function partsOf(
     onStatus: (peer, status) => synchrony?.onStatus(peer, status),
     signedBlocks: async (height) => (await loadHeight(options, height)).restored.blocks,
   })
-  const witnesses =
+  const recovery =
     signing === undefined
       ? undefined
-      : new Witnesses({
+      : new SigningRecovery({
           ...{ ...shared, signing, heights, answers, onFrame },
           onStatus: (peer, status) => exchange.takeStatus(peer, status),
-          onChange: onStanding,
+          onChange: onSigningChange,
         })
   options.store.mend = menderOf(shared)
   const synchrony: Synchrony | undefined =
@@ -171,7 +171,7 @@ export function partsOf(
     signing === undefined
       ? undefined
       : new LostCommitments({
-          ...{ ...shared, signing, onChange: onStanding },
+          ...{ ...shared, signing, onChange: onSigningChange },
           fetch: (id, height) => fetcher.want(id, { height, holders: [], isUrgent: true }),
           ...waitingOf(core, options.transport),
         })
@@ -190,7 +190,7 @@ export function partsOf(
   return {
     ...{ core, blockPace, mempool, batches, head },
     ...{ basis, poolWork, admission, own, renewal, submissions, evidence, fetcher, handover, missing, work },
-    ...{ heights, links, sync, awaited, exchange, answers, witnesses, attesting: shared.attesting },
+    ...{ heights, links, sync, awaited, exchange, answers, recovery, attesting: shared.attesting },
     ...{ inputs, driver, commitments, lost, unbacked, synchrony },
   }
 }

@@ -59,7 +59,7 @@ export class Replica {
         onBatch: (batch, from) => this.#onBatch(batch, from),
         onFinal: (event) => this.#onFinal(event),
         onFork: () => this.#halt(),
-        onStanding: () => void this.#beginAgain().catch(options.onFatal),
+        onSigningChange: () => void this.#beginAgain().catch(options.onFatal),
       },
     )
   }
@@ -130,10 +130,10 @@ export class Replica {
   }
 
   /** Why this validator waits before it signs: the others that it asks, and whether only an operator can decide. */
-  get witnesses():
+  get recovery():
     | { readonly awaited: readonly ValidatorIndex[]; readonly needsDecision: boolean }
     | undefined {
-    return this.#parts.witnesses
+    return this.#parts.recovery
   }
 
   /** Whether this validator holds its commitment back, because it has lost batches that it lists (protocol D11). */
@@ -169,7 +169,7 @@ export class Replica {
   /** Restores the pool and the height of the last run (protocol D2), then runs. */
   async start(): Promise<void> {
     const { store, log, oldBlocks } = this.#options
-    const { evidence, poolWork, driver, exchange, own, handover, witnesses, sync, synchrony } = this.#parts
+    const { evidence, poolWork, driver, exchange, own, handover, recovery, sync, synchrony } = this.#parts
     const { height } = this.head.state
     const pooled = await store.loadPool()
     this.#savedFrames = await store.loadFrames(height + 1)
@@ -182,7 +182,7 @@ export class Replica {
     poolWork.tell()
     driver.start(this.#sendable(restored))
     for (const part of [exchange, own, handover]) part.start()
-    witnesses?.start()
+    recovery?.start()
     if (oldBlocks !== undefined) sync.onPeerHeight(oldBlocksSource, oldBlocks.tipHeight)
     synchrony?.start()
     this.attesting.lists.start()
@@ -200,11 +200,11 @@ export class Replica {
       admission,
       driver,
       work,
-      witnesses,
+      recovery,
       synchrony,
     } = this.#parts
     synchrony?.stop()
-    witnesses?.stop()
+    recovery?.stop()
     for (const part of [exchange, sync, fetcher, handover, submissions, own, admission]) part.stop()
     await driver.stop()
     await work.stop()

@@ -1,7 +1,7 @@
 // A node's connection to its signer. It comes back by itself, however the signer or the way to it fails: requests that
 // were not answered are asked again, because the signer answers the same bytes with the same signature.
 import type { Duplex } from 'node:stream'
-import { type GapEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
+import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
 import type { Hash, SignedPayload } from '../types/index.ts'
 import type { Answer, Ask, Asked, Introduction, Question, SignerAnswer } from './questions.ts'
 import { readLines, readReply, type SignerState, signerProtocol, writeLine } from './wire.ts'
@@ -91,7 +91,7 @@ export class SignerClient {
     this.#send(++this.#lastId, { ask: 'seen', signed, isEvidence })
   }
 
-  async closeGap(end: GapEnd): Promise<void> {
+  async finishRecovery(end: RecoveryEnd): Promise<void> {
     await this.ask('close-gap', end)
   }
 

@@ -2,7 +2,7 @@
 // requests in one order, so two nodes together are as safe as one. A node that asks for something else than what is
 // signed gets the earlier signature with the refusal. So it can send it if the node that asked first is gone.
 import {
-  type GapEnd,
+  type RecoveryEnd,
   type RecordedSignature,
   type SigningRecord,
   SigningRefused,
@@ -90,7 +90,7 @@ export class SignerDesk {
       return null
     },
     'close-gap': async (end) => {
-      await this.#closeGap(end)
+      await this.#finishRecovery(end)
       return null
     },
     strike: async ({ signature }, client) => {
@@ -118,7 +118,7 @@ export class SignerDesk {
       )
     if (hello.genesis !== genesisHash)
       throw new Error(`the signer belongs to another network, with genesis hash ${genesisHash}`)
-    await record.coverInGap(hello.databaseNumber)
+    await record.coverInRecovery(hello.databaseNumber)
     if (hello.databaseNumber > record.number && !this.#isRecordOld) {
       this.#isRecordOld = true
       const about = { node: client.name, record: record.number, database: hello.databaseNumber }
@@ -133,9 +133,9 @@ export class SignerDesk {
   }
 
   /** Several nodes may find out how the gap ends. The first one's answer counts. */
-  async #closeGap({ name, from, held, again = [] }: GapEnd): Promise<void> {
+  async #finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<void> {
     const own = held?.filter((each) => this.#options.isOwn(each))
-    await this.#options.record.closeGap({ name, from, again, ...(own && { held: own }) })
+    await this.#options.record.finishRecovery({ name, from, again, ...(own && { held: own }) })
     this.#noteCommitments()
   }
 

@@ -1,7 +1,7 @@
 // The questions that a node asks the keys of its validator: one row for each, with its fields and its answer. desk.ts has a
 // function of the same name that answers it.
 import type { SharesOrComplaint } from '../codec/index.ts'
-import type { GapEnd, RefusalCode, SigningRequest } from '../storage/index.ts'
+import type { RecoveryEnd, RefusalCode, SigningRequest } from '../storage/index.ts'
 import type { Hash, PeerId, PublicKey, SignedKind, SignedPayload, TimeMs } from '../types/index.ts'
 
 /** The signature of one request, or the reason why there is none. */
@@ -57,7 +57,7 @@ export const questions = {
   seen: row<{ readonly signed: readonly SignedPayload[]; readonly isEvidence: boolean }, null>(
     ({ signed, isEvidence }) => isListOf(signed, isPayload) && typeof isEvidence === 'boolean',
   ),
-  'close-gap': row<GapEnd, null>(
+  'close-gap': row<RecoveryEnd, null>(
     ({ name, from, held = [], again = [] }) =>
       typeof name === 'string' && isCount(from) && isListOf(held, isPayload) && isListOf(again, isRequest),
   ),

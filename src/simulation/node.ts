@@ -153,7 +153,7 @@ export class SimulatedNode implements Machine {
   /** `diseq signing resume`, with `--now` if the operator has decided. The node must be down. */
   async resume({ isDecided }: { readonly isDecided: boolean }): Promise<void> {
     const record = await this.#openRecord()
-    await record.openGap(this.#databaseNumber, { isDecided })
+    await record.startRecovery(this.#databaseNumber, { isDecided })
     this.isMute = false
   }
 

@@ -53,7 +53,7 @@ export interface ProcessEvents {
   readonly onSeen: (frame: Frame) => void
   readonly onBlamed: (peer: PeerId, reason: string) => void
   /** Height up to which the run knows the chain. */
-  readonly toldHeight: () => number
+  readonly reportedHeight: () => number
   readonly onFinal: (event: FinalEvent) => void
   readonly onStarted: () => void
   /** The node starts with a database that begins at an era, and ends at this height. */
@@ -249,7 +249,7 @@ export class SimulatedProcess {
   /** Reports blocks that were written just before a crash: they are final, but the run did not hear of them. */
   async #tellUntold(store: ChainStore): Promise<void> {
     const { events } = this.#options
-    for (let height = events.toldHeight() + 1; height <= store.tip.height; height++) {
+    for (let height = events.reportedHeight() + 1; height <= store.tip.height; height++) {
       const final = await store.readFinal(height)
       if (final === undefined) return
       const messages = messagesOf(final)

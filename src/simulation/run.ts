@@ -254,7 +254,7 @@ class Run {
         carry: (request) => this.#links.carry(node, request),
         onSeen: (frame) => this.#checks.onFrame(frame, number),
         onBlamed: (peer, reason) => this.#onBlamed(node, peer, reason),
-        toldHeight: () => this.#checks.agreement.height,
+        reportedHeight: () => this.#checks.agreement.height,
         onFinal: (event) => {
           this.#trace(
             `node ${number} finalises ${event.height} (${event.messageIds.length} messages, view ${event.final.finalization.view})`,

@@ -37,7 +37,7 @@ export { NodeRecordFile, type RecordFile } from './signing/record-file.ts'
 export { giveBack, lockRecord } from './signing/record-lock.ts'
 export {
   checkAgainstDatabase,
-  type GapEnd,
+  type RecoveryEnd,
   readRecord,
   SigningRecord,
   type SigningRecordOptions,
@@ -53,5 +53,5 @@ export {
   SigningRefused,
   type SigningRequest,
   subjectOf,
-} from './signing/signing-rules.ts'
+} from './signing/double-sign-protection.ts'
 export { lastStoredHeight, readPieces, type StoredPieces } from './stored-block.ts'

@@ -80,7 +80,7 @@ test('a validator signs again after its signer has lost its record, although its
   await waitFor('it says that the record is missing', says('record-older'))
   await signer.end()
   // As "diseq signing resume" does.
-  await withSigningRecord(owner.home, ({ record, databaseNumber }) => record.openGap(databaseNumber))
+  await withSigningRecord(owner.home, ({ record, databaseNumber }) => record.startRecovery(databaseNumber))
   await signer.start()
   await waitFor('it signs again', says('signing'))
 })

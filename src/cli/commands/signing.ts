@@ -40,7 +40,7 @@ export function addSigningCommand(program: Command, context: Context): void {
   newCommand(signing, 'start-over', 'same as resume', old)
     .addOption(homeOption())
     .addOption(fromOption())
-    .action((options: Options) => change(options, context, (opened) => openGap(opened, options)))
+    .action((options: Options) => change(options, context, (opened) => startRecovery(opened, options)))
 }
 
 /** Scripts of earlier releases give it, above all where nobody else can tell the height (`Gap.unsignedFrom`). */
@@ -54,7 +54,8 @@ function fromOption(): Option {
 async function exportRecord({ home }: Options, { terminal }: Context): Promise<void> {
   const text = await withSigningRecord(home, async ({ record, databaseNumber, problem }) => {
     // The next home must know that others may have signatures that this record lacks.
-    if (record.halted === 'used-elsewhere' || problem !== undefined) await record.openGap(databaseNumber)
+    if (record.halted === 'used-elsewhere' || problem !== undefined)
+      await record.startRecovery(databaseNumber)
     // This comes before anybody has the text: from then on the key may be in use elsewhere.
     await record.halt('exported')
     return record.exportRecord()
@@ -77,7 +78,7 @@ async function importRecord(file: string, options: Options, context: Context): P
       const { code, message } = error as { code?: unknown; message?: string }
       throw code === 'record-unreadable' ? new UsageError(`${file}: ${message}`) : error
     }
-    if (record.gap !== undefined && options.from !== undefined) await openGap(opened, options)
+    if (record.gap !== undefined && options.from !== undefined) await startRecovery(opened, options)
   })
 }
 
@@ -95,12 +96,12 @@ async function resume(options: Options, context: Context): Promise<void> {
     if (record.halted === 'exported' && problem === undefined && !now)
       return record.importRecord(record.exportRecord())
     // Also if the record looks whole: so does an old copy, and one whose first height the chain cannot reach.
-    return openGap(opened, options)
+    return startRecovery(opened, options)
   })
 }
 
-function openGap({ record, databaseNumber }: OpenedRecord, { now, from }: Options): Promise<void> {
-  return record.openGap(databaseNumber, { isDecided: now === true, unsignedFrom: from })
+function startRecovery({ record, databaseNumber }: OpenedRecord, { now, from }: Options): Promise<void> {
+  return record.startRecovery(databaseNumber, { isDecided: now === true, unsignedFrom: from })
 }
 
 async function change({ home, json }: Options, { terminal }: Context, action: Change): Promise<void> {

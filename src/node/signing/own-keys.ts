@@ -99,7 +99,7 @@ export async function openSigning(options: {
     sign,
   })
   if (record.halted === 'exported') throw exportedElsewhere(home)
-  await record.coverInGap(store.signingNumber)
+  await record.coverInRecovery(store.signingNumber)
   const problem = checkAgainstDatabase({
     recordNumber: record.isMissing ? undefined : record.number,
     databaseNumber: store.signingNumber,

@@ -14,7 +14,7 @@ import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
 export interface SigningSources {
   readonly replica: Pick<
     Replica,
-    'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'witnesses' | 'lacksOwnBatches' | 'firstHeightOf'
+    'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'recovery' | 'lacksOwnBatches' | 'firstHeightOf'
   >
   readonly validator: ValidatorIndex | undefined
   readonly signing:
@@ -156,11 +156,11 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
 
 /** The wait for others, whom a validator asks after each start and after the loss of its record (protocol D6 to D9). */
 function waitOf(
-  { replica: { witnesses, sets, head }, presence }: SigningSources,
+  { replica: { recovery, sets, head }, presence }: SigningSources,
   signing: NonNullable<SigningSources['signing']>,
 ): SigningView | undefined {
   const { gap } = signing
-  const awaited = witnesses?.awaited ?? []
+  const awaited = recovery?.awaited ?? []
   if (gap === undefined && awaited.length === 0) return undefined
   const names = awaited.map((each) => sets.newest.set.validators[each]?.name ?? `validator ${each}`)
   const others = names.length === 0 ? 'the other validators' : new Intl.ListFormat('en').format(names)
@@ -172,7 +172,7 @@ function waitOf(
   const isDecided = isDecidedAt(gap, head.state.height + 1)
   const awaitsAbsent =
     !isDecided && awaited.length > 0 && awaited.every((each) => isAway(presence, each)) && hasAnswers()
-  if (witnesses?.needsDecision !== true && !awaitsAbsent)
+  if (recovery?.needsDecision !== true && !awaitsAbsent)
     return not('awaits-others', isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks)
   const why =
     names.length === 0

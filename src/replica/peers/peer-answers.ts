@@ -41,7 +41,7 @@ export interface PeerAnswersOptions {
   >
   readonly batches: Pick<BatchesInHand, 'get'>
   readonly sets: Pick<Sets, 'members'>
-  readonly standing: { toldHeight(core: CoreState, head: PeerAnswersOptions['head']): Height }
+  readonly signingGate: { reportedHeight(core: CoreState, head: PeerAnswersOptions['head']): Height }
   readonly attesting: Pick<Attesting, 'answer' | 'lists'>
 }
 
@@ -51,7 +51,7 @@ const batchesReplyMaxBytes = 3 * 1024 * 1024
 export type PeerAnswers = ReturnType<typeof peerAnswersOf>
 
 export function peerAnswersOf(options: PeerAnswersOptions) {
-  const { genesis, core, head, store, batches, sets, standing, attesting } = options
+  const { genesis, core, head, store, batches, sets, signingGate, attesting } = options
   return {
     status: (): PeerStatus => {
       const { height, blockId } = head.state
@@ -59,7 +59,7 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
         genesisHash: genesis.hash,
         finalHeight: height,
         finalBlockId: blockId,
-        holding: { ...holdingOf(core), height: standing.toldHeight(core, head) },
+        holding: { ...holdingOf(core), height: signingGate.reportedHeight(core, head) },
       }
     },
 

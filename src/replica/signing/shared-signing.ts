@@ -4,7 +4,7 @@
 import type { Frame } from '../../codec/index.ts'
 import {
   type Gap,
-  type GapEnd,
+  type RecoveryEnd,
   type RecordedSignature,
   type RefusalCode,
   type SigningHalt,
@@ -15,9 +15,9 @@ import type { Height, PublicKey, SignedPayload, Statement, ValidatorIndex } from
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
 import type { Sets } from '../sets.ts'
-import { CollectedSignatures, OwnKeyWatch } from './own-signatures.ts'
+import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, statementOf, type Unsigned } from './own-statements.ts'
-import type { AnySigning, GapClosing } from './signing.ts'
+import type { AnySigning, RecoveryCompletion } from './signing.ts'
 
 /** The signer, as a node sees it. */
 export interface SharedSigner {
@@ -42,7 +42,7 @@ export interface SharedSigner {
     )[]
   >
   tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void
-  closeGap(end: GapEnd): Promise<void>
+  finishRecovery(end: RecoveryEnd): Promise<void>
   strike(signature: Uint8Array): Promise<void>
   settle(height: Height): void
 }
@@ -69,7 +69,7 @@ export class SharedSigning implements AnySigning {
   readonly #known = new Set<string>()
   readonly #collected = new CollectedSignatures()
   #entries: readonly SignedPayload[]
-  readonly #watch = new OwnKeyWatch({
+  readonly #watch = new DoppelgangerDetector({
     validator: () => this.#validator,
     onSigned: (signed) => this.#noticeSigned(signed),
     onEvidence: ({ first, second }) => this.#options.signer.tellSeen([first, second], true),
@@ -121,10 +121,10 @@ export class SharedSigning implements AnySigning {
     this.#watch.noticeFinal(event)
   }
 
-  async closeGap({ name, from, isSure, saved = [] }: GapClosing): Promise<void> {
+  async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {
     const { signer } = this.#options
     const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
-    await signer.closeGap({ name, from, ...found })
+    await signer.finishRecovery({ name, from, ...found })
     // The saved blocks need these signatures when the height begins again.
     for (const request of found?.again ?? []) {
       const [answer] = await signer.sign([request])

@@ -26,7 +26,7 @@ import type {
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
 import type { Sets } from '../sets.ts'
-import { CollectedSignatures, OwnKeyWatch } from './own-signatures.ts'
+import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, type Unsigned } from './own-statements.ts'
 
 /** A validator's right to sign, by the record of its home or by a signer that other nodes may ask too. */
@@ -40,7 +40,7 @@ export interface AnySigning
     | 'firstHeight'
     | 'notice'
     | 'noticeFinal'
-    | 'closeGap'
+    | 'finishRecovery'
     | 'strike'
     | 'entries'
     | 'earlier'
@@ -54,7 +54,7 @@ export interface AnySigning
   readonly votedHeight?: Height
 }
 
-export interface GapClosing {
+export interface RecoveryCompletion {
   readonly name: string
   readonly from: Height
   readonly isSure: boolean
@@ -79,7 +79,7 @@ export class Signing {
   readonly #votingKey: PublicKey
   readonly #sets: Pick<Sets, 'placeOf' | 'provenFrom'>
   readonly #log: Log
-  readonly #watch = new OwnKeyWatch({
+  readonly #watch = new DoppelgangerDetector({
     validator: () => this.#validator,
     onSigned: (signed) => this.#noticeSigned(signed),
     onEvidence: (evidence) => this.#noticeEvidence(evidence),
@@ -111,7 +111,7 @@ export class Signing {
     return this.#refusedCount
   }
 
-  /** Nothing is signed until `closeGap`, because others may have signatures that the record lacks. */
+  /** Nothing is signed until `finishRecovery`, because others may have signatures that the record lacks. */
   get gap(): Gap | undefined {
     return this.#record.gap
   }
@@ -139,9 +139,9 @@ export class Signing {
 
   /** Signs again. Durable when it resolves.
    *  @param end.isSure whether nobody has signatures of this height or above. Otherwise those that came are recorded. */
-  async closeGap({ name, from, isSure, saved = [] }: GapClosing): Promise<void> {
+  async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {
     const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
-    await this.#record.closeGap({ name, from, ...found })
+    await this.#record.finishRecovery({ name, from, ...found })
     this.#earlierTo = this.#record.number
   }
 

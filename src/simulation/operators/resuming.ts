@@ -60,7 +60,7 @@ export class Resuming {
     const waiting = nodes.find(awaitsHeight)
     this.#waitedTicks = waiting === undefined ? 0 : this.#waitedTicks + 1
     const undecided =
-      nodes.find((node) => node.replica?.witnesses?.needsDecision === true) ??
+      nodes.find((node) => node.replica?.recovery?.needsDecision === true) ??
       (this.#waitedTicks > patienceTicks ? waiting : undefined)
     // One operator decides, and the gaps of the others may then close by themselves.
     if (
@@ -108,6 +108,6 @@ function signs({ replica, signing }: SimulatedNode): boolean {
   if (replica.validator === undefined) return true
   const isFree = signing.halted === undefined && signing.gap === undefined
   return (
-    isFree && replica.witnesses?.awaited.length === 0 && signing.firstHeight <= replica.head.state.height + 1
+    isFree && replica.recovery?.awaited.length === 0 && signing.firstHeight <= replica.head.state.height + 1
   )
 }

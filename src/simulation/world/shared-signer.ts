@@ -45,7 +45,7 @@ export class SimulatedSigner {
   /** `diseq signing resume` with the signer's home, then its start. It must be down. */
   async resume({ isDecided }: { readonly isDecided: boolean }): Promise<void> {
     const record = await this.#openRecord()
-    await record.openGap(0, { isDecided })
+    await record.startRecovery(0, { isDecided })
     this.#serve(record)
   }
 

@@ -3,7 +3,7 @@
 import { assert } from '../../util/assert.ts'
 import type { SharedSigner } from '../../replica/index.ts'
 import { type Client, type SignerDesk, signerProtocol } from '../../signer/index.ts'
-import { type GapEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
+import { type RecoveryEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
 import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -68,7 +68,7 @@ export class SignerLine implements SharedSigner {
     })
   }
 
-  async closeGap(end: GapEnd): Promise<void> {
+  async finishRecovery(end: RecoveryEnd): Promise<void> {
     await this.#ask(({ desk, client }) => desk.answer({ ask: 'close-gap', ...end }, client))
   }
 

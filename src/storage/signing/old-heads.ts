@@ -1,7 +1,7 @@
 // Heads of signing records that releases before version 3 wrote. They kept the votes of one height and two pool commitments,
 // and marks for what they had forgotten.
 import type { Height } from '../../types/index.ts'
-import type { Gap, RecordedSignature, SigningHalt } from './signing-rules.ts'
+import type { Gap, RecordedSignature, SigningHalt } from './double-sign-protection.ts'
 
 export interface OldHead {
   readonly number: number

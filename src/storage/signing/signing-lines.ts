@@ -12,7 +12,7 @@ import {
   SignedState,
   type SigningHalt,
   subjectOf,
-} from './signing-rules.ts'
+} from './double-sign-protection.ts'
 
 /** Owner of the signatures in a record. */
 export interface RecordOwner {

@@ -19,13 +19,13 @@ import {
 } from './signing-lines.ts'
 import {
   type Gap,
-  type GapDecision,
+  type RecoveryDecision,
   type RecordedSignature,
   SignedState,
   type SigningHalt,
   SigningRefused,
   type SigningRequest,
-} from './signing-rules.ts'
+} from './double-sign-protection.ts'
 
 export interface SigningRecordOptions extends RecordOwner {
   readonly file: RecordFile
@@ -36,10 +36,10 @@ export interface SigningRecordOptions extends RecordOwner {
 }
 
 const defaultCompactAboveBytes = 256 * 1024
-const undecided: GapDecision = { isDecided: false }
+const undecided: RecoveryDecision = { isDecided: false }
 
 /** End of a gap, as the others' answers allow it. */
-export interface GapEnd {
+export interface RecoveryEnd {
   /** The gap that was open when the others were asked. */
   readonly name: string
   /** Signing is safe from this height on. */
@@ -116,7 +116,7 @@ export class SigningRecord {
     return this.#isMissing
   }
 
-  /** Others may have signatures that this record lacks. Nothing is signed until `closeGap`. */
+  /** Others may have signatures that this record lacks. Nothing is signed until `finishRecovery`. */
   get gap(): Gap | undefined {
     return this.#content.gap
   }
@@ -168,7 +168,7 @@ export class SigningRecord {
     return this.#content.state.judge(request).kind === 'new'
   }
 
-  /** Signs nothing from now on; durable when it resolves. `openGap` and `importRecord` end this. */
+  /** Signs nothing from now on; durable when it resolves. `startRecovery` and `importRecord` end this. */
   halt(reason: SigningHalt): Promise<void> {
     this.#halted = reason
     return this.#inTurn(() => this.#replace({ ...this.#content, halted: reason }))
@@ -177,7 +177,7 @@ export class SigningRecord {
   /** Call when an operator declares that no other process signs with this key any more, and that this record may lack
    *  signatures.
    *  @param databaseNumber the database's number, if there is one. */
-  openGap(databaseNumber = 0, decision = undecided): Promise<void> {
+  startRecovery(databaseNumber = 0, decision = undecided): Promise<void> {
     return this.#inTurn(async () => {
       const { state, number } = this.#content
       const gaps = Math.floor(Math.max(number, databaseNumber) / numbersOfARecord)
@@ -188,13 +188,13 @@ export class SigningRecord {
 
   /** Call with the number of each database that this record meets. The operator who opened a gap may not have had that
    *  database at hand, and need not say again that the record lacks its signatures. */
-  async coverInGap(databaseNumber: number): Promise<void> {
+  async coverInRecovery(databaseNumber: number): Promise<void> {
     const { gap, number } = this.#content
-    if (gap !== undefined && databaseNumber > number) await this.openGap(databaseNumber, gap)
+    if (gap !== undefined && databaseNumber > number) await this.startRecovery(databaseNumber, gap)
   }
 
   /** Signs again. Durable when it resolves. Returns false, and changes nothing, if the gap is another one. */
-  closeGap({ name, from, held, again = [] }: GapEnd): Promise<boolean> {
+  finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<boolean> {
     return this.#inTurn(async () => {
       const { gap, halted } = this.#content
       if (gap?.name !== name || halted !== undefined) return false
@@ -344,7 +344,7 @@ export class SigningRecord {
   }
 }
 
-function newGap({ isDecided, unsignedFrom }: GapDecision): Gap {
+function newGap({ isDecided, unsignedFrom }: RecoveryDecision): Gap {
   return { name: randomBytes(8).toString('hex'), isDecided, unsignedFrom }
 }
 

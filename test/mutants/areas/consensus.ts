@@ -6,7 +6,7 @@ const proposing = 'consensus/proposing.ts'
 
 /** The signing record enforces the same rule as the core, and would mask the mutant in a simulation. */
 const bothOfOneView = {
-  file: 'storage/signing/signing-rules.ts',
+  file: 'storage/signing/double-sign-protection.ts',
   from: 'if (other === undefined) return',
   to: 'if (other === undefined || other !== undefined) return',
 }

@@ -5,7 +5,7 @@ export default [
   {
     name: 'needed-validator-resumes-unasked',
     patch: {
-      file: 'replica/signing/gap-end.ts',
+      file: 'replica/signing/recovery-decision.ts',
       from: 'thresholds.faultyMax === 0',
       to: 'thresholds.lyingMax === 0',
     },

@@ -2,7 +2,7 @@
 import type { Mutant } from '../index.ts'
 
 const record = 'storage/signing/signing-record.ts'
-const gapEnd = 'replica/signing/gap-end.ts'
+const gapEnd = 'replica/signing/recovery-decision.ts'
 
 /** Keeps signing when a signature of its own key arrives that its record lacks. That guard would mask the mutants that use this. */
 const heedless = {
@@ -140,7 +140,7 @@ export default [
   {
     name: 'one-height-kept',
     patch: {
-      file: 'storage/signing/signing-rules.ts',
+      file: 'storage/signing/double-sign-protection.ts',
       from: 'const heightsKept = 3',
       to: 'const heightsKept = 1',
     },
@@ -158,7 +158,7 @@ export default [
   {
     name: 'nobody-asked-first',
     patch: {
-      file: 'replica/signing/standing.ts',
+      file: 'replica/signing/signing-gate.ts',
       from: "options.genesis.faultModel === 'synchronous'",
       to: 'true',
     },

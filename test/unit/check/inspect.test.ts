@@ -17,7 +17,7 @@ test('a line that a signer is writing stays in the record that is inspected', as
   await store.close()
   writeKeys(home, keys[0] ?? assert.fail())
   makeHome({ home, genesis, config: {} })
-  await withSigningRecord(home, ({ record }) => record.openGap())
+  await withSigningRecord(home, ({ record }) => record.startRecovery())
   appendFileSync(signingRecord, '{"number":')
   const before = readFileSync(signingRecord, 'utf8')
   const { record } = await inspectHome(home)

@@ -64,8 +64,8 @@ test('a record that looks whole gets a gap too: it may be an old copy, or wait f
   const home = aHome(context)
   for (const flags of [[], ['--now', '--yes']]) {
     await withSigningRecord(home, async ({ record }) => {
-      await record.openGap()
-      await record.closeGap({ name: record.gap?.name ?? '', from: 20 })
+      await record.startRecovery()
+      await record.finishRecovery({ name: record.gap?.name ?? '', from: 20 })
     })
     assert.equal((await run('signing', 'resume', '--home', home, ...flags)).code, 0)
     assert.equal((await gapOf(home))?.isDecided, flags.length > 0)
@@ -95,10 +95,10 @@ test('a gap covers the signatures of a database that comes into the home after i
   await run('signing', 'resume', '--now', '--yes', '--home', home)
   await withSigningRecord(home, async ({ record }) => {
     const databaseNumber = record.number + 5
-    await record.coverInGap(databaseNumber)
+    await record.coverInRecovery(databaseNumber)
     assert.deepEqual([record.number > databaseNumber, record.gap?.isDecided], [true, true])
-    await record.closeGap({ name: record.gap?.name ?? '', from: 1 })
-    await record.coverInGap(record.number + 5)
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 1 })
+    await record.coverInRecovery(record.number + 5)
     assert.equal(record.gap, undefined, 'without a gap it is an old copy')
   })
 })

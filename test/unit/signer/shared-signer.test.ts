@@ -213,11 +213,11 @@ test('nothing is signed with a record that is older than what a node has seen of
 
 test('a node that comes back after the record had a gap takes it for no old copy', async (t) => {
   const { server, record, errors } = await aSigner()
-  await record.openGap()
+  await record.startRecovery()
   const first = aNode(() => server, { databaseNumber: 3 })
   end(t, [first])
   await first.client.met
-  await first.client.closeGap({ name: record.gap?.name ?? '', from: 5 })
+  await first.client.finishRecovery({ name: record.gap?.name ?? '', from: 5 })
   assert.deepEqual(await first.client.sign([notarize]), [signed(notarize)])
   const late = aNode(() => server, { databaseNumber: 1_000_000 })
   end(t, [late])
@@ -229,7 +229,7 @@ test('a node that comes back after the record had a gap takes it for no old copy
 test('an old answer of the others closes no gap that opened after it', async (t) => {
   const file = new MemoryRecordFile()
   let { server, record } = await aSigner(file)
-  await record.openGap()
+  await record.startRecovery()
   const gap = record.gap?.name ?? ''
   let isUp = true
   const node = aNode(() => (isUp ? server : undefined))
@@ -237,10 +237,10 @@ test('an old answer of the others closes no gap that opened after it', async (t)
   await node.client.met
   isUp = false
   node.cut()
-  const closing = node.client.closeGap({ name: gap, from: 5 })
+  const closing = node.client.finishRecovery({ name: gap, from: 5 })
   // The signer's disk is lost meanwhile.
   ;({ server, record } = await aSigner())
-  await record.openGap()
+  await record.startRecovery()
   isUp = true
   await closing
   assert.notEqual(record.gap, undefined)

@@ -187,10 +187,10 @@ test('a validator names those whom it waits for, and the command where only its 
     const given = sources({ signing } as Partial<SigningSources>)
     const validators = [{ name: 'one' }, { name: 'two' }, { name: 'three' }]
     const sets = { ...given.replica.sets, newest: { set: { validators } } }
-    const witnesses = { awaited, needsDecision }
+    const recovery = { awaited, needsDecision }
     return ownSigning({
       ...given,
-      replica: { ...given.replica, sets, witnesses },
+      replica: { ...given.replica, sets, recovery },
     } as unknown as SigningSources)
   }
   assert.equal(waiting([]).code, 'signing')
@@ -232,7 +232,7 @@ test('a validator with a lost record names the way out when only absent validato
     const given = sources({ signing, presence: { awayMs: () => awayMs } } as Partial<SigningSources>)
     const validators = ['anna', 'ben', 'cleo', 'dan'].map((name) => ({ name, power: 1 }))
     const sets = { newest: { set: { validators } } }
-    const replica = { ...given.replica, sets, witnesses: { awaited, needsDecision: false } }
+    const replica = { ...given.replica, sets, recovery: { awaited, needsDecision: false } }
     return ownSigning({ ...given, replica } as unknown as SigningSources).reason
   }
   assert.match(reasonOf([3], 10_000), /it is asking dan for its previous signatures$/)

@@ -29,7 +29,7 @@ async function anAnsweringNode({ deltaMs }: { deltaMs?: number } = {}) {
     batches: pool,
     sets: { members: new Map([['peer 1', 1]]) },
     attesting: { answer: async () => [] },
-    standing: { toldHeight: () => core.context.height },
+    signingGate: { reportedHeight: () => core.context.height },
   })
   const entriesMax = commitmentEntriesMax(genesis.limits, powers.length)
   const framesOf = (encoded: readonly Uint8Array[]): Frame[] =>

@@ -101,19 +101,19 @@ describe('SigningRecord: a gap', () => {
     const file = new MemoryRecordFile()
     const record = await openRecord(file)
     await record.signAll([aVote('notarize', 8, 0)])
-    await record.openGap(70)
+    await record.startRecovery(70)
     const name = record.gap?.name ?? ''
 
     await nowAndAfterRestart(file, record, async (opened) => {
       assert.equal(checkAgainstDatabase({ recordNumber: opened.number, databaseNumber: 70 }), undefined)
       await assert.rejects(signatures(opened, aPoolCommitment(90)), refused('gap'))
       assert.equal(opened.lacks(aPoolCommitment(90)), false)
-      assert.equal(await opened.closeGap({ name: 'another', from: 3 }), false)
+      assert.equal(await opened.finishRecovery({ name: 'another', from: 3 }), false)
       assert.equal(opened.gap?.name, name)
     })
-    await record.openGap()
-    assert.equal(await record.closeGap({ name, from: 3 }), false, 'it is a new one')
-    assert.equal(await record.closeGap({ name: record.gap?.name ?? '', from: 12 }), true)
+    await record.startRecovery()
+    assert.equal(await record.finishRecovery({ name, from: 3 }), false, 'it is a new one')
+    assert.equal(await record.finishRecovery({ name: record.gap?.name ?? '', from: 12 }), true)
     await nowAndAfterRestart(file, record, async (opened) => {
       await assert.rejects(signatures(opened, aPoolCommitment(11)), refused('forgotten'))
       assert.equal(opened.lacks(aPoolCommitment(11)), false)
@@ -126,10 +126,10 @@ describe('SigningRecord: a gap', () => {
     const file = new MemoryRecordFile()
     const record = await openRecord(file)
     await record.signAll([aVote('notarize', 8, 0)])
-    await record.openGap()
+    await record.startRecovery()
     const heard = [aVote('notarize', 8, 0, blockY), aVote('finalize', 8, 0), aPoolCommitment(9)]
     const held = heard.map(({ kind, bytes }) => ({ kind, bytes, signature: signatureOf(kind, bytes) }))
-    await record.closeGap({ name: record.gap?.name ?? '', from: 8, held })
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 8, held })
 
     await nowAndAfterRestart(file, record, async (opened) => {
       await assert.rejects(signatures(opened, aVote('nullify', 8, 0)), refused('nullify-after-finalize'))

@@ -258,7 +258,7 @@ describe('SigningRecord: what may be signed', () => {
     void record.signAll([aVote('notarize', 1, 0)])
     void record.halt('exported')
     const closed = record.close()
-    await assert.rejects(record.openGap(), refused('closed'))
+    await assert.rejects(record.startRecovery(), refused('closed'))
     await closed
     const opened = await openRecord(file)
     assert.deepEqual([opened.number, opened.halted], [0, 'exported'])

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { Standing } from '../../../../src/replica/signing/standing.ts'
-import { Witnesses } from '../../../../src/replica/signing/witnesses.ts'
+import { SigningGate } from '../../../../src/replica/signing/signing-gate.ts'
+import { SigningRecovery } from '../../../../src/replica/signing/signing-recovery.ts'
 import type { Gap } from '../../../../src/storage/index.ts'
 import { setOfGenesis } from '../../../../src/codec/index.ts'
 import { genesisOf } from '../../../support/set-changes.ts'
@@ -18,7 +18,7 @@ function aValidator(powers: number[], gap?: Gap) {
     gap,
     firstHeight: 0,
     signerState: undefined as string | undefined,
-    closeGap: ({ name, from }: { name: string; from: number }) =>
+    finishRecovery: ({ name, from }: { name: string; from: number }) =>
       new Promise<void>((end) => closings.push({ name, from, end })),
   }
   const world = {
@@ -32,11 +32,11 @@ function aValidator(powers: number[], gap?: Gap) {
     state: { height: 9, set, nextSet: set },
   }
   const status = { finalHeight: 9, holding: { height: 10 } }
-  const standing = new Standing({ genesis, signing })
-  const witnesses = new Witnesses({
+  const signingGate = new SigningGate({ genesis, signing })
+  const recovery = new SigningRecovery({
     ...{ genesis, signing, head: world, keys: {}, sets: { placeOf: () => world.place } },
     heights: { believable: 0, claimed: world.claimed },
-    standing,
+    signingGate,
     store: { loadFrames: async () => [] },
     transport: {
       peers: () => world.peers,
@@ -49,10 +49,10 @@ function aValidator(powers: number[], gap?: Gap) {
   })
   const look = async (afterMs = 500) => {
     world.nowMs += afterMs
-    witnesses.start()
+    recovery.start()
     await turn()
   }
-  return { witnesses, standing, status, signing, closings, world, look }
+  return { recovery, signingGate, status, signing, closings, world, look }
 }
 
 test('answers about one gap do not close the next, which a signer opened while the first was being closed', async () => {
@@ -71,16 +71,16 @@ test('answers about one gap do not close the next, which a signer opened while t
 })
 
 test('a height from which the key never signed is a decision once the chain is there, and no block comes any more', async () => {
-  const { witnesses, closings, world, look } = aValidator([1], {
+  const { recovery, closings, world, look } = aValidator([1], {
     name: 'a',
     isDecided: false,
     unsignedFrom: 11,
   })
   await look(10_000)
-  assert.deepEqual([witnesses.needsDecision, closings.length], [true, 0])
+  assert.deepEqual([recovery.needsDecision, closings.length], [true, 0])
   world.state.height = 10
   await look()
-  assert.deepEqual([witnesses.needsDecision, closings.length], [false, 0])
+  assert.deepEqual([recovery.needsDecision, closings.length], [false, 0])
   await look(5_000)
   assert.equal(closings[0]?.from, 11)
 })
@@ -88,9 +88,9 @@ test('a height from which the key never signed is a decision once the chain is t
 test('a validator whose record is known to lack signatures is no witness, also before its gap is opened', () => {
   const genesis = genesisOf([1, 1, 1, 1])
   const toldBy = (signing: object | undefined) => {
-    const standing = new Standing({ genesis, signing })
-    standing.hasAsked = true
-    return standing.toldHeight(
+    const signingGate = new SigningGate({ genesis, signing })
+    signingGate.hasAsked = true
+    return signingGate.reportedHeight(
       { context: { height: 10 } },
       { state: { height: 9, set: setOfGenesis(genesis) } },
     )
@@ -106,11 +106,11 @@ test('a validator whose record is known to lack signatures is no witness, also b
 })
 
 test('a validator that reaches only followers signs after a minute, once one of them is not ahead', async () => {
-  const { standing, status, world, look } = aValidator([1, 1])
+  const { signingGate, status, world, look } = aValidator([1, 1])
   const maySignAfter = async (ms: number) => {
     await look(ms)
     await look(0)
-    return standing.maySign
+    return signingGate.maySign
   }
   Object.assign(world, { peers: [{ peerId: 'follower', validator: null }] })
   assert.equal(await maySignAfter(60_000), false)
@@ -121,11 +121,11 @@ test('a validator that reaches only followers signs after a minute, once one of 
 })
 
 test('a validator behind sentries signs after five seconds, once heartbeats show that a quorum is not ahead', async () => {
-  const { standing, world, look } = aValidator([1, 1, 1, 1])
+  const { signingGate, world, look } = aValidator([1, 1, 1, 1])
   const maySignAfter = async (ms: number) => {
     await look(ms)
     await look(0)
-    return standing.maySign
+    return signingGate.maySign
   }
   Object.assign(world, { peers: [{ peerId: 'sentry', validator: null }] })
   world.claimed.set(1, 9).set(2, 9)
@@ -141,10 +141,10 @@ test('a follower logs nothing about signing', async () => {
     [0, 1],
     [undefined, 0],
   ]) {
-    const { standing, world, look } = aValidator([1, 1, 1, 1])
+    const { signingGate, world, look } = aValidator([1, 1, 1, 1])
     world.place = place
     await look()
-    assert.deepEqual([standing.maySign, world.infos.length], [true, lines])
+    assert.deepEqual([signingGate.maySign, world.infos.length], [true, lines])
   }
 })
 

@@ -2,27 +2,27 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
 import {
-  type GapSituation,
-  gapEndOf,
+  type RecoverySituation,
+  decideRecovery,
   hasAsked,
   needsDecision,
   quietMs,
-  type Told,
-} from '../../../../src/replica/signing/gap-end.ts'
+  type PeerReport,
+} from '../../../../src/replica/signing/recovery-decision.ts'
 import type { FaultModel } from '../../../../src/types/index.ts'
 
-const witness: Told = { askedMs: quietMs, final: 9, isComplete: true, isWitness: true }
-const lost: Told = { ...witness, isWitness: false }
+const witness: PeerReport = { askedMs: quietMs, final: 9, isComplete: true, isWitness: true }
+const lost: PeerReport = { ...witness, isWitness: false }
 
 /** Validator 0 works on height 10, and its record has a gap. */
 function aSituation(
   powers: number[],
-  told: Record<number, Told>,
+  told: Record<number, PeerReport>,
   {
     faultModel = 'byzantine' as FaultModel,
     ...others
-  }: Partial<GapSituation> & { faultModel?: FaultModel } = {},
-): GapSituation {
+  }: Partial<RecoverySituation> & { faultModel?: FaultModel } = {},
+): RecoverySituation {
   return {
     rules: [{ powers, thresholds: thresholdsOf(powers, faultModel) }],
     self: 0,
@@ -73,33 +73,40 @@ test('heartbeats shorten the wait of a validator behind NAT, but replace no answ
 test('others that are a quorum end a gap at once, three heights above', () => {
   const early = { nowMs: 1, askedMs: 0 }
   const told = { 1: { ...witness, ...early }, 2: { ...witness, ...early } }
-  assert.equal(gapEndOf(aSituation([1, 1, 1, 1], told, early)), undefined)
+  assert.equal(decideRecovery(aSituation([1, 1, 1, 1], told, early)), undefined)
   const all = { ...told, 3: { ...witness, ...early } }
-  assert.deepEqual(gapEndOf(aSituation([1, 1, 1, 1], all, early)), { from: 13, isSure: true })
-  assert.equal(gapEndOf(aSituation([1, 1, 1, 1], { ...all, 3: lost }, early)), undefined, 'one lost its own')
+  assert.deepEqual(decideRecovery(aSituation([1, 1, 1, 1], all, early)), { from: 13, isSure: true })
+  assert.equal(
+    decideRecovery(aSituation([1, 1, 1, 1], { ...all, 3: lost }, early)),
+    undefined,
+    'one lost its own',
+  )
   const ahead = { ...all, 3: { ...witness, final: 10 } }
-  assert.equal(gapEndOf(aSituation([1, 1, 1, 1], ahead, early)), undefined, 'this node lacks a block')
+  assert.equal(decideRecovery(aSituation([1, 1, 1, 1], ahead, early)), undefined, 'this node lacks a block')
 })
 
 test('while the validators change, the others are a quorum of both sets', () => {
   const rulesOf = (...sets: number[][]) =>
     sets.map((powers) => ({ powers, thresholds: thresholdsOf(powers, 'byzantine') }))
   const told = { 1: witness, 2: witness, 3: witness }
-  const end = (rules: GapSituation['rules']) => gapEndOf(aSituation([1], told, { rules }))
+  const end = (rules: RecoverySituation['rules']) => decideRecovery(aSituation([1], told, { rules }))
   assert.deepEqual(end(rulesOf([1, 1, 1, 1], [1, 1, 1, 9])), { from: 13, isSure: true })
   assert.equal(end(rulesOf([1, 1, 1, 1], [9, 1, 1, 1])), undefined)
 })
 
 test('a validator that is needed goes on at its height once all others answered after a quiet minute', () => {
   const both = { 1: witness, 2: witness }
-  assert.deepEqual(gapEndOf(aSituation([1, 1, 1], both)), { from: 10, isSure: false })
-  assert.equal(gapEndOf(aSituation([1, 1, 1], { 1: witness })), undefined)
+  assert.deepEqual(decideRecovery(aSituation([1, 1, 1], both)), { from: 10, isSure: false })
+  assert.equal(decideRecovery(aSituation([1, 1, 1], { 1: witness })), undefined)
   assert.equal(
-    gapEndOf(aSituation([1, 1, 1], { ...both, 2: { ...witness, askedMs: quietMs - 1 } })),
+    decideRecovery(aSituation([1, 1, 1], { ...both, 2: { ...witness, askedMs: quietMs - 1 } })),
     undefined,
   )
-  assert.equal(gapEndOf(aSituation([1, 1, 1], { ...both, 2: { ...witness, isComplete: false } })), undefined)
-  assert.equal(gapEndOf(aSituation([1, 1, 1], { ...both, 2: lost })), undefined)
+  assert.equal(
+    decideRecovery(aSituation([1, 1, 1], { ...both, 2: { ...witness, isComplete: false } })),
+    undefined,
+  )
+  assert.equal(decideRecovery(aSituation([1, 1, 1], { ...both, 2: lost })), undefined)
 })
 
 test('only an operator ends the gap of the only validator, of one that is needed although f > 0, and of too many', () => {
@@ -112,10 +119,10 @@ test('only an operator ends the gap of the only validator, of one that is needed
     aSituation([1, 1, 1, 1], { 1: lost, 2: witness, 3: witness }, later),
   ]
   for (const situation of stuck) {
-    assert.equal(gapEndOf(situation), undefined)
+    assert.equal(decideRecovery(situation), undefined)
     assert.equal(needsDecision(situation), true)
     const decided = { ...situation, isDecided: true }
-    assert.deepEqual(gapEndOf(decided), { from: 10, isSure: false })
+    assert.deepEqual(decideRecovery(decided), { from: 10, isSure: false })
     assert.equal(needsDecision(decided), false)
   }
   assert.equal(needsDecision(aSituation([1, 1, 1], {})), false)
@@ -140,8 +147,8 @@ test('only an operator ends the gap of the only validator, of one that is needed
 test('an operator who decides still has those asked whom the node reaches', () => {
   const decided = { isDecided: true, nowMs: 3 * quietMs }
   const reached = new Set([1, 2])
-  assert.equal(gapEndOf(aSituation([1, 1, 1], { 1: lost }, { ...decided, reached })), undefined)
-  assert.deepEqual(gapEndOf(aSituation([1, 1, 1], { 1: lost, 2: lost }, { ...decided, reached })), {
+  assert.equal(decideRecovery(aSituation([1, 1, 1], { 1: lost }, { ...decided, reached })), undefined)
+  assert.deepEqual(decideRecovery(aSituation([1, 1, 1], { 1: lost, 2: lost }, { ...decided, reached })), {
     from: 10,
     isSure: false,
   })
@@ -150,13 +157,13 @@ test('an operator who decides still has those asked whom the node reaches', () =
 test('a validator that reaches nobody asks for no decision, and heeds none yet', () => {
   const cutOff = aSituation([1, 1, 1, 1], {}, { nowMs: 3 * quietMs })
   assert.equal(needsDecision(cutOff), false)
-  assert.equal(gapEndOf({ ...cutOff, isDecided: true }), undefined)
+  assert.equal(decideRecovery({ ...cutOff, isDecided: true }), undefined)
 })
 
 test('the only validator asks for no decision, and heeds none, while it fetches blocks', () => {
   const after = (ms: number, isDecided: boolean) =>
     aSituation([1], {}, { grewMs: quietMs, nowMs: quietMs + ms, isDecided })
   assert.deepEqual([needsDecision(after(4_999, false)), needsDecision(after(5_000, false))], [false, true])
-  assert.equal(gapEndOf(after(4_999, true)), undefined)
-  assert.deepEqual(gapEndOf(after(5_000, true)), { from: 10, isSure: false })
+  assert.equal(decideRecovery(after(4_999, true)), undefined)
+  assert.deepEqual(decideRecovery(after(5_000, true)), { from: 10, isSure: false })
 })

@@ -2,7 +2,7 @@
 // evidence. The validator's own node looks for its own, to learn that another process signs with its key.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'
-import { type Gap, type GapEnd, type HeightFrame, heightsKept, subjectOf } from '../../storage/index.ts'
+import { type Gap, type RecoveryEnd, type HeightFrame, heightsKept, subjectOf } from '../../storage/index.ts'
 import type {
   Block,
   Certificate,
@@ -16,7 +16,7 @@ import type {
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 
-export interface OwnKeyWatchOptions {
+export interface DoppelgangerDetectorOptions {
   /** The key's place in the roll, with power or without; undefined if it never had any. */
   readonly validator: () => ValidatorIndex | undefined
   /** Called with the key's signatures in a frame or block, which may be none. */
@@ -25,10 +25,10 @@ export interface OwnKeyWatchOptions {
   readonly onEvidence: (evidence: Evidence) => void
 }
 
-export class OwnKeyWatch {
-  readonly #options: OwnKeyWatchOptions
+export class DoppelgangerDetector {
+  readonly #options: DoppelgangerDetectorOptions
 
-  constructor(options: OwnKeyWatchOptions) {
+  constructor(options: DoppelgangerDetectorOptions) {
     this.#options = options
   }
 
@@ -87,7 +87,7 @@ export class CollectedSignatures {
     gap: string,
     saved: readonly HeightFrame[],
     validator: ValidatorIndex | undefined,
-  ): Required<Pick<GapEnd, 'held' | 'again'>> {
+  ): Required<Pick<RecoveryEnd, 'held' | 'again'>> {
     const held = gap === this.#gap ? [...this.#signed.values()].map(({ payload }) => payload) : []
     if (validator === undefined) return { held, again: [] }
     const notarized = saved.flatMap((frame) =>

@@ -7,7 +7,7 @@ import type { FaultModel, Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { SignerStateCode } from '../ports.ts'
 
-export interface StandingOptions {
+export interface SigningGateOptions {
   readonly genesis: { readonly faultModel: FaultModel }
   /** Undefined if the node's record is missing or an old copy. */
   readonly signing:
@@ -22,12 +22,12 @@ export interface StandingOptions {
     | undefined
 }
 
-export class Standing {
-  readonly #options: StandingOptions
+export class SigningGate {
+  readonly #options: SigningGateOptions
   /** Enough others have told what they have of this validator. In the synchronous model A1 asks them. */
   hasAsked: boolean
 
-  constructor(options: StandingOptions) {
+  constructor(options: SigningGateOptions) {
     this.#options = options
     this.hasAsked = options.genesis.faultModel === 'synchronous'
   }
@@ -39,7 +39,7 @@ export class Standing {
 
   /** The height that this node tells others. A witness tells the one that it works on. A validator that waits for its
    *  first height tells that one, and one that is no witness tells 0. */
-  toldHeight(
+  reportedHeight(
     { context }: CoreState,
     { state }: { readonly state: Pick<ChainHead['state'], 'height' | 'set'> },
   ) {

@@ -172,9 +172,9 @@ describe('a validator whose key another process uses', () => {
     await assert.rejects(record.signAll([aPoolCommitment(7)]), { code: 'halted' })
     const reopened = await openRecord(file)
     assert.equal(reopened.halted, 'used-elsewhere')
-    await reopened.openGap()
+    await reopened.startRecovery()
     await assert.rejects(reopened.signAll([aPoolCommitment(7)]), { code: 'gap' })
-    await reopened.closeGap({ name: reopened.gap?.name ?? '', from: 9 })
+    await reopened.finishRecovery({ name: reopened.gap?.name ?? '', from: 9 })
     await (await openRecord(file)).signAll([aPoolCommitment(9)])
   })
 })
@@ -207,9 +207,9 @@ describe('a validator whose key nobody else uses goes on signing', () => {
 
   it('when the record had a gap, and what it signed before comes back', async () => {
     const { file, record, signing } = await aValidator()
-    await record.openGap()
+    await record.startRecovery()
     signing.notice({ kind: 'pool-commitment', commitment: commitment(7) })
-    await record.closeGap({ name: record.gap?.name ?? '', from: 10 })
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 10 })
     signing.notice({ kind: 'pool-commitment', commitment: commitment(9) })
     signing.notice({ kind: 'evidence', evidence })
     assert.equal((await openRecord(file)).halted, undefined)
@@ -219,12 +219,12 @@ describe('a validator whose key nobody else uses goes on signing', () => {
 
   it('when it fetched a long chain in a gap, and others then told its last signatures', async () => {
     const { record, signing } = await aValidator()
-    await record.openGap()
+    await record.startRecovery()
     const tell = (height: number) =>
       signing.notice({ kind: 'pool-commitment', commitment: commitment(height) })
     for (let height = 1; height <= 5_000; height += 1) tell(height)
     tell(7)
-    await signing.closeGap({ name: record.gap?.name ?? '', from: 4_999, isSure: false })
+    await signing.finishRecovery({ name: record.gap?.name ?? '', from: 4_999, isSure: false })
     for (const height of [4_999, 5_000])
       await assert.rejects(record.signAll([aPoolCommitment(height, 6)]), { code: 'second-commitment' })
   })

@@ -1,5 +1,5 @@
 // After a start, and while its record has a gap, a validator asks the others what they have of it before it signs (protocol
-// D6). This file asks them and judges their answers. standing.ts says what a validator tells about itself.
+// D6). This file asks them and judges their answers. signing-gate.ts says what a validator tells about itself.
 import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
@@ -8,29 +8,31 @@ import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, ConnectedPeer, Keys, Log, SignerStateCode, Transport } from '../ports.ts'
 import type { Sets } from '../sets.ts'
 import {
-  type GapEnd,
-  type GapSituation,
-  gapEndOf,
+  type RecoveryEnd,
+  type RecoverySituation,
+  decideRecovery,
   hasAsked,
   needsDecision,
   quietMs,
-  type Told,
-} from './gap-end.ts'
+  type PeerReport,
+} from './recovery-decision.ts'
 import type { PeerAnswers } from '../peers/peer-answers.ts'
 import type { PeerHeights } from '../peers/peer-heights.ts'
-import type { Standing } from './standing.ts'
+import type { SigningGate } from './signing-gate.ts'
 
-export interface WitnessesOptions {
+export interface SigningRecoveryOptions {
   readonly genesis: Pick<Genesis, 'faultModel'>
   readonly keys: Pick<Keys, 'votingKey'>
   readonly sets: Pick<Sets, 'placeOf'>
-  readonly standing: Standing
+  readonly signingGate: SigningGate
   readonly signing: {
     readonly gap: Gap | undefined
     readonly signerState?: SignerStateCode
     readonly firstHeight: Height
     /** Ends the gap of this name. Durable when it resolves. */
-    closeGap(end: GapEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] }): Promise<void>
+    finishRecovery(
+      end: RecoveryEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] },
+    ): Promise<void>
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
   readonly heights: Pick<PeerHeights, 'believable' | 'claimed'>
@@ -56,10 +58,10 @@ export function signsAbove({ faultModel }: Pick<Genesis, 'faultModel'>): number 
   return faultModel === 'synchronous' ? 35 : 3
 }
 
-export class Witnesses {
-  readonly #options: WitnessesOptions
+export class SigningRecovery {
+  readonly #options: SigningRecoveryOptions
   readonly #asking = new Set<PeerId>()
-  readonly #told = new Map<ValidatorIndex, Told>()
+  readonly #told = new Map<ValidatorIndex, PeerReport>()
   #gap: string | undefined
   /** Start of this process, or the moment when it learned of the gap. */
   #sinceMs: number
@@ -71,7 +73,7 @@ export class Witnesses {
   #isClosing = false
   #cancel = () => {}
 
-  constructor(options: WitnessesOptions) {
+  constructor(options: SigningRecoveryOptions) {
     this.#options = options
     this.#gap = options.signing.gap?.name
     this.#sinceMs = options.clock.elapsedMs()
@@ -79,10 +81,10 @@ export class Witnesses {
   }
 
   start(): void {
-    const { standing, signing, head } = this.#options
+    const { signingGate, signing, head } = this.#options
     this.#look()
     // A question also tells the height that this validator waits for. Until that is reached, no other one may fail (D7).
-    if (!standing.maySign || signing.firstHeight > head.state.height + 1)
+    if (!signingGate.maySign || signing.firstHeight > head.state.height + 1)
       for (const peer of this.#peersToAsk) void this.#ask(peer)
     this.#cancel = this.#options.clock.schedule(askEveryMs, () => this.start())
   }
@@ -93,7 +95,7 @@ export class Witnesses {
 
   /** Validators without whose answers this one does not sign; none if it may. */
   get awaited(): readonly ValidatorIndex[] {
-    if (this.#options.standing.maySign) return []
+    if (this.#options.signingGate.maySign) return []
     const { rules, self } = this.#situation
     const isAwaited = (validator: ValidatorIndex) => {
       const told = this.#told.get(validator)
@@ -135,7 +137,7 @@ export class Witnesses {
   }
 
   #look(): void {
-    const { signing, standing, head, clock, onChange } = this.#options
+    const { signing, signingGate, head, clock, onChange } = this.#options
     const { gap } = signing
     const { height } = head.state
     if (height !== this.#grown.height) this.#grown = { height, atMs: clock.elapsedMs() }
@@ -152,8 +154,8 @@ export class Witnesses {
       this.#wasRefused = false
       onChange()
     }
-    if (!standing.hasAsked && hasAsked(this.#situation)) {
-      standing.hasAsked = true
+    if (!signingGate.hasAsked && hasAsked(this.#situation)) {
+      signingGate.hasAsked = true
       this.#report({}, "peers reported this validator's previous signatures")
       if (gap === undefined) onChange()
     }
@@ -184,9 +186,9 @@ export class Witnesses {
       const last = this.#told.get(validator)
       // A validator may have several nodes. One that is no witness must not hide the answer of one that is.
       if (!isWitness && last?.isWitness === true && askedMs - last.askedMs < 2 * askEveryMs) return
-      const before = last?.toldFrom ?? Number.POSITIVE_INFINITY
-      const toldFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
-      this.#told.set(validator, { askedMs, final, isComplete: final < height, isWitness, toldFrom })
+      const before = last?.reportedFrom ?? Number.POSITIVE_INFINITY
+      const reportedFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
+      this.#told.set(validator, { askedMs, final, isComplete: final < height, isWitness, reportedFrom })
     } catch (error) {
       log.debug({ peer: peerId, error }, "a validator did not report this validator's previous signatures")
     } finally {
@@ -205,7 +207,7 @@ export class Witnesses {
     log[sets.placeOf(keys.votingKey) === undefined ? 'debug' : 'info'](fields, text)
   }
 
-  get #situation(): GapSituation {
+  get #situation(): RecoverySituation {
     const { genesis, head, sets, keys, clock, signing, transport } = this.#options
     const { set, nextSet, height } = head.state
     return {
@@ -228,7 +230,7 @@ export class Witnesses {
     const { signing, store, onChange, onFatal } = this.#options
     // Behind a change of the validators a quorum of those who have left may have stood still for long.
     if (this.#isClosing || this.#isBehind) return
-    const end = gapEndOf(this.#situation)
+    const end = decideRecovery(this.#situation)
     if (end === undefined) return
     this.#isClosing = true
     mark(
@@ -241,8 +243,8 @@ export class Witnesses {
       "peers reported this validator's previous signatures; signing resumes at this height",
     )
     const closed = end.isSure
-      ? signing.closeGap({ name, ...end })
-      : store.loadFrames(end.from).then((saved) => signing.closeGap({ name, ...end, saved }))
+      ? signing.finishRecovery({ name, ...end })
+      : store.loadFrames(end.from).then((saved) => signing.finishRecovery({ name, ...end, saved }))
     closed.then(() => {
       this.#isClosing = false
       // The signer may have a new gap by now, for which no answer counts yet (D10). The next look finds that one.

@@ -4,7 +4,7 @@ import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 
 /** The last answer of another validator, from the time after this one knew of its gap. */
-export interface Told {
+export interface PeerReport {
   readonly askedMs: number
   readonly final: Height
   /** It worked on a height of which this node could take all frames. */
@@ -12,14 +12,14 @@ export interface Told {
   /** Its own record is whole, and it has the blocks before its votes. */
   readonly isWitness: boolean
   /** From this height on it has no signature of this validator that it did not tell. Absent if that is any height. */
-  readonly toldFrom?: Height
+  readonly reportedFrom?: Height
 }
 
-export interface GapSituation {
+export interface RecoverySituation {
   /** Rules of the next two heights. While they differ, each condition has to hold in both. */
   readonly rules: readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
   readonly self: ValidatorIndex
-  readonly told: ReadonlyMap<ValidatorIndex, Told>
+  readonly told: ReadonlyMap<ValidatorIndex, PeerReport>
   /** Validators to which this node is connected. */
   readonly reached: ReadonlySet<ValidatorIndex>
   /** Final heights that validators have claimed since this node started, also by heartbeats that others relayed. */
@@ -39,7 +39,7 @@ export interface GapSituation {
   readonly above: number
 }
 
-export interface GapEnd {
+export interface RecoveryEnd {
   readonly from: Height
   /** Nobody has signatures of `from` or above. Otherwise those that came have to be recorded. */
   readonly isSure: boolean
@@ -55,10 +55,10 @@ const quietAloneMs = 5_000
 /** Whether others with whom this validator makes a quorum have answered (D6). Without them no block would come anyway, unless
  *  others relay what they say. Then all that this node reaches are enough: soon if heartbeats show that the rest of a quorum is
  *  not ahead, and otherwise after a quiet time. */
-export function hasAsked(situation: GapSituation): boolean {
+export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, told, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...told]
-    .filter(([, { final, toldFrom = 0 }]) => final <= next && toldFrom <= next)
+    .filter(([, { final, reportedFrom = 0 }]) => final <= next && reportedFrom <= next)
     .map(([validator]) => validator)
   const isQuorumWith = (validators: readonly ValidatorIndex[]) =>
     rules.every(({ powers, thresholds }) =>
@@ -72,11 +72,11 @@ export function hasAsked(situation: GapSituation): boolean {
 }
 
 /** Undefined while the gap has to stay open. */
-export function gapEndOf(situation: GapSituation): GapEnd | undefined {
+export function decideRecovery(situation: RecoverySituation): RecoveryEnd | undefined {
   const { rules, self, told, reached, next, sinceMs, nowMs, isDecided, above } = situation
-  const witnesses = [...told].filter(([, { isWitness, final }]) => isWitness && final < next)
+  const recovery = [...told].filter(([, { isWitness, final }]) => isWitness && final < next)
   const isQuorumOfAll = rules.every(({ powers, thresholds }) =>
-    isQuorum(thresholds, powerOf(powers, namesOf(witnesses))),
+    isQuorum(thresholds, powerOf(powers, namesOf(recovery))),
   )
   if (isQuorumOfAll) return { from: next + above, isSure: true }
   const others = new Set(rules.flatMap(({ powers }) => othersOf(powers, self)))
@@ -97,7 +97,7 @@ export function gapEndOf(situation: GapSituation): GapEnd | undefined {
 
 /** Whether only an operator can end the gap: too many have lost their records or stay away, or this validator is a quorum
  *  alone, or it is needed although f > 0. */
-export function needsDecision(situation: GapSituation): boolean {
+export function needsDecision(situation: RecoverySituation): boolean {
   const { rules, self, told, sinceMs, nowMs, isDecided } = situation
   if (isDecided || isUninformed(situation)) return false
   const isLost = (validator: ValidatorIndex) =>
@@ -112,7 +112,7 @@ export function needsDecision(situation: GapSituation): boolean {
 
 /** Whether this node may lack blocks that are to be had, so that it is too early for an operator's decision. A validator that
  *  is a quorum alone signed every block that comes, and more may follow. Any other one has to reach somebody. */
-function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: GapSituation): boolean {
+function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: RecoverySituation): boolean {
   const isAlone = rules.every(({ powers, thresholds }) => isQuorum(thresholds, powers[self] ?? 0))
   if (isAlone) return grewMs !== undefined && nowMs - grewMs < quietAloneMs
   return hasRelay !== true && [...reached].every((each) => each === self)
@@ -121,7 +121,7 @@ function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: GapSitu
 /** Whether every block needs every validator (f = 0), and this one is not the only one. Where f > 0 a block may be final
  *  without some validators, and those that voted for it may have lost it since. */
 export function needsAll(
-  { powers, thresholds }: GapSituation['rules'][number],
+  { powers, thresholds }: RecoverySituation['rules'][number],
   self: ValidatorIndex,
 ): boolean {
   const others = powerOf(powers, othersOf(powers, self))
@@ -133,6 +133,6 @@ function othersOf(powers: readonly number[], self: ValidatorIndex): ValidatorInd
   return [...powers.keys()].filter((each) => each !== self && (powers[each] ?? 0) > 0)
 }
 
-function namesOf(told: readonly (readonly [ValidatorIndex, Told])[]): ValidatorIndex[] {
+function namesOf(told: readonly (readonly [ValidatorIndex, PeerReport])[]): ValidatorIndex[] {
   return told.map(([validator]) => validator)
 }

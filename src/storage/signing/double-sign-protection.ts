@@ -46,10 +46,10 @@ export interface Gap {
 }
 
 /** The operator's word about a gap. */
-export type GapDecision = Omit<Gap, 'name'>
+export type RecoveryDecision = Omit<Gap, 'name'>
 
 /** Whether the operator's word lets a validator go on at the height that it works on (protocol D9). */
-export function isDecidedAt({ isDecided, unsignedFrom }: GapDecision, next: Height): boolean {
+export function isDecidedAt({ isDecided, unsignedFrom }: RecoveryDecision, next: Height): boolean {
   return isDecided || (unsignedFrom !== undefined && unsignedFrom <= next)
 }
 
