@@ -14,8 +14,8 @@ import { BlockExecution } from './blocks/execution.ts'
 import type { ReplicaOptions } from './options.ts'
 import { AwaitedBlocks } from './signing/awaited-blocks.ts'
 import { BatchFetcher } from './peers/batch-fetcher.ts'
-import { menderOf } from './sync/block-mender.ts'
-import { Exchange } from './peers/exchange.ts'
+import { createBlockRepair } from './sync/block-repair.ts'
+import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
 import { MissingBatches } from './peers/missing-batches.ts'
 import { openSync } from './sync/open-sync.ts'
@@ -44,7 +44,7 @@ import { InputQueue } from './voting/input-queue.ts'
 import { LostCommitments, waitingOf } from './voting/lost-commitments.ts'
 import { Outputs } from './voting/outputs.ts'
 import { PoolCommitments } from './voting/pool-commitments.ts'
-import { SigningBasis } from './voting/signing-basis.ts'
+import { PendingWrites } from './voting/pending-writes.ts'
 import { UnbackedCommitments } from './voting/unbacked-commitments.ts'
 import { VrfProofs } from './voting/vrf-proofs.ts'
 
@@ -98,7 +98,7 @@ export function partsOf(
   const { core, inputs, mempool, batches, head, blockPace } = shared
 
   // A client's message becomes part of a batch, and the batch enters the pool and the disk.
-  const basis = new SigningBasis(shared)
+  const pendingWrites = new PendingWrites(shared)
   const poolWork = new PoolWork(shared)
   const admission = new PoolAdmission({ ...shared, poolWork })
   const lease = new Lease({ mempool, head })
@@ -108,7 +108,7 @@ export function partsOf(
     ...shared,
     own,
     admission,
-    basis,
+    pendingWrites,
     isBlockUnderWay: () => core.context.voters.self !== undefined && core.commitments.size > 0,
     maxDelayMs: settings.batchMaxDelayMs,
     maxBytes: settings.batchMaxBytes,
@@ -140,7 +140,7 @@ export function partsOf(
   const awaited = new AwaitedBlocks({ ...shared, blocksMax: signsAbove(genesis) })
   const links = new SetLinks(shared)
   const answers = peerAnswersOf(shared)
-  const exchange = new Exchange({
+  const gossipRepair = new GossipRepair({
     ...shared,
     answers,
     links,
@@ -157,14 +157,14 @@ export function partsOf(
       ? undefined
       : new SigningRecovery({
           ...{ ...shared, signing, heights, answers, onFrame },
-          onStatus: (peer, status) => exchange.takeStatus(peer, status),
+          onStatus: (peer, status) => gossipRepair.takeStatus(peer, status),
           onChange: onSigningChange,
         })
-  options.store.mend = menderOf(shared)
+  options.store.mend = createBlockRepair(shared)
   const synchrony: Synchrony | undefined =
     deltaMs === undefined
       ? undefined
-      : new Synchrony({ ...shared, deltaMs, heights, exchange, evidence, onFork })
+      : new Synchrony({ ...shared, deltaMs, heights, gossipRepair, evidence, onFork })
 
   // Validators list their batches and vote, until the block is final.
   const lost =
@@ -176,21 +176,44 @@ export function partsOf(
           ...waitingOf(core, options.transport),
         })
   const unbacked = new UnbackedCommitments({ ...shared, lost })
-  const commitments = new PoolCommitments({ ...shared, basis, heights, work, lost })
+  const commitments = new PoolCommitments({ ...shared, pendingWrites, heights, work, lost })
   const proofs = new VrfProofs(shared)
   const outputs = new Outputs({
-    ...{ ...shared, basis, commitments, unbacked, proofs, work, exchange, evidence, submissions, admission },
+    ...{
+      ...shared,
+      pendingWrites,
+      commitments,
+      unbacked,
+      proofs,
+      work,
+      gossipRepair,
+      evidence,
+      submissions,
+      admission,
+    },
     allowed: synchrony && ((wanted) => synchrony.allowed(wanted)),
   })
   const driver = new Driver({
-    ...{ ...shared, basis, proofs, outputs },
+    ...{ ...shared, pendingWrites, proofs, outputs },
     run: synchrony && ((loop) => runAtOnce({ ...loop, ...shared, synchrony })),
   })
 
   return {
     ...{ core, blockPace, mempool, batches, head },
-    ...{ basis, poolWork, admission, own, renewal, submissions, evidence, fetcher, handover, missing, work },
-    ...{ heights, links, sync, awaited, exchange, answers, recovery, attesting: shared.attesting },
+    ...{
+      pendingWrites,
+      poolWork,
+      admission,
+      own,
+      renewal,
+      submissions,
+      evidence,
+      fetcher,
+      handover,
+      missing,
+      work,
+    },
+    ...{ heights, links, sync, awaited, gossipRepair, answers, recovery, attesting: shared.attesting },
     ...{ inputs, driver, commitments, lost, unbacked, synchrony },
   }
 }

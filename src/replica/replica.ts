@@ -169,7 +169,7 @@ export class Replica {
   /** Restores the pool and the height of the last run (protocol D2), then runs. */
   async start(): Promise<void> {
     const { store, log, oldBlocks } = this.#options
-    const { evidence, poolWork, driver, exchange, own, handover, recovery, sync, synchrony } = this.#parts
+    const { evidence, poolWork, driver, gossipRepair, own, handover, recovery, sync, synchrony } = this.#parts
     const { height } = this.head.state
     const pooled = await store.loadPool()
     this.#savedFrames = await store.loadFrames(height + 1)
@@ -181,7 +181,7 @@ export class Replica {
     if (synchrony?.fork !== undefined || this.sets.isOutdated) return this.#halt()
     poolWork.tell()
     driver.start(this.#sendable(restored))
-    for (const part of [exchange, own, handover]) part.start()
+    for (const part of [gossipRepair, own, handover]) part.start()
     recovery?.start()
     if (oldBlocks !== undefined) sync.onPeerHeight(oldBlocksSource, oldBlocks.tipHeight)
     synchrony?.start()
@@ -191,7 +191,7 @@ export class Replica {
   /** Resolves when running writes are done. Nothing new begins afterwards. */
   async stop(): Promise<void> {
     const {
-      exchange,
+      gossipRepair,
       sync,
       fetcher,
       handover,
@@ -205,7 +205,7 @@ export class Replica {
     } = this.#parts
     synchrony?.stop()
     recovery?.stop()
-    for (const part of [exchange, sync, fetcher, handover, submissions, own, admission]) part.stop()
+    for (const part of [gossipRepair, sync, fetcher, handover, submissions, own, admission]) part.stop()
     await driver.stop()
     await work.stop()
     await this.attesting.lists.stop()
@@ -248,7 +248,7 @@ export class Replica {
   }
 
   onPeerStatus(peer: PeerId, status: PeerStatus): void {
-    this.#parts.exchange.takeStatus(peer, status)
+    this.#parts.gossipRepair.takeStatus(peer, status)
   }
 
   /** Call with each verified heartbeat of a validator's node. */
@@ -258,7 +258,7 @@ export class Replica {
 
   /** Call when a validator works on a height beyond those that gossip accepts. Asks how far others are. */
   onAhead(): void {
-    this.#parts.exchange.soon()
+    this.#parts.gossipRepair.soon()
   }
 
   /** Takes a verified frame from gossip, a direct stream, a request or a reply. */
@@ -300,8 +300,8 @@ export class Replica {
   /** Stops to follow the chain until its operator has chosen between two final blocks (X1) or installed a newer release
    *  (U4). Requests are still answered. */
   #halt(): void {
-    const { exchange, sync, handover, own, driver, synchrony, attesting } = this.#parts
-    for (const part of [exchange, sync, handover, own, synchrony]) part?.stop()
+    const { gossipRepair, sync, handover, own, driver, synchrony, attesting } = this.#parts
+    for (const part of [gossipRepair, sync, handover, own, synchrony]) part?.stop()
     attesting.halt()
     driver.stop().catch(this.#options.onFatal)
   }

@@ -38,7 +38,7 @@ import { Sets, storedRules } from './sets.ts'
 import { nativeSchemes, type Schemes } from './signature-schemes.ts'
 import { statementOf } from './signing/own-statements.ts'
 import type { AnySigning } from './signing/signing.ts'
-import type { SigningBasis } from './voting/signing-basis.ts'
+import type { PendingWrites } from './voting/pending-writes.ts'
 
 /** Restores the state after the last final block from the last blocks, and brings the trie to that block. */
 export async function loadChain(options: {
@@ -178,9 +178,9 @@ export async function restorePool(options: {
   readonly renewal: Pick<Renewal, 'restore'>
   readonly store: Pick<ChainStore, 'saveStep'>
   /** Notes which batches are on disk. */
-  readonly basis: Pick<SigningBasis, 'markStored'>
+  readonly pendingWrites: Pick<PendingWrites, 'markStored'>
 }): Promise<void> {
-  const { commitments, batches, admission, renewal, store, basis } = options
+  const { commitments, batches, admission, renewal, store, pendingWrites } = options
   const saved = new Map(options.pooled.map(({ batch }) => [batch.id, batch]))
   for (const { height, entries } of commitments)
     batches.list(
@@ -199,7 +199,7 @@ export async function restorePool(options: {
   const useless = refused.map(({ batch }) => batch.id).filter((id) => !batches.isListed(id))
   // Counts only batches that stay on disk. A vote for a block with another one has to write it again (D1).
   const gone = new Set(useless)
-  for (const { batch } of pooled) if (!gone.has(batch.id)) basis.markStored(batch.id)
+  for (const { batch } of pooled) if (!gone.has(batch.id)) pendingWrites.markStored(batch.id)
   if (useless.length > 0) await store.saveStep({ removedPoolBatches: useless })
 }
 

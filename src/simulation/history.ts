@@ -1,6 +1,6 @@
 // The history of a simulated node, as its home has it: with `history: eras` it joins the newest era when it is far behind, and
 // prunes former ones; and a damaged database is repaired from its own blocks. The node runs the same parts.
-import { Joining, Pruning, type Replica } from '../replica/index.ts'
+import { StateSync, Pruning, type Replica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
 import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
@@ -88,7 +88,7 @@ export class SimulatedHistory {
       this.#joined = collected
       onJoined()
     }
-    new Joining({
+    new StateSync({
       ...{ ...options, openStore, onJoined: take, checkpoint: this.checkpoint },
       ...{ isWanted: this.keepsEras, roundsMax: 3, lookEveryMs },
     }).start()

@@ -82,7 +82,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     maxBytes: 100_000,
     verifySigned: () => false,
     transport: { publish: (frame: Frame) => frame.kind === 'batch' && published.push(frame.batch) },
-    basis: { markStored: () => {} },
+    pendingWrites: { markStored: () => {} },
     poolWork: { tell: () => {} },
     onFatal: (error: unknown) => assert.fail(String(error)),
     ...overrides,

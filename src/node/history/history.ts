@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { homePaths } from '../../home/home-paths.ts'
 import type { Network } from '../../network/index.ts'
-import { Joining, type JoiningOptions, Pruning, type Replica } from '../../replica/index.ts'
+import { StateSync, type StateSyncOptions, Pruning, type Replica } from '../../replica/index.ts'
 import { type ChainStore, LevelStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
@@ -18,7 +18,8 @@ export class JoinedEra extends Error {
   }
 }
 
-interface HistoryOptions extends Pick<JoiningOptions, 'genesis' | 'checkpoint' | 'old' | 'log' | 'onFatal'> {
+interface HistoryOptions
+  extends Pick<StateSyncOptions, 'genesis' | 'checkpoint' | 'old' | 'log' | 'onFatal'> {
   readonly home: string
   readonly history: 'all' | 'eras'
   readonly network: Network
@@ -32,7 +33,7 @@ interface HistoryOptions extends Pick<JoiningOptions, 'genesis' | 'checkpoint' |
 export function keepHistory(options: HistoryOptions): () => Promise<void> {
   const { home, history, old, network, onJoined } = options
   const directory = homePaths(home).joiningDatabase
-  const joining = new Joining({
+  const stateSync = new StateSync({
     ...options,
     isWanted: history === 'eras',
     openStore: async () => {
@@ -45,7 +46,7 @@ export function keepHistory(options: HistoryOptions): () => Promise<void> {
     clock: systemClock,
   })
   const parts = [
-    ...(history === 'eras' || old !== undefined ? [joining] : []),
+    ...(history === 'eras' || old !== undefined ? [stateSync] : []),
     ...(history === 'eras' ? [new Pruning({ ...options, clock: systemClock })] : []),
   ]
   for (const part of parts) part.start()

@@ -1,4 +1,4 @@
-// Puts a collected database (joining.ts) in the place of the node's own before a start. Messages that wait, evidence and the
+// Puts a collected database (state-sync.ts) in the place of the node's own before a start. Messages that wait, evidence and the
 // number of the last signature come along, because no peer has them. The order of steps makes up for a crash at any moment:
 // the new database takes its place only when it has everything, and the old one goes last.
 import { existsSync } from 'node:fs'

@@ -158,7 +158,7 @@ export class ListKeeper {
   }
 
   async #round(): Promise<boolean> {
-    await this.#exchange()
+    await this.#gossipRepair()
     const { height } = this.#options.head.state
     const own = this.#ownList(height)
     if (own !== undefined && !this.#kept.leadTo(own) && this.#hasAskedAll()) await this.#collect(own)
@@ -169,7 +169,7 @@ export class ListKeeper {
     return this.#isDone()
   }
 
-  async #exchange(): Promise<void> {
+  async #gossipRepair(): Promise<void> {
     const set = this.#set
     const isLateEnough = this.#options.clock.elapsedMs() - set.sinceMs >= cardsAwaitedMs
     const peers = rollPeers(this.#options)

@@ -1,5 +1,5 @@
 // Answers to requests of peers (protocol §4): this node's height, the frames of the current height that they lack,
-// batches, and final blocks. Reads the core, the chain and the disk without changing them. exchange.ts sends this
+// batches, and final blocks. Reads the core, the chain and the disk without changing them. gossip-repair.ts sends this
 // node's own requests. The network and the simulator's wire call it with decoded requests.
 import {
   type Answers,

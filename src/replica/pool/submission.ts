@@ -36,7 +36,7 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
   readonly backlogMaxMs: number
   readonly own: Pick<OwnBatches, 'make' | 'publish'>
   /** Notes which batches are on disk. */
-  readonly basis: { markStored(id: BatchId): void }
+  readonly pendingWrites: { markStored(id: BatchId): void }
   readonly onFatal: (error: unknown) => void
 }
 
@@ -264,7 +264,7 @@ export class Submissions {
       await isSaved
       for (const { batch } of accepted) {
         // A block may have removed it from the pool and the disk meanwhile.
-        if (this.#options.mempool.held().has(batch.id)) this.#options.basis.markStored(batch.id)
+        if (this.#options.mempool.held().has(batch.id)) this.#options.pendingWrites.markStored(batch.id)
         for (const id of batch.messageIds) this.#answer(id, true)
       }
     } catch (error) {

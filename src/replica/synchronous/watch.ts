@@ -28,7 +28,7 @@ export interface SynchronyOptions
   readonly selfAt: (height: Height) => ValidatorIndex | undefined
   /** Undefined if the node signs nothing at any height. */
   readonly signing: object | undefined
-  readonly exchange: { askAll(): Promise<void> }
+  readonly gossipRepair: { askAll(): Promise<void> }
   /** By default forks are forgotten with the process. */
   readonly forks?: ForkStore
   /** Whether this validator reaches a quorum's power. By default those that it is connected to count. */
@@ -43,7 +43,7 @@ export class Synchrony {
   #brokenAt: Height | undefined
 
   constructor(options: SynchronyOptions) {
-    const { sets, heights, selfAt, signing, head, transport, exchange, log } = options
+    const { sets, heights, selfAt, signing, head, transport, gossipRepair, log } = options
     const reachesQuorum = () => {
       const { powers, thresholds } = sets.next
       const reached = transport.peers().flatMap(({ validator }) => validator ?? [])
@@ -51,7 +51,7 @@ export class Synchrony {
       return isQuorum(thresholds, powerOf(powers, reached.concat(self)))
     }
     this.#log = log
-    const askAll = () => exchange.askAll()
+    const askAll = () => gossipRepair.askAll()
     const mayVote = () =>
       selfAt(head.state.height + 1) !== undefined && heights.believable <= head.state.height
     this.#away = signing === undefined ? undefined : new Away({ reachesQuorum, ...options, mayVote, askAll })

@@ -5,7 +5,7 @@ import type { ChainHead } from '../blocks/chain-head.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'
 import type { Outputs } from './outputs.ts'
-import type { SigningBasis } from './signing-basis.ts'
+import type { PendingWrites } from './pending-writes.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface LoopOptions {
@@ -21,7 +21,7 @@ export interface LoopOptions {
 
 export interface DriverOptions extends Omit<LoopOptions, 'fail'> {
   readonly timers: Pick<CoreTimers, 'cancelAll'>
-  readonly basis: Pick<SigningBasis, 'onFinal'>
+  readonly pendingWrites: Pick<PendingWrites, 'onFinal'>
   readonly proofs: Pick<VrfProofs, 'proveAhead'>
   /** Undefined if the node is no validator. */
   readonly signing: object | undefined
@@ -60,8 +60,8 @@ export class Driver {
    *  @param goneBatches batches of the block, and those that left the pool with it.
    *  @param restored what this validator signed for the next height before the core could know. */
   onFinal(goneBatches: Iterable<BatchId>, restored?: RestoredHeight): void {
-    const { basis, head, timers, inputs, proofs, signing } = this.#options
-    basis.onFinal(head.state.height, goneBatches)
+    const { pendingWrites, head, timers, inputs, proofs, signing } = this.#options
+    pendingWrites.onFinal(head.state.height, goneBatches)
     timers.cancelAll()
     const context = head.context()
     inputs.beginHeight(context, restored)

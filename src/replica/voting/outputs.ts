@@ -1,5 +1,5 @@
 // Performs the outputs of the core in a fixed order: save, sign, send, then timers and work that answers later with an
-// input. signing-basis.ts keeps the data to save before a signature, pool-commitments.ts makes commitments, and
+// input. pending-writes.ts keeps the data to save before a signature, pool-commitments.ts makes commitments, and
 // core-timers.ts sets timers.
 import type { Output } from '../../consensus/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
@@ -14,14 +14,14 @@ import type { InputQueue } from './input-queue.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
 import type { PoolCommitments } from './pool-commitments.ts'
 import type { AnySigning } from '../signing/signing.ts'
-import type { SigningBasis } from './signing-basis.ts'
+import type { PendingWrites } from './pending-writes.ts'
 import type { UnbackedCommitments } from './unbacked-commitments.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface OutputsOptions {
   readonly inputs: InputQueue
   readonly timers: Pick<CoreTimers, 'arm'>
-  readonly basis: SigningBasis
+  readonly pendingWrites: PendingWrites
   readonly commitments: PoolCommitments
   readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable' | 'isReplacement'>
   readonly proofs: VrfProofs
@@ -34,7 +34,7 @@ export interface OutputsOptions {
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'execute' | 'batchesOf' | 'build' | 'appendFinal'>
   /** Requests for frames and blocks of the height that this node lacks. */
-  readonly exchange: {
+  readonly gossipRepair: {
     fetchBlock(blockId: BlockId, holders: readonly ValidatorIndex[]): void
     /** Requests missing frames of the height soon, and pushes own ones. */
     soon(): void
@@ -55,7 +55,7 @@ export class Outputs {
 
   /** Resolves when everything is saved and sent. Timers and work have then begun. */
   async perform(outputs: readonly Output[]): Promise<void> {
-    const { transport, basis, commitments, submissions, admission } = this.#options
+    const { transport, pendingWrites, commitments, submissions, admission } = this.#options
     // Batches that came with the last votes are listed too.
     if (outputs.some(({ kind }) => kind === 'make-commitment')) await admission.settled()
     const unsigned: Unsigned[] = []
@@ -66,7 +66,7 @@ export class Outputs {
           transport.publish({ kind: 'certificate', certificate: output.certificate })
           break
         case 'save-certificate':
-          basis.addCertificate(output.certificate)
+          pendingWrites.addCertificate(output.certificate)
           break
         case 'save-block':
           this.#saveBlock(output.block)
@@ -92,7 +92,7 @@ export class Outputs {
   }
 
   #performLater(output: Output): void {
-    const { timers, work, exchange, evidence, unbacked, onFatal } = this.#options
+    const { timers, work, gossipRepair, evidence, unbacked, onFatal } = this.#options
     switch (output.kind) {
       case 'arm-timer':
         timers.arm(output.timer, output.growth)
@@ -104,15 +104,15 @@ export class Outputs {
         this.#check(output.block).catch(onFatal)
         return
       case 'fetch-block':
-        exchange.fetchBlock(output.blockId, output.holders)
+        gossipRepair.fetchBlock(output.blockId, output.holders)
         return
       case 'fetch-view':
       case 'resend-own':
-        exchange.soon()
+        gossipRepair.soon()
         return
       case 'append-block':
         // Without its content or signature the block has to be fetched. Block sync may be sooner.
-        if (output.block === undefined || isUnsigned(output.block)) exchange.soon()
+        if (output.block === undefined || isUnsigned(output.block)) gossipRepair.soon()
         else work.appendFinal(output.finalization, output.block).catch(onFatal)
         return
       case 'evidence':
@@ -123,9 +123,9 @@ export class Outputs {
   /** D1: first the data that the signatures depend on is saved, then the record signs, then the frames are sent. The
    *  core counts its own votes last. */
   async #sign(unsigned: readonly Unsigned[]): Promise<void> {
-    const { signing, basis, allowed, onFatal } = this.#options
+    const { signing, pendingWrites, allowed, onFatal } = this.#options
     if (unsigned.length === 0 || signing === undefined) return
-    if (basis.isUnsaved) await basis.save()
+    if (pendingWrites.isUnsaved) await pendingWrites.save()
     const signed = signing.signAll(allowed?.(unsigned) ?? unsigned)
     // A signer apart may be away. The node follows the chain meanwhile, and the core takes its own votes at any time.
     if (signing.answersLater === true) signed.then((late) => this.#send(late, signing)).catch(onFatal)
@@ -146,12 +146,12 @@ export class Outputs {
 
   /** D1: a vote for the block, or its proposal, depends on it. */
   #saveBlock(block: Block): void {
-    const { head, work, basis } = this.#options
+    const { head, work, pendingWrites } = this.#options
     // Nobody asks for data of a height that became final meanwhile.
     if (block.header.height <= head.state.height) return
     const batches = work.batchesOf(block.id)
     if (batches === undefined) throw new InvariantBroken(`would sign block ${block.id} without its batches`)
-    basis.addBlock(block, batches)
+    pendingWrites.addBlock(block, batches)
   }
 
   async #check(block: Block): Promise<void> {

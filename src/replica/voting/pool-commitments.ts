@@ -17,14 +17,14 @@ import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
 import type { Sets } from '../sets.ts'
 import type { LostCommitments } from './lost-commitments.ts'
-import type { SigningBasis } from './signing-basis.ts'
+import type { PendingWrites } from './pending-writes.ts'
 
 export interface PoolCommitmentsOptions {
   readonly mempool: Mempool
   readonly head: ChainHead
   readonly core: Pick<CoreState, 'blocks' | 'commitments' | 'context'>
   readonly batches: Pick<BatchesInHand, 'get' | 'list'>
-  readonly basis: SigningBasis
+  readonly pendingWrites: PendingWrites
   readonly clock: Clock
   readonly sets: Pick<Sets, 'at' | 'newest'>
   /** `believable`: height that is surely final, by the claims of validators. No batches are listed for heights up to
@@ -56,7 +56,7 @@ export class PoolCommitments {
     readonly evenIfEmpty: boolean
   }): Pick<PoolCommitment, 'height' | 'time' | 'entries'> | undefined {
     const { height, assuming, evenIfEmpty } = wanted
-    const { mempool, batches, head, core, basis, clock, sets, heights } = this.#options
+    const { mempool, batches, head, core, pendingWrites, clock, sets, heights } = this.#options
     // K1: one a height. The core asks again if the pool emptied and filled before it heard of the last commitment.
     if (height <= this.#lastHeight || this.#options.lost?.has(height) === true) return undefined
     // A node that fetches the chain would otherwise write and sign one for each block, without use.
@@ -83,7 +83,7 @@ export class PoolCommitments {
     })
     if (listing === undefined || (listing.entries.length === 0 && !evenIfEmpty)) return undefined
     for (const { batch, receivedAt } of listing.batches) {
-      basis.addBatch(batch, receivedAt)
+      pendingWrites.addBatch(batch, receivedAt)
       batches.list(height, [batch])
     }
     this.#lastHeight = height

@@ -126,7 +126,7 @@ export default [
     name: 'own-votes-not-pushed-again',
     patch: [
       {
-        file: 'replica/peers/exchange.ts',
+        file: 'replica/peers/gossip-repair.ts',
         from: 'pushed: ownFrames(core)',
         to: 'pushed: ownFrames(core).slice(0, 0)',
       },

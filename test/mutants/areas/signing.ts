@@ -36,7 +36,7 @@ export default [
   {
     name: 'proposal-lost-after-notarize',
     patch: {
-      file: 'replica/voting/signing-basis.ts',
+      file: 'replica/voting/pending-writes.ts',
       from: "    this.#frames.push({ kind: 'block', block })\n",
       to: '',
     },
@@ -46,7 +46,7 @@ export default [
     name: 'view-certificate-not-persisted',
     patch: {
       file: 'replica/voting/outputs.ts',
-      from: '          basis.addCertificate(output.certificate)\n',
+      from: '          pendingWrites.addCertificate(output.certificate)\n',
       to: '',
     },
     killedBy: 'the certificate that opened a view is on disk',
@@ -202,7 +202,11 @@ export default [
   },
   {
     name: 'batch-lost-after-commitment',
-    patch: { file: 'replica/voting/pool-commitments.ts', from: 'basis.addBatch(batch, receivedAt)', to: '' },
+    patch: {
+      file: 'replica/voting/pool-commitments.ts',
+      from: 'pendingWrites.addBatch(batch, receivedAt)',
+      to: '',
+    },
     killedBy: 'a batch that clients were answered for is kept as such on disk',
   },
 ] satisfies Mutant[]

@@ -13,7 +13,7 @@ test('a batch is told of while it is written, and answered for when it is on dis
   const { promise: isWritten, resolve: written } = Promise.withResolvers<void>()
   const { submissions, store } = await aPoolNode({
     transport: { publish: () => happened.push('told') },
-    basis: { markStored: () => happened.push('stored') },
+    pendingWrites: { markStored: () => happened.push('stored') },
   })
   store.saveStep = async () => {
     happened.push('write begins')

@@ -16,7 +16,7 @@ import { Outputs, type OutputsOptions } from '../../../../src/replica/voting/out
 import type { Unsigned } from '../../../../src/replica/signing/own-statements.ts'
 import { PoolCommitments } from '../../../../src/replica/voting/pool-commitments.ts'
 import type { Signing } from '../../../../src/replica/signing/signing.ts'
-import { SigningBasis } from '../../../../src/replica/voting/signing-basis.ts'
+import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
 import { VrfProofs } from '../../../../src/replica/voting/vrf-proofs.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import type { BatchId, PeerId } from '../../../../src/types/index.ts'
@@ -87,7 +87,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     appendFinal: async () => {},
     ...options.work,
   }
-  const basis = new SigningBasis({ store, mempool, clock })
+  const pendingWrites = new PendingWrites({ store, mempool, clock })
   const shared = {
     genesis,
     sets: fixedSets(genesis),
@@ -96,7 +96,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     mempool,
     head,
     work,
-    basis,
+    pendingWrites,
     batches: new BatchesInHand(mempool),
   }
   const rest = {
@@ -110,7 +110,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     proofs: new VrfProofs({ ...shared, keys: { proveVrf: () => assert.fail() } }),
     transport: { publish: () => {} },
     signing: options.signing,
-    exchange: { fetchBlock: () => {}, soon: () => {} },
+    gossipRepair: { fetchBlock: () => {}, soon: () => {} },
     evidence: { report: () => {} },
     submissions: { onVote: () => {} },
     admission: { settled: async () => {} },
@@ -121,7 +121,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     state.height += 1
     driver.onFinal(goneBatches, restored)
   }
-  return { chain, driver, core, inputs, basis, store, makeFinal }
+  return { chain, driver, core, inputs, pendingWrites, store, makeFinal }
 }
 
 test('a commitment made ahead before a restart is that of its height after it', async () => {
@@ -207,15 +207,15 @@ test('no vote is signed for a block whose batches nobody can name', async () => 
 })
 
 test('a batch that came with a block and never was in the pool is forgotten with the height', async () => {
-  const { executed, makeFinal, basis } = await driverGiven(({ content }) => ({
+  const { executed, makeFinal, pendingWrites } = await driverGiven(({ content }) => ({
     batchesOf: () => content.batches,
   }))
-  assert.equal(basis.storedCount, executed.content.batches.length)
+  assert.equal(pendingWrites.storedCount, executed.content.batches.length)
   makeFinal()
-  assert.equal(basis.storedCount, 0)
-  for (const id of executed.content.batchIds) basis.markStored(id)
+  assert.equal(pendingWrites.storedCount, 0)
+  for (const id of executed.content.batchIds) pendingWrites.markStored(id)
   makeFinal(executed.content.batchIds)
-  assert.equal(basis.storedCount, 0)
+  assert.equal(pendingWrites.storedCount, 0)
 })
 
 test('a pool that empties and fills again while its commitment is signed does not ask the record for another', async () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Output } from '../../../../src/consensus/index.ts'
 import { Outputs } from '../../../../src/replica/voting/outputs.ts'
-import { SigningBasis } from '../../../../src/replica/voting/signing-basis.ts'
+import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
 import { aBlock, aCertificate } from '../../../support/consensus.ts'
 
 const block = aBlock()
@@ -27,7 +27,7 @@ async function effectsOf(...outputs: Output[]): Promise<string[]> {
   }
   await new Outputs({
     store,
-    basis: new SigningBasis({ store, clock: { nowMs: () => 0 } }),
+    pendingWrites: new PendingWrites({ store, clock: { nowMs: () => 0 } }),
     signing: { signAll },
     transport: { publish: ({ kind }) => effects.push(`published ${kind}`) },
     head: { state: { height: 0 } },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
-import { menderOf } from '../../../../src/replica/sync/block-mender.ts'
+import { createBlockRepair } from '../../../../src/replica/sync/block-repair.ts'
 import { Sets } from '../../../../src/replica/sets.ts'
 import { blockBatchKey, heightKey } from '../../../../src/storage/keys.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
@@ -22,7 +22,7 @@ test('a damaged block is fetched again when it is read, from a peer that has the
   const reported: string[] = []
   const asked: string[] = []
   let blocks = { liar: { ...whole, batches: other.batches }, honest: whole }
-  const mend = menderOf({
+  const mend = createBlockRepair({
     genesis: chain.genesis,
     transport: {
       peers: () => ['liar', 'honest'].map((peerId) => ({ peerId: peerId as PeerId, validator: null })),
@@ -69,7 +69,7 @@ test('a damaged block of validators that left long ago is fetched again, and nob
   const sets = await Sets.of(genesis, chain.store)
   const whole = (await chain.store.readFinal(2)) ?? assert.fail()
   const verifier = new FrameVerifier({ genesis, sets, crypto: { sha256, sha256Hex, verifySignature } })
-  chain.store.mend = menderOf({
+  chain.store.mend = createBlockRepair({
     genesis,
     transport: {
       peers: () => [{ peerId: 'a peer' as PeerId, validator: null }],

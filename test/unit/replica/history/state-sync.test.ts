@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { networkOf } from '../../../../src/check/check-chain.ts'
-import { type JoiningOptions, Joining, withDisk } from '../../../../src/replica/index.ts'
+import { type StateSyncOptions, StateSync, withDisk } from '../../../../src/replica/index.ts'
 import { keptFrom } from '../../../../src/sequencing/index.ts'
 import { type ChainStore, StorageError } from '../../../../src/storage/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
@@ -46,7 +46,7 @@ async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> 
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
   }
   return new Promise<number>((onJoined, onFatal) => {
-    new Joining({ ...options, onJoined, onFatal } as unknown as JoiningOptions).start()
+    new StateSync({ ...options, onJoined, onFatal } as unknown as StateSyncOptions).start()
   })
 }
 

@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Frame, PeerStatus } from '../../../../src/codec/index.ts'
 import { createState, type Input, step } from '../../../../src/consensus/index.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
-import { Exchange } from '../../../../src/replica/peers/exchange.ts'
+import { GossipRepair } from '../../../../src/replica/peers/gossip-repair.ts'
 import { type Transport, trusted } from '../../../../src/replica/ports.ts'
 import type { Block, BlockId, PeerId } from '../../../../src/types/index.ts'
 import { askBy } from '../../../support/ask-by.ts'
@@ -38,7 +38,7 @@ async function anExchange(
     views: 0,
     failures: [] as unknown[],
   }
-  const exchange: Exchange = new Exchange({
+  const gossipRepair: GossipRepair = new GossipRepair({
     transport: {
       publish: () => {},
       peers: () =>
@@ -47,7 +47,7 @@ async function anExchange(
         status:
           options.status ??
           (async () => {
-            exchange.soon()
+            gossipRepair.soon()
             return { holding: {} } as PeerStatus
           }),
         view: async () => {
@@ -77,7 +77,7 @@ async function anExchange(
     awaited: { onStatus: () => undefined },
     onFatal: (error) => seen.failures.push(error),
   })
-  exchange.start()
+  gossipRepair.start()
   const pass = async (durationMs: number) => {
     const endMs = clock.ms + durationMs
     while (clock.ms < endMs) {
@@ -88,27 +88,27 @@ async function anExchange(
       await turn()
     }
   }
-  return { chain, core, exchange, seen, pass }
+  return { chain, core, gossipRepair, seen, pass }
 }
 
 test('a wanted block is read from disk too if this validator signed for it', async () => {
   const { block } = await (await ChainBuilder.create()).makeBlock({ messages: [aMessage('once')] })
-  const { core, exchange, seen } = await anExchange({ signedBlocks: [block] })
-  exchange.fetchBlock('ff'.repeat(32) as BlockId, [1])
+  const { core, gossipRepair, seen } = await anExchange({ signedBlocks: [block] })
+  gossipRepair.fetchBlock('ff'.repeat(32) as BlockId, [1])
   await turn()
   assert.deepEqual(seen.inputs, [])
   const vote = aVote({ kind: 'notarize', validator: 0 })
   const votes = [trusted({ ...vote, blockId: block.id })]
   const restored = { votes, blocks: [], certificates: [], commitments: [], proposals: [] }
   step(core, { kind: 'start-height', context: core.context, restored })
-  exchange.fetchBlock(block.id, [1])
+  gossipRepair.fetchBlock(block.id, [1])
   await turn()
   assert.deepEqual(seen.inputs, [{ kind: 'block', block }])
 })
 
 test('peers that always know more are not asked ten times a second', async () => {
-  const { exchange, seen, pass } = await anExchange()
-  exchange.soon()
+  const { gossipRepair, seen, pass } = await anExchange()
+  gossipRepair.soon()
   await pass(1_000)
   assert.ok(seen.views >= 1)
   await pass(60_000)
@@ -123,9 +123,9 @@ test('a peer that does not answer is its own trouble, what this node throws is f
   }
   const frame = { kind: 'vote' } as unknown as Frame
   const failuresOf = async (options: Parameters<typeof anExchange>[0]) => {
-    const { exchange, seen, pass } = await anExchange(options)
-    exchange.soon()
-    exchange.fetchBlock('ab'.repeat(32) as BlockId, [1])
+    const { gossipRepair, seen, pass } = await anExchange(options)
+    gossipRepair.soon()
+    gossipRepair.fetchBlock('ab'.repeat(32) as BlockId, [1])
     await pass(statusIntervalMs + 1_000)
     return new Set(seen.failures)
   }
@@ -136,8 +136,8 @@ test('a peer that does not answer is its own trouble, what this node throws is f
 
 test('a validator that reaches no quorum directly also asks its relays for missing frames', async () => {
   const askedOf = async (peers: readonly (number | null)[]) => {
-    const { exchange, seen } = await anExchange({ self: 0, peers })
-    await exchange.askAll()
+    const { gossipRepair, seen } = await anExchange({ self: 0, peers })
+    await gossipRepair.askAll()
     return seen.views
   }
   assert.equal(await askedOf([1, 2, null]), 2)

@@ -7,7 +7,7 @@ import type { Log, Transport, Verifier } from '../ports.ts'
 import { storedRules } from '../sets.ts'
 import { askForBlock, askPeer, demandWhole } from '../peers/asking.ts'
 
-export interface BlockMenderOptions {
+export interface BlockRepairOptions {
   readonly genesis: Genesis
   readonly transport: Pick<Transport<'blocks'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyFinalBlock'>
@@ -19,16 +19,16 @@ export interface BlockMenderOptions {
 const peersMax = 4
 
 /** For `ChainReader.mend`. */
-export function menderOf(options: BlockMenderOptions): (height: Height) => Promise<boolean> {
-  const mender = new BlockMender(options)
+export function createBlockRepair(options: BlockRepairOptions): (height: Height) => Promise<boolean> {
+  const mender = new BlockRepair(options)
   return (height) => mender.mend(height)
 }
 
-class BlockMender {
-  readonly #options: BlockMenderOptions
+class BlockRepair {
+  readonly #options: BlockRepairOptions
   readonly #underWay = new Map<Height, Promise<boolean>>()
 
-  constructor(options: BlockMenderOptions) {
+  constructor(options: BlockRepairOptions) {
     this.#options = options
   }
 

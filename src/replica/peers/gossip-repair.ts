@@ -12,7 +12,7 @@ import type { PeerAnswers } from './peer-answers.ts'
 import type { PeerHeights } from './peer-heights.ts'
 import type { SetLinks } from './set-links.ts'
 
-export interface ExchangeOptions {
+export interface GossipRepairOptions {
   readonly transport: Transport<'status' | 'view'>
   /** Own status, which each request for a peer's tells it. */
   readonly answers: Pick<PeerAnswers, 'status'>
@@ -44,8 +44,8 @@ const otherPeersMax = 8
 /** Time between two requests for one block by its id. */
 const blockRetryMs = 200
 
-export class Exchange {
-  readonly #options: ExchangeOptions
+export class GossipRepair {
+  readonly #options: GossipRepairOptions
   readonly #asking = new Set<PeerId>()
   readonly #blocks = new Map<
     BlockId,
@@ -62,7 +62,7 @@ export class Exchange {
   #isAsked = false
   #isStopped = false
 
-  constructor(options: ExchangeOptions) {
+  constructor(options: GossipRepairOptions) {
     this.#options = options
   }
 

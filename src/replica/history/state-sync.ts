@@ -11,7 +11,7 @@ import { SourceEnded } from '../sync/era-source.ts'
 import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
 
-export interface JoiningOptions extends Omit<EraJoinOptions, 'bestHeight'> {
+export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
   /** Makes an empty store for the new database, in place of an unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
   readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'sets' | 'stopSync'>
@@ -31,13 +31,13 @@ const defaultLookEveryMs = 500
 /** Time between two tries. */
 const againMs = 2_000
 
-export class Joining {
-  readonly #options: JoiningOptions
+export class StateSync {
+  readonly #options: StateSyncOptions
   readonly #pauses: Pauses
   #join: EraJoin | undefined
   #running: Promise<void> = Promise.resolve()
 
-  constructor(options: JoiningOptions) {
+  constructor(options: StateSyncOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
   }

@@ -7,14 +7,14 @@ import type { ChainStore, HeightFrame, PoolBatch } from '../../storage/index.ts'
 import type { Batch, BatchId, Block, Certificate, Height, TimeMs } from '../../types/index.ts'
 import type { Clock } from '../ports.ts'
 
-export interface SigningBasisOptions {
+export interface PendingWritesOptions {
   readonly store: Pick<ChainStore, 'saveStep'>
   readonly mempool: Pick<Mempool, 'held' | 'isPinned'>
   readonly clock: Pick<Clock, 'nowMs'>
 }
 
-export class SigningBasis {
-  readonly #options: SigningBasisOptions
+export class PendingWrites {
+  readonly #options: PendingWritesOptions
   /** Batches on disk: those of the pool, and those that votes of this height depend on. */
   readonly #stored = new Set<BatchId>()
   /** Stored batches that were saved for a block and are not in the pool, so that the pool does not report their
@@ -24,7 +24,7 @@ export class SigningBasis {
   #frames: HeightFrame[] = []
   #batches = new Map<BatchId, PoolBatch>()
 
-  constructor(options: SigningBasisOptions) {
+  constructor(options: PendingWritesOptions) {
     this.#options = options
   }
 
