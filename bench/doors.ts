@@ -12,7 +12,7 @@ import {
   encodePoolCommitmentBody,
   encodeSetRequest,
   highestLimits,
-  maxRoll,
+  maxRegistrySize,
   maxValidators,
   peerIdOf,
   setOfGenesis,
@@ -201,7 +201,7 @@ const judging = {
   place,
 }
 const key = () => publicKeyOf(sha256(Buffer.from(`${made++}`)))
-const newPlaces = Array.from({ length: maxRoll - set.validators.length }, () => {
+const newPlaces = Array.from({ length: maxRegistrySize - set.validators.length }, () => {
   const nodeKey = key()
   const vrfKey = key() as string as VrfPublicKey
   return { name: '', votingKey: key(), vrfKey, nodeKey, peerId: peerIdOf(nodeKey), power: 0 }

@@ -12,7 +12,7 @@ import {
   loadChain,
   nativeSchemes,
   openStateTrie,
-  Sets,
+  ValidatorSets,
   verifySignedOf,
 } from '../replica/index.ts'
 import { conflictOf, type VerifySigned } from '../sequencing/index.ts'
@@ -25,7 +25,7 @@ export interface Network {
   readonly genesis: Genesis
   readonly context: FrameContext
   /** Validator sets as the replayed blocks change them. */
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly verifier: FrameVerifier
   readonly verifySigned: VerifySigned
   readonly fewestEraBlocks?: number | undefined
@@ -33,7 +33,7 @@ export interface Network {
 }
 
 /** @param sets those of genesis, unless the replay begins later. */
-export function networkOf(genesis: Genesis, sets = new Sets(genesis)): Network {
+export function networkOf(genesis: Genesis, sets = new ValidatorSets(genesis)): Network {
   return {
     genesis,
     context: { ...decodingLimits(genesis), sha256 },

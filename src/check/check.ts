@@ -8,7 +8,7 @@ import { loadConfig } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { homePaths } from '../home/home.ts'
 import { readVotingKeys } from '../home/keys.ts'
-import { isUnsigned, Sets } from '../replica/index.ts'
+import { isUnsigned, ValidatorSets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
   type AuditOptions,
@@ -161,7 +161,8 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
     const kept = await rebuildBase({ network, stored, scratch, partMessages, onProblem })
     if (kept === 'halted') return { height: 0, network }
     const rebuilt = await ChainStore.open({ store: scratch, genesis, partMessages })
-    if (kept !== undefined) network = { ...network, ...networkOf(genesis, await Sets.of(genesis, rebuilt)) }
+    if (kept !== undefined)
+      network = { ...network, ...networkOf(genesis, await ValidatorSets.of(genesis, rebuilt)) }
     const total = await lastStoredHeight(stored, network.context)
     const replay = await Replay.of({ network, stored, rebuilt })
     let step = await replay.next()

@@ -8,7 +8,7 @@ import { readIdentity } from '../home/home.ts'
 import { HomeError } from '../home/home-error.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { hasNodeKeyAlone } from '../home/keys.ts'
-import { Sets } from '../replica/index.ts'
+import { ValidatorSets } from '../replica/index.ts'
 import {
   ChainStore,
   findPeers,
@@ -68,8 +68,8 @@ export function inspectHome(home: string): Promise<HomeView> {
   const identity = hasSigner ? undefined : readIdentity(home)
   const votingKey = identity === undefined ? undefined : publicKeyOf(identity.keys.votingSeed)
   return withStore(home, async (store, genesis, level) => {
-    const sets = await Sets.of(genesis, store)
-    const isOfRoll = votingKey !== undefined && sets.placeOf(votingKey) !== undefined
+    const sets = await ValidatorSets.of(genesis, store)
+    const isRegistered = votingKey !== undefined && sets.indexOf(votingKey) !== undefined
     const final = await store.readFinal(store.tip.height)
     const header = final?.block.header
     const pool = await store.loadPool()
@@ -92,7 +92,7 @@ export function inspectHome(home: string): Promise<HomeView> {
       caught: [...new Set((await store.loadEvidence()).map(({ validator }) => validator))],
       peers: await findPeers(level, new PeerFile(homePaths(home).peers)),
       databaseSigningNumber: store.signingNumber,
-      record: identity === undefined || !isOfRoll ? undefined : await recordView(home, identity),
+      record: identity === undefined || !isRegistered ? undefined : await recordView(home, identity),
     }
   })
 }

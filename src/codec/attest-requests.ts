@@ -10,7 +10,7 @@ import {
   type SignedList,
 } from './attestation.ts'
 import { bytesToHex } from './hex.ts'
-import { maxRoll, maxValidators, signatureBytes } from './limits.ts'
+import { maxRegistrySize, maxValidators, signatureBytes } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
@@ -49,8 +49,8 @@ export interface CardsAndLists {
 const cardBytes = 2 + ethereumAddressBytes + signatureBytes
 /** A reply with so many lists may be followed by more. */
 export const listsPerReply = 8
-export const maxAttestRequestBytes = 16 + 2 * maxRoll * cardBytes
-export const maxAttestReplyBytes = 4 + maxRoll * (cardBytes + signatureBytes + 2)
+export const maxAttestRequestBytes = 16 + 2 * maxRegistrySize * cardBytes
+export const maxAttestReplyBytes = 4 + maxRegistrySize * (cardBytes + signatureBytes + 2)
 export const maxKeptListsBytes =
   maxAttestRequestBytes + listsPerReply * (18 + maxValidators * (cardBytes + 8) + maxAttestReplyBytes)
 
@@ -88,7 +88,7 @@ export function encodeAttestReply({ attestations, declined }: AttestReply): Uint
 export function decodeAttestReply(bytes: Uint8Array): Decoded<AttestReply> {
   return decodeAll(bytes, (reader) => ({
     attestations: readAttestations(reader),
-    declined: readByValidator(reader, maxRoll, (validator) => validator),
+    declined: readByValidator(reader, maxRegistrySize, (validator) => validator),
   }))
 }
 
@@ -152,7 +152,7 @@ function readCard(reader: ByteReader, validator: ValidatorIndex): Card {
 }
 
 function readCards(reader: ByteReader): Card[] {
-  const size = { count: reader.u16(), maxCount: 2 * maxRoll, itemBytes: cardBytes }
+  const size = { count: reader.u16(), maxCount: 2 * maxRegistrySize, itemBytes: cardBytes }
   const cards = reader.list(size, () => readCard(reader, reader.u16()))
   for (const [at, { validator, address }] of cards.entries()) {
     const before = cards[at - 1]
@@ -165,7 +165,7 @@ function readCards(reader: ByteReader): Card[] {
 }
 
 function readAttestations(reader: ByteReader): Attestation[] {
-  return readByValidator(reader, maxRoll, (validator) => ({
+  return readByValidator(reader, maxRegistrySize, (validator) => ({
     ...readCard(reader, validator),
     signature: readCopy(reader, signatureBytes),
   }))

@@ -10,7 +10,7 @@ export const maxConfigurableBytes = 3 * MiB
 /** With this many validators a proposal's frame still holds all pool commitments, of 100 entries each, and a certificate. */
 export const maxValidators = 256
 /** Entries of the roll, which keeps everybody who ever was a validator. */
-export const maxRoll = 1024
+export const maxRegistrySize = 1024
 export const maxNameBytes = 64
 /** Most certificates in one proposal. Voters request older ones by the `view` protocol. */
 export const maxJustification = 64

@@ -43,14 +43,14 @@ export function decodeSetRequest(bytes: Uint8Array): Decoded<SetRequest> {
 /** The start of a request, before its validators. */
 export interface RequestHead extends Pick<SetRequest, 'number' | 'until'> {
   /** Places of its roll, as it claims. */
-  readonly rollCount: number
+  readonly registrySize: number
 }
 
 export function decodeRequestHead(bytes: Uint8Array): Decoded<RequestHead> {
   return decodeAll(bytes.subarray(0, requestHeadBytes), (reader) => {
     const place = { number: reader.u32(), until: reader.u64() }
     reader.raw(2 + 4 + 4 * limitNames.length)
-    return { ...place, rollCount: reader.u16() }
+    return { ...place, registrySize: reader.u16() }
   })
 }
 
@@ -77,12 +77,12 @@ export function encodeSetChange({ requestBytes, approvals, ready }: SignedReques
 export function decodeSignedRequest(bytes: Uint8Array): Decoded<SignedRequest> {
   return decodeAll(bytes, (reader) => {
     const requestBytes = reader.bytes(maxSetBytes)
-    const { rollCount } = unwrap(decodeRequestHead(requestBytes))
-    const approvals = readAscending(reader, rollCount, 66, (validator) => ({
+    const { registrySize } = unwrap(decodeRequestHead(requestBytes))
+    const approvals = readAscending(reader, registrySize, 66, (validator) => ({
       validator,
       signature: reader.raw(signatureBytes),
     }))
-    const ready = readAscending(reader, rollCount, 114, (validator) => {
+    const ready = readAscending(reader, registrySize, 114, (validator) => {
       const place = { time: reader.u64(), height: reader.u64(), blockId: reader.hex<BlockId>(hashBytes) }
       return { validator, ...place, signature: reader.raw(signatureBytes) }
     })
@@ -139,14 +139,14 @@ function writePlan(writer: ByteWriter, { protocol, eraBlocks, limits, validators
 /** Items that begin with a validator of the roll, strictly ascending. */
 function readAscending<T>(
   reader: ByteReader,
-  rollCount: number,
+  registrySize: number,
   itemBytes: number,
   read: (validator: number) => T,
 ): T[] {
   let previous = -1
   return reader.list({ count: reader.u16(), maxCount: maxValidators, itemBytes }, () => {
     const validator = reader.u16()
-    if (validator <= previous || validator >= rollCount)
+    if (validator <= previous || validator >= registrySize)
       throw new DecodeError('signatures are not in ascending validator order')
     previous = validator
     return read(validator)

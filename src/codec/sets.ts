@@ -20,7 +20,7 @@ import {
   readLimits,
 } from './genesis.ts'
 import { bytesToHex } from './hex.ts'
-import { maxNameBytes, maxRoll, maxValidators, protocolNumber } from './limits.ts'
+import { maxNameBytes, maxRegistrySize, maxValidators, protocolNumber } from './limits.ts'
 import type { Sha256 } from './message.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
@@ -96,7 +96,7 @@ export function readPlan(reader: ByteReader): Omit<SetPlan, 'protocol'> {
   const eraBlocks = reader.u32()
   const limits: Partial<Record<keyof ProtocolLimits, number>> = {}
   for (const name of limitNames) limits[name] = reader.u32()
-  const size = { count: reader.u16(), maxCount: maxRoll, itemBytes: 101 }
+  const size = { count: reader.u16(), maxCount: maxRegistrySize, itemBytes: 101 }
   const validators = reader.list(size, () => readValidator(reader))
   demandDistinctKeys(validators)
   const memberCount = validators.filter(({ power }) => power > 0).length

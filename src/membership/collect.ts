@@ -69,7 +69,7 @@ export function collectSignatures({
 }
 
 /** The validator's place in the request, by its voting key; undefined if it has none. */
-export function ownPlace({ request }: RequestFile, votingSeed: Uint8Array): ValidatorIndex | undefined {
+export function ownIndex({ request }: RequestFile, votingSeed: Uint8Array): ValidatorIndex | undefined {
   const key = createSigner(votingSeed).publicKey
   const index = request.validators.findIndex(({ votingKey }) => votingKey === key)
   return index === -1 ? undefined : index

@@ -1,5 +1,5 @@
 // Makes a request for other validators or limits out of what an operator wants changed.
-import { decodeSetRequest, encodeSetRequest, maxRoll, maxValidators } from '../codec/index.ts'
+import { decodeSetRequest, encodeSetRequest, maxRegistrySize, maxValidators } from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import type { SetRequest, TimeMs, Validator, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import { changedParameters, parametersFrom, type WantedParameter } from './parameters.ts'
@@ -57,9 +57,9 @@ export function proposeChange({
   if (memberCount === 0) throw contradiction('no validators would remain')
   if (memberCount > maxValidators)
     throw contradiction(`there would be ${memberCount} validators, but the maximum is ${maxValidators}`)
-  if (validators.length > maxRoll)
+  if (validators.length > maxRegistrySize)
     throw contradiction(
-      `the chain has had ${set.validators.length} validators, and its lifetime maximum is ${maxRoll}`,
+      `the chain has had ${set.validators.length} validators, and its lifetime maximum is ${maxRegistrySize}`,
     )
   const request = { number: set.number + 1, until, ...plan, validators }
   // The bounds of limits are those of genesis, and the decoder knows them.

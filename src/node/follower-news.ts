@@ -3,13 +3,15 @@
 // others send a finalization now and then: a follower may reach one validator only, which seldom leads, and nobody can
 // hide the last block before a pause.
 import type { SentFrame } from '../network/index.ts'
-import type { Replica, Sets } from '../replica/index.ts'
+import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Block, PublicKey } from '../types/index.ts'
 
 interface FollowerNewsOptions {
   readonly network: { tellFollowers(frames: readonly SentFrame[]): void }
-  readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'> & { readonly sets: Pick<Sets, 'voterAt'> }
+  readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'> & {
+    readonly sets: Pick<ValidatorSets, 'voterAt'>
+  }
   /** Names this node in validator sets, if it is in any. */
   readonly votingKey: PublicKey
   readonly clock: Pick<Clock, 'schedule' | 'elapsedMs'>

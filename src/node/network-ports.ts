@@ -1,6 +1,6 @@
 // Connects a replica with the network: implements the ports of each with the other.
 import type { Network, NetworkHandler, VerifiedFrame } from '../network/index.ts'
-import type { Replica, Sets } from '../replica/index.ts'
+import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Log, Transport } from '../replica/ports.ts'
 import type { ChainStore, PeerFile } from '../storage/index.ts'
 import type { PeerId } from '../types/index.ts'
@@ -11,7 +11,7 @@ import type { Presence } from './views/presence.ts'
  *  @param options.replica undefined until the replica exists, because the network is made first and started after
  *  it. */
 export function networkHandlerOf(options: {
-  readonly sets: Pick<Sets, 'members'>
+  readonly sets: Pick<ValidatorSets, 'members'>
   readonly store: ChainStore
   readonly peerFile: PeerFile
   readonly log: Log

@@ -38,7 +38,7 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
   const { genesis, sets, store, checkpoint, old, role, config, metrics, log, fail } = home
   const { keys, signing } = role
   const clocks = new ClockWatch({ nowMs: () => Date.now(), monotonicMs: wakelessClock() }, () =>
-    sets.placeOf(keys.votingKey),
+    sets.indexOf(keys.votingKey),
   )
   // The network is made first, and started after the replica.
   let replica: Replica | undefined

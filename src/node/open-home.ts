@@ -4,7 +4,7 @@ import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
 import type { NodeConfig } from '../home/options.ts'
 import { readSentFile } from '../home/sent-json.ts'
-import { Sets } from '../replica/index.ts'
+import { ValidatorSets } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
 import {
   type ChainStore,
@@ -51,7 +51,7 @@ export interface OpenHome extends NodeContext {
   readonly peerFile: PeerFile
   readonly namespaces: NamespaceIndex
   readonly checkpoint: Checkpoint | undefined
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly role: Role
   /** Most files that the process may have open. */
   readonly fileLimit: number
@@ -71,7 +71,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   })
   const genesisText = readSentFile(paths.genesis, 'genesis')
   const checkpoint = checkpointOf({ path: paths.checkpoint, genesisText }, store)
-  const sets = await Sets.of(genesis, store, checkpoint)
+  const sets = await ValidatorSets.of(genesis, store, checkpoint)
   const role = await openRole(node, { path: paths.signingRecord, basis, store, sets })
   return {
     ...node,

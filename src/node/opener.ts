@@ -61,7 +61,7 @@ export class Opener {
   /** Only queues, because consensus waits for this. Signatures are checked later, at a bounded rate. */
   onFinal({ height, final: { block }, messages }: Pick<FinalEvent, 'height' | 'final' | 'messages'>): void {
     const { replica, votingKey, onFatal } = this.#options
-    if (replica.sets.placeOf(votingKey) === undefined || height + behindMax < replica.bestKnownHeight) return
+    if (replica.sets.indexOf(votingKey) === undefined || height + behindMax < replica.bestKnownHeight) return
     for (const { message } of messages) {
       const called = decodeCall(message.data)
       // Checked before queueing: otherwise a call that does not count would replace one that does.
@@ -109,7 +109,7 @@ export class Opener {
   async #answersTo(calls: readonly Call[]): Promise<Message[]> {
     const { replica, votingKey, open, count } = this.#options
     await this.#loadCommittees()
-    const validator = replica.sets.placeOf(votingKey) ?? -1
+    const validator = replica.sets.indexOf(votingKey) ?? -1
     const due = calls.flatMap((call) => {
       const called = decodeCall(call.data)
       const sealed = called && peekSealed(called)
@@ -142,7 +142,7 @@ export class Opener {
     }
   }
 
-  /** `Sets` forgets old validator sets, and a bid may name any. */
+  /** `ValidatorSets` forgets old validator sets, and a bid may name any. */
   async #loadCommittees(): Promise<void> {
     const { genesis, replica, store } = this.#options
     if (this.#committees.has(replica.sets.next.set.number)) return

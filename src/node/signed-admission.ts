@@ -12,12 +12,12 @@ import {
   type VerifiedFrame,
 } from '../codec/index.ts'
 import type { FrameVerifier } from '../network/index.ts'
-import type { Sets } from '../replica/index.ts'
+import type { ValidatorSets } from '../replica/index.ts'
 import type { Genesis, Height, Statement, ValidatorIndex } from '../types/index.ts'
 
-interface SignedDoorOptions {
+interface SignedAdmissionOptions {
   readonly genesis: Pick<Genesis, 'limits' | 'faultModel'>
-  readonly sets: Pick<Sets, 'placeOf'>
+  readonly sets: Pick<ValidatorSets, 'indexOf'>
   readonly verifier: Pick<FrameVerifier, 'verifyFrame'>
   readonly finalHeight: Height
   /** Takes a valid frame. */
@@ -25,12 +25,12 @@ interface SignedDoorOptions {
 }
 
 export function takeSigned(
-  options: SignedDoorOptions,
+  options: SignedAdmissionOptions,
   kind: SignedKindOfRoute,
   signed: SignedSubmission,
 ): SignedOutcome {
   const { genesis, sets, verifier, finalHeight, take } = options
-  const index = sets.placeOf(signed.validator)
+  const index = sets.indexOf(signed.validator)
   if (index === undefined) return rejected('the key does not belong to a validator')
   const frame = frameOf(genesis, kind, { ...signed, index })
   if (typeof frame === 'string') return rejected(frame)

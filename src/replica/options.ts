@@ -5,7 +5,7 @@ import type { SyncPorts } from '../sync/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import type { OldBlocks } from './sync/old-blocks.ts'
 import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
-import type { Sets } from './sets.ts'
+import type { ValidatorSets } from './validator-sets.ts'
 import type { Schemes } from './signature-schemes.ts'
 import type { ForkStore } from './synchronous/forks.ts'
 import type { Pace } from './voting/core-timers.ts'
@@ -25,7 +25,7 @@ export interface ReplicaSettings extends Pace {
 export interface ReplicaOptions {
   readonly genesis: Genesis
   /** Validator sets of the chain in `store`. The replica keeps them up to date. */
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   /** Block that the operator trusts from elsewhere; `sets` has its validators. */
   readonly checkpoint?: Checkpoint | undefined
   readonly settings: ReplicaSettings

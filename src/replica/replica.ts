@@ -21,7 +21,7 @@ import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
 import { heightFrom, loadChain, loadHeight, restorePool, signedEarlier } from './restart.ts'
-import type { Sets } from './sets.ts'
+import type { ValidatorSets } from './validator-sets.ts'
 import { timedWindowOf } from './synchronous/timed-window.ts'
 import type { Synchrony } from './synchronous/watch.ts'
 
@@ -73,7 +73,7 @@ export class Replica {
   }
 
   /** Validator sets by height. */
-  get sets(): Sets {
+  get sets(): ValidatorSets {
     return this.#options.sets
   }
 

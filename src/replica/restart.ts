@@ -34,7 +34,7 @@ import type { BatchesInHand } from './blocks/batches-in-hand.ts'
 import type { PoolAdmission } from './pool/pool-admission.ts'
 import type { Renewal } from './pool/renewal.ts'
 import { type Keys, trusted, type Verifier } from './ports.ts'
-import { Sets, storedRules } from './sets.ts'
+import { ValidatorSets, storedRules } from './validator-sets.ts'
 import { nativeSchemes, type Schemes } from './signature-schemes.ts'
 import { statementOf } from './signing/own-statements.ts'
 import type { AnySigning } from './signing/signing.ts'
@@ -63,7 +63,7 @@ export async function loadChain(options: {
   const output = schemes.vrfOutputOf(last.header.vrfProof)
   assert(output !== undefined, 'the last block has no VRF output')
   const convictions = await store.readConvictions()
-  const known = await Sets.of(genesis, store)
+  const known = await ValidatorSets.of(genesis, store)
   const [set, nextSet] = [known.at(height + 1)?.set, known.at(height + 2)?.set]
   assert(set !== undefined && nextSet !== undefined, 'the next heights have no validators')
   if (set.hash !== last.header.nextValidatorsHash)
@@ -105,7 +105,7 @@ interface HeightSources {
   readonly keys: Keys
   readonly signing: AnySigning | undefined
   readonly verifier: Verifier
-  readonly sets: Pick<Sets, 'placeOf'>
+  readonly sets: Pick<ValidatorSets, 'indexOf'>
 }
 
 interface SavedHeight {
@@ -250,11 +250,11 @@ function statementsOf(
     genesis,
     keys,
     sets,
-  }: { readonly genesis: Genesis; readonly keys: Keys; readonly sets: Pick<Sets, 'placeOf'> },
+  }: { readonly genesis: Genesis; readonly keys: Keys; readonly sets: Pick<ValidatorSets, 'indexOf'> },
   entries: readonly RecordedSignature[],
 ): OwnSignatures {
   const own: OwnSignatures = { commitments: [], votes: [], proposals: [] }
-  const validator = sets.placeOf(keys.votingKey)
+  const validator = sets.indexOf(keys.votingKey)
   if (validator === undefined) return own
   const { entriesMax } = decodingLimits(genesis)
   for (const { subject, bytes, signature } of entries) {

@@ -9,7 +9,7 @@ import {
   Replica,
   type ReplicaOptions,
   type ReplicaSettings,
-  Sets,
+  ValidatorSets,
   SharedSigning,
   Signing,
 } from '../replica/index.ts'
@@ -171,7 +171,7 @@ export class SimulatedProcess {
     const store = await ChainStore.open({ store: machine.disk.open(), genesis, partMessages })
     if (hasJoined) events.onJoined(store.tip.height)
     const { checkpoint, forks } = machine.history
-    const sets = await Sets.of(genesis, store, checkpoint, machine.knownProtocol)
+    const sets = await ValidatorSets.of(genesis, store, checkpoint, machine.knownProtocol)
     for (const { peer, validator } of common.vouched)
       sets.vouch(peer, { validator, until: Number.MAX_SAFE_INTEGER })
     const verifier = verifierOf({ genesis, sets, schemes, good })
@@ -258,7 +258,12 @@ export class SimulatedProcess {
     }
   }
 
-  async #reachSigner(signer: SimulatedSigner, store: ChainStore, sets: Sets, log: Log): Promise<AnySigning> {
+  async #reachSigner(
+    signer: SimulatedSigner,
+    store: ChainStore,
+    sets: ValidatorSets,
+    log: Log,
+  ): Promise<AnySigning> {
     const { identity, common, machine } = this.#options
     const { votingKey } = identity
     const line = signer.connect({
@@ -272,7 +277,7 @@ export class SimulatedProcess {
     return new SharedSigning({ signer: line, votingKey, sets, entriesMax, entries, log })
   }
 
-  async #openSigning(store: ChainStore, sets: Sets, log: Log): Promise<AnySigning | undefined> {
+  async #openSigning(store: ChainStore, sets: ValidatorSets, log: Log): Promise<AnySigning | undefined> {
     const { machine, identity, common, sign, onRecordRead } = this.#options
     const { genesis } = common
     const { votingKey } = identity
@@ -313,7 +318,7 @@ export class SimulatedProcess {
     log,
     ...parts
   }: {
-    sets: Sets
+    sets: ValidatorSets
     verifier: FrameVerifier
     store: ChainStore
     log: Log
@@ -336,7 +341,7 @@ export class SimulatedProcess {
     })
   }
 
-  #wire(sets: Sets, inbound: Inbound): Transport {
+  #wire(sets: ValidatorSets, inbound: Inbound): Transport {
     const { events } = this.#options
     const { conduct, rules } = inbound
     return wireOf({

@@ -30,7 +30,7 @@ import { Mempool } from '../../src/mempool/index.ts'
 import { ChainHead, type FinalEvent } from '../../src/replica/blocks/chain-head.ts'
 import { BlockExecution, type Executed } from '../../src/replica/blocks/execution.ts'
 import { openTrie } from '../../src/replica/blocks/open-trie.ts'
-import { Sets } from '../../src/replica/index.ts'
+import { ValidatorSets } from '../../src/replica/index.ts'
 import { nativeSchemes, verifySignedOf } from '../../src/replica/signature-schemes.ts'
 import { makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
 import { ChainStore, defaultPartMessages, type KeyValueStore } from '../../src/storage/index.ts'
@@ -143,7 +143,7 @@ export class ChainBuilder {
     this.#head = new ChainHead({
       store,
       mempool: this.mempool,
-      sets: new Sets(genesis),
+      sets: new ValidatorSets(genesis),
       genesis,
       state,
       trie: this.trie,

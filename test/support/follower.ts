@@ -3,7 +3,7 @@ import type { BlocksRequest } from '../../src/codec/index.ts'
 import assert from 'node:assert/strict'
 import { loadConfig } from '../../src/home/config.ts'
 import { systemClock } from '../../src/node/clock.ts'
-import { Replica, type ReplicaOptions, Sets } from '../../src/replica/index.ts'
+import { Replica, type ReplicaOptions, ValidatorSets } from '../../src/replica/index.ts'
 import { ChainStore } from '../../src/storage/index.ts'
 import type { PeerId, PublicKey } from '../../src/types/index.ts'
 import { askBy } from './ask-by.ts'
@@ -21,7 +21,7 @@ export async function aFollower(chain: ChainBuilder, options: Partial<ReplicaOpt
   const reports: string[] = []
   const replica = await Replica.open({
     genesis,
-    sets: await Sets.of(genesis, store, options.checkpoint),
+    sets: await ValidatorSets.of(genesis, store, options.checkpoint),
     settings: loadConfig({ home: 'none', flags: {}, env: {} }),
     store,
     keys: { votingKey: noKey, nodeKey: noKey, signBatch: () => assert.fail(), proveVrf: () => assert.fail() },

@@ -28,7 +28,7 @@ import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { differenceLines } from './validators/difference-lines.ts'
-import { askOwnNode, demandPossible, ownPlaceOf, readRequest } from './validators/own-node.ts'
+import { askOwnNode, demandPossible, ownIndexOf, readRequest } from './validators/own-node.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
 
 interface NodeOptions extends CommonOptions {
@@ -181,7 +181,7 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
     return asked
   })
   const { votingSeed } = readVotingKeys(home)
-  const index = ownPlaceOf(file, votingSeed, home)
+  const index = ownIndexOf(file, votingSeed, home)
   if ((own.set.validators[index]?.power ?? 0) === 0)
     throw new UsageError(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready"`,

@@ -4,7 +4,7 @@ import { createSigner, createVrfProver, publicKeyOf, signingInput } from '../../
 import { HomeError, type NodeIdentity, readIdentity } from '../../home/home.ts'
 import type { NodeKeys } from '../../home/keys.ts'
 import type { Network } from '../../network/index.ts'
-import { type AnySigning, type Sets, Signing, usedElsewhere } from '../../replica/index.ts'
+import { type AnySigning, type ValidatorSets, Signing, usedElsewhere } from '../../replica/index.ts'
 import type { AttestingKey, Keys, Log } from '../../replica/ports.ts'
 import {
   type ChainStore,
@@ -73,7 +73,7 @@ export async function openSigning(options: {
   path: string
   file: RecordFile
   store: ChainStore
-  sets: Sets
+  sets: ValidatorSets
   log: Log
   /** Called with the function that ends the use of the record and its lock. */
   onLocked: (end: () => Promise<void>) => void
@@ -109,7 +109,7 @@ export async function openSigning(options: {
     return { keys: own, attestingKey, open, problem }
   }
   if (record.halted !== undefined) log.error({ path }, usedElsewhere)
-  else if (record.gap !== undefined && sets.placeOf(votingKey) !== undefined) {
+  else if (record.gap !== undefined && sets.indexOf(votingKey) !== undefined) {
     log.warn(
       { path },
       "the signing record may be incomplete; signing is paused until peers report this validator's previous signatures",

@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import { decodingLimits } from '../../codec/index.ts'
 import { HomeError } from '../../home/home.ts'
 import type { SignerAddress } from '../../home/signer-address.ts'
-import { type Sets, SharedSigning } from '../../replica/index.ts'
+import { type ValidatorSets, SharedSigning } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import { connectTls, SignerClient, tlsIdentityOf } from '../../signer/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
@@ -20,7 +20,7 @@ export async function reachSigner(options: {
   readonly address: SignerAddress
   readonly basis: NodeBasis
   readonly store: Pick<ChainStore, 'signingNumber'>
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly log: Log
   /** Called with the function that ends the connection. */
   readonly onOpen: (close: () => void) => void
@@ -45,7 +45,7 @@ export async function reachSigner(options: {
   onOpen(() => signer.close())
   const { votingKey, entries } = await signer.met
   // With a new database the node has to follow the chain first, to learn who joined.
-  if (sets.placeOf(votingKey) === undefined)
+  if (sets.indexOf(votingKey) === undefined)
     log.warn({ votingKey }, "the signer's key is not in the known validator set; running as a follower")
   const { entriesMax } = decodingLimits(genesis)
   return {
@@ -62,14 +62,14 @@ export async function reachSigner(options: {
     signing: new SharedSigning({ signer, votingKey, sets, entriesMax, entries, log }),
     present: (network) => {
       const present = async () => {
-        const validator = sets.placeOf(votingKey)
+        const validator = sets.indexOf(votingKey)
         if (validator === undefined || sets.newest.set.validators[validator]?.peerId === network.peerId)
           return
         network.present({ validator, ...(await signer.ask('vouch', { peer: network.peerId })) })
       }
       let timer: NodeJS.Timeout | undefined
       const renew = () => {
-        timer = setTimeout(renew, sets.placeOf(votingKey) === undefined ? placeEveryMs : voucherEveryMs)
+        timer = setTimeout(renew, sets.indexOf(votingKey) === undefined ? placeEveryMs : voucherEveryMs)
         present().catch((error: unknown) => log.debug({ error }, 'could not obtain a voucher'))
       }
       renew()

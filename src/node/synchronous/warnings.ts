@@ -2,7 +2,7 @@
 // about them.
 import type { SynchronyView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
-import type { Replica, Sets } from '../../replica/index.ts'
+import type { Replica, ValidatorSets } from '../../replica/index.ts'
 import { ForkFile } from '../../storage/index.ts'
 import type { Genesis, ValidatorIndex } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
@@ -10,7 +10,7 @@ import { Delays } from './delays.ts'
 
 interface NodeSynchronyOptions {
   readonly genesis: Genesis
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   /** This validator's index at the next height; undefined if it has no power there. */
   readonly self: () => ValidatorIndex | undefined
   readonly network: () => Network | undefined

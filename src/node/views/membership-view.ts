@@ -5,8 +5,8 @@ import type { Replica } from '../../replica/index.ts'
 import type { Height } from '../../types/index.ts'
 
 export interface MembershipSources {
-  readonly sets: Pick<Replica['sets'], 'newest' | 'newestFrom' | 'placeOf' | 'leftAt'>
-  readonly votingKey: Parameters<Replica['sets']['placeOf']>[0]
+  readonly sets: Pick<Replica['sets'], 'newest' | 'newestFrom' | 'indexOf' | 'leftAt'>
+  readonly votingKey: Parameters<Replica['sets']['indexOf']>[0]
   /** Whether it is a validator at the next height. */
   readonly isValidator: boolean
   readonly finalHeight: Height
@@ -18,7 +18,7 @@ export interface MembershipSources {
 /** Undefined for a node that is a validator and stays one, and for one that never was. */
 export function membershipOf(sources: MembershipSources): MembershipView | undefined {
   const { sets, votingKey, isValidator, finalHeight, leaving, handover } = sources
-  const place = sets.placeOf(votingKey)
+  const place = sets.indexOf(votingKey)
   if (place === undefined) return undefined
   const { powers } = sets.newest
   if ((powers[place] ?? 0) > 0) {

@@ -1,12 +1,12 @@
 // What a permissioned node reports to its operator: whom it allows, and what undermines its allowlist.
 import type { Readiness, StatusView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
-import type { Sets } from '../../replica/index.ts'
+import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
 
 interface Sources {
   readonly network: Pick<Network, 'permissions' | 'peerId'>
-  readonly sets: Pick<Sets, 'newest' | 'validatorPeers'>
+  readonly sets: Pick<ValidatorSets, 'newest' | 'validatorPeers'>
 }
 
 /** Most peers that one warning names. */

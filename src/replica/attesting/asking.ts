@@ -4,7 +4,7 @@ import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
 import { within } from './waiting.ts'
 
-export interface RollPeer {
+export interface RegistryPeer {
   readonly peerId: PeerId
   readonly validator: ValidatorIndex
 }
@@ -15,7 +15,7 @@ const ownAnswerMs = 5_000
 export const noAnswer: AttestReply = { attestations: [], declined: [] }
 
 /** Connected validators, and those that left: a contract may still believe them. */
-export function rollPeers({ sets, transport }: AttestingOptions): RollPeer[] {
+export function registryPeers({ sets, transport }: AttestingOptions): RegistryPeer[] {
   const places = new Map(sets.newest.set.validators.map(({ peerId }, place) => [peerId, place]))
   return transport.peers().flatMap((peer) => {
     const validator = peer.validator ?? places.get(peer.peerId)

@@ -11,7 +11,7 @@ import {
   hexToBytes,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
-import { askToAttest, noAnswer, rollPeers } from './asking.ts'
+import { askToAttest, noAnswer, registryPeers } from './asking.ts'
 import { ListKeeper } from './list-keeper.ts'
 import type { AttestingOptions } from './options.ts'
 import { Ranges } from './ranges.ts'
@@ -81,7 +81,7 @@ export class Attesting {
 
   #hasVote(): boolean {
     const { sets, keys } = this.#options
-    const self = sets.placeOf(keys.votingKey)
+    const self = sets.indexOf(keys.votingKey)
     return self !== undefined && [...sets.members.values()].includes(self)
   }
 
@@ -91,7 +91,7 @@ export class Attesting {
     // Validators are connected to each other, and each speaks for itself there.
     const isForAll = !this.#hasVote()
     const forwarders = () => transport.peers().filter(({ validator }) => validator !== null)
-    const peers = isForAll ? forwarders().slice(0, forwardersMax) : rollPeers(this.#options)
+    const peers = isForAll ? forwarders().slice(0, forwardersMax) : registryPeers(this.#options)
     const asked = peers.map(async ({ peerId, validator }): Promise<AttestReply> => {
       const reply = await askToAttest(this.#options, peerId, { ...subject, isForAll })
       const counts = (each: ValidatorIndex) =>
@@ -129,7 +129,7 @@ export class Attesting {
 
   #replyWith(own: Attestation | undefined): AttestReply {
     const { sets, keys } = this.#options
-    const self = sets.placeOf(keys.votingKey)
+    const self = sets.indexOf(keys.votingKey)
     if (own !== undefined) return { attestations: [own], declined: [] }
     return self === undefined ? noAnswer : { attestations: [], declined: [self] }
   }

@@ -19,7 +19,7 @@ export class Cards {
   /** Ascending by validator and address, with this node's own. */
   all(): Card[] {
     const { attestingKey: key, sets, keys } = this.#options
-    const validator = sets.placeOf(keys.votingKey)
+    const validator = sets.indexOf(keys.votingKey)
     if (key !== undefined && validator !== undefined) this.#add({ ...key, validator })
     return [...this.#known].sort(([a], [b]) => a - b).flatMap(([, cards]) => cards)
   }

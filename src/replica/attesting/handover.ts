@@ -19,7 +19,7 @@ export class Handover {
   get awaited(): SignedList | undefined {
     const { sets, keys, attestingKey } = this.#options
     if (attestingKey === undefined || sets.leftAt(keys.votingKey) === undefined) return undefined
-    const self = sets.placeOf(keys.votingKey)
+    const self = sets.indexOf(keys.votingKey)
     const last = this.#kept.all.findLast(({ attesters }) =>
       attesters.some(({ validator }) => validator === self),
     )

@@ -13,8 +13,8 @@ import {
   type SignedList,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
-import { storedRules } from '../sets.ts'
-import { askToAttest, type RollPeer, rollPeers } from './asking.ts'
+import { storedRules } from '../validator-sets.ts'
+import { askToAttest, type RegistryPeer, registryPeers } from './asking.ts'
 import { Cards } from './cards.ts'
 import { Handover } from './handover.ts'
 import { KeptLists } from './kept-lists.ts'
@@ -172,7 +172,7 @@ export class ListKeeper {
   async #gossipRepair(): Promise<void> {
     const set = this.#set
     const isLateEnough = this.#options.clock.elapsedMs() - set.sinceMs >= cardsAwaitedMs
-    const peers = rollPeers(this.#options)
+    const peers = registryPeers(this.#options)
     const isDone = this.#isDone()
     const open = [...this.#kept.ends(), this.#handover.awaited].flatMap((list) => list?.height ?? [])
     const from = this.#kept.all.length === 0 ? 0 : Math.min(...open)
@@ -186,7 +186,7 @@ export class ListKeeper {
     if (isLateEnough) set.isAsked = true
   }
 
-  async #read({ peerId, validator }: RollPeer, from: Height): Promise<void> {
+  async #read({ peerId, validator }: RegistryPeer, from: Height): Promise<void> {
     const { transport, clock, log } = this.#options
     const untilMs = clock.elapsedMs() + readingMaxMs
     for (let skip = 0; clock.elapsedMs() < untilMs && !this.#rounds.isStopped; skip += listsPerReply) {

@@ -3,11 +3,11 @@ import type { VerifySigned } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 
 export interface AttestingOptions {
   readonly genesis: Genesis
-  readonly sets: Pick<Sets, 'placeOf' | 'members' | 'at' | 'newest' | 'leftAt'>
+  readonly sets: Pick<ValidatorSets, 'indexOf' | 'members' | 'at' | 'newest' | 'leftAt'>
   readonly head: { readonly state: { readonly height: Height } }
   readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'readHeaders' | 'readMessages' | 'readSets'>
   readonly keys: Pick<Keys, 'votingKey'>

@@ -44,7 +44,7 @@ export class Rounds {
   soon(): void {
     const { sets, keys } = this.#options
     this.#retryMs = retryMinMs
-    this.#plan(((sets.placeOf(keys.votingKey) ?? 0) * staggerMs) % staggerMaxMs)
+    this.#plan(((sets.indexOf(keys.votingKey) ?? 0) * staggerMs) % staggerMaxMs)
   }
 
   /** Resolves after a round that began after this call. Never rejects. */

@@ -45,7 +45,7 @@ export class Signatures {
    *  behind. Undefined if it does not attest, or its signer is away. */
   async sign({ kind, bytes }: Statement): Promise<Attestation | undefined> {
     const { attestingKey: key, sets, keys, clock, log } = this.#options
-    const validator = sets.placeOf(keys.votingKey)
+    const validator = sets.indexOf(keys.votingKey)
     if (key === undefined || validator === undefined) return undefined
     const name = `${kind} ${bytesToHex(bytes)}`
     let signature = this.#signed.get(name)

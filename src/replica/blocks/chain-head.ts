@@ -20,7 +20,7 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../../types/index.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import { BatchesInHand } from './batches-in-hand.ts'
 import type { Executed } from './execution.ts'
 import { refusedWith } from './useless-messages.ts'
@@ -42,7 +42,7 @@ export class ChainHead {
   readonly #store: ChainStore
   readonly #mempool: Mempool
   readonly #batches: BatchesInHand
-  readonly #sets: Pick<Sets, 'advance'>
+  readonly #sets: Pick<ValidatorSets, 'advance'>
   readonly #faultModel: FaultModel
   readonly #selfAt: (height: Height) => ValidatorIndex | undefined
   readonly #trie: StateTrie
@@ -55,7 +55,7 @@ export class ChainHead {
     /** Absent if the node signs nothing. */
     batches?: BatchesInHand
     /** Hears of each new set, in the same turn as `state`. */
-    sets: Pick<Sets, 'advance'>
+    sets: Pick<ValidatorSets, 'advance'>
     genesis: Pick<Genesis, 'faultModel'>
     /** This node's index at one of the next two heights; undefined if it does not sign there. By default it never does. */
     selfAt?: (height: Height) => ValidatorIndex | undefined

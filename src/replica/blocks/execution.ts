@@ -31,7 +31,7 @@ import type {
   ValidatorIndex,
   View,
 } from '../../types/index.ts'
-import { takesRequests } from '../sets.ts'
+import { takesRequests } from '../validator-sets.ts'
 import { nativeSchemes, type Schemes } from '../signature-schemes.ts'
 
 /** A block's content, and its effect on the state. */

@@ -7,7 +7,7 @@ import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Batch, BatchId, PeerId } from '../../types/index.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 
 export interface HandoverOptions {
   readonly transport: Pick<Transport<'batches'>, 'peers' | 'ask'>
@@ -15,7 +15,7 @@ export interface HandoverOptions {
   readonly log: Log
   readonly core: Pick<CoreState, 'context'>
   readonly mempool: Pick<Mempool, 'inOrder'>
-  readonly sets: Pick<Sets, 'next'>
+  readonly sets: Pick<ValidatorSets, 'next'>
   readonly blockPace: BlockInterval
 }
 

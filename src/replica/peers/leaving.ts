@@ -5,7 +5,7 @@ import type { Mempool } from '../../mempool/index.ts'
 import type { Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Keys } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import type { PeerHeights } from './peer-heights.ts'
 
 /** A node is one block behind for a moment while it fetches the block. */
@@ -32,7 +32,7 @@ export function leavingOf({
   heights,
   mempool,
 }: {
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly keys: Pick<Keys, 'votingKey'>
   readonly head: Pick<ChainHead, 'state'>
   readonly heights: Pick<PeerHeights, 'powerAt' | 'believable'>

@@ -23,7 +23,7 @@ import type { Attesting } from '../attesting/attesting.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import { framesLacking, framesOfLater, framesSignedBy, holdingOf } from './height-view.ts'
 
 export interface PeerAnswersOptions {
@@ -40,7 +40,7 @@ export interface PeerAnswersOptions {
     | 'readSetLinks'
   >
   readonly batches: Pick<BatchesInHand, 'get'>
-  readonly sets: Pick<Sets, 'members'>
+  readonly sets: Pick<ValidatorSets, 'members'>
   readonly signingGate: { reportedHeight(core: CoreState, head: PeerAnswersOptions['head']): Height }
   readonly attesting: Pick<Attesting, 'answer' | 'lists'>
 }

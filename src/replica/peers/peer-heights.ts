@@ -3,13 +3,13 @@
 import type { PeerStatus } from '../../codec/index.ts'
 import { exceedsLying } from '../../quorum/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 
 /** Most strangers whose status is remembered. */
 const strangersMax = 1_000
 
 export class PeerHeights {
-  readonly #sets: Pick<Sets, 'newest' | 'members' | 'provenFrom'>
+  readonly #sets: Pick<ValidatorSets, 'newest' | 'members' | 'provenFrom'>
   /** The peer that was silent for the longest time comes first. */
   readonly #peers = new Map<PeerId, PeerStatus>()
   /** Final height in the last heartbeat of each validator's node, unless its status came later. */
@@ -17,7 +17,7 @@ export class PeerHeights {
 
   /** Claims count by the newest set that is known. Otherwise a node that begins at genesis would believe nobody once the
    *  first validators have left. */
-  constructor(sets: Pick<Sets, 'newest' | 'members' | 'provenFrom'>) {
+  constructor(sets: Pick<ValidatorSets, 'newest' | 'members' | 'provenFrom'>) {
     this.#sets = sets
   }
 

@@ -12,13 +12,13 @@ import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Certificate, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted, type Verifier } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import { askPeer, WrongAnswer } from './asking.ts'
 
 export interface SetLinksOptions {
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy'>
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly head: { readonly state: { readonly height: Height } }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>

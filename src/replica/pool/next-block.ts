@@ -4,9 +4,9 @@ import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
-import { takesRequests } from '../sets.ts'
+import { takesRequests } from '../validator-sets.ts'
 
-export interface DoorPlace {
+export interface AdmissionContext {
   readonly genesis: Genesis
   readonly head: ChainHead
   readonly clock: Pick<Clock, 'nowMs'>
@@ -20,7 +20,7 @@ export function nextBlockOf({
   clock,
   store,
   fewestEraBlocks,
-}: DoorPlace): Pick<Parameters<typeof checkReservedMessage>[0], 'genesis' | 'place'> {
+}: AdmissionContext): Pick<Parameters<typeof checkReservedMessage>[0], 'genesis' | 'place'> {
   const { height, nextSet } = head.state
   const { faultModel } = genesis
   const roll = { validators: nextSet.validators, faultModel }

@@ -2,14 +2,14 @@
 import { Mempool } from '../../mempool/index.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { Height } from '../../types/index.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 
 export function openPool({
   sets,
   settings,
   nextHeight,
 }: {
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly settings: { readonly poolMaxBytes: number; readonly poolMaxBatches: number }
   readonly nextHeight: Height
 }): Mempool {

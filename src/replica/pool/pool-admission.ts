@@ -8,7 +8,7 @@ import type { ChainStore } from '../../storage/index.ts'
 import type { Batch, BatchId, Height, MessageId, TimeMs } from '../../types/index.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
 import type { Clock } from '../ports.ts'
-import { type DoorPlace, nextBlockOf } from './next-block.ts'
+import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 import type { Orphan, Orphans } from './orphans.ts'
 import type { PoolWork } from './pool-work.ts'
 
@@ -34,7 +34,7 @@ interface Offer {
   readonly done: (result: Admitted) => void
 }
 
-export interface PoolAdmissionOptions extends DoorPlace {
+export interface PoolAdmissionOptions extends AdmissionContext {
   readonly store: ChainStore
   readonly mempool: Mempool
   readonly orphans: Orphans

@@ -4,7 +4,7 @@ import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/ind
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
 import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
-import { type DoorPlace, nextBlockOf } from './next-block.ts'
+import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 
 export type SubmitRefusal = {
   readonly kind: 'refused'
@@ -40,7 +40,7 @@ export interface Pending {
   readonly client?: string | undefined
 }
 
-export interface CheckOptions extends DoorPlace {
+export interface CheckOptions extends AdmissionContext {
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
 }
 

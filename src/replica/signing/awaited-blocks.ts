@@ -5,10 +5,10 @@ import { mark } from '../../util/marks.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Inputs } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 
 export interface AwaitedBlocksOptions {
-  readonly sets: Pick<Sets, 'members' | 'next'>
+  readonly sets: Pick<ValidatorSets, 'members' | 'next'>
   readonly head: { readonly state: Pick<ChainHead['state'], 'height'> }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>

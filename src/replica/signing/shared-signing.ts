@@ -14,7 +14,7 @@ import {
 import type { Height, PublicKey, SignedPayload, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, statementOf, type Unsigned } from './own-statements.ts'
 import type { AnySigning, RecoveryCompletion } from './signing.ts'
@@ -50,7 +50,7 @@ export interface SharedSigner {
 export interface SharedSigningOptions {
   readonly signer: SharedSigner
   readonly votingKey: PublicKey
-  readonly sets: Pick<Sets, 'placeOf' | 'provenFrom'>
+  readonly sets: Pick<ValidatorSets, 'indexOf' | 'provenFrom'>
   /** Most entries of a pool commitment. */
   readonly entriesMax: number
   /** Signatures of the current heights when this node began. */
@@ -102,7 +102,7 @@ export class SharedSigning implements AnySigning {
 
   /** The key's place in the roll, with power or without. */
   get #validator(): ValidatorIndex | undefined {
-    return this.#options.sets.placeOf(this.#options.votingKey)
+    return this.#options.sets.indexOf(this.#options.votingKey)
   }
 
   get signerState(): SignerStateCode {

@@ -6,7 +6,7 @@ import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../
 import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, ConnectedPeer, Keys, Log, SignerStateCode, Transport } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import {
   type RecoveryEnd,
   type RecoverySituation,
@@ -23,7 +23,7 @@ import type { SigningGate } from './signing-gate.ts'
 export interface SigningRecoveryOptions {
   readonly genesis: Pick<Genesis, 'faultModel'>
   readonly keys: Pick<Keys, 'votingKey'>
-  readonly sets: Pick<Sets, 'placeOf'>
+  readonly sets: Pick<ValidatorSets, 'indexOf'>
   readonly signingGate: SigningGate
   readonly signing: {
     readonly gap: Gap | undefined
@@ -129,7 +129,7 @@ export class SigningRecovery {
 
   #otherValidatorOf({ validator }: ConnectedPeer): ValidatorIndex | undefined {
     const { sets, keys } = this.#options
-    return validator === null || validator === sets.placeOf(keys.votingKey) ? undefined : validator
+    return validator === null || validator === sets.indexOf(keys.votingKey) ? undefined : validator
   }
 
   get #isBehind(): boolean {
@@ -204,7 +204,7 @@ export class SigningRecovery {
   /** Followers make the same checks, because they may become validators, but their operators need not know. */
   #report(fields: object, text: string): void {
     const { sets, keys, log } = this.#options
-    log[sets.placeOf(keys.votingKey) === undefined ? 'debug' : 'info'](fields, text)
+    log[sets.indexOf(keys.votingKey) === undefined ? 'debug' : 'info'](fields, text)
   }
 
   get #situation(): RecoverySituation {
@@ -212,7 +212,7 @@ export class SigningRecovery {
     const { set, nextSet, height } = head.state
     return {
       rules: [set, nextSet].map((each) => rulesOf({ ...each, faultModel: genesis.faultModel })),
-      self: sets.placeOf(keys.votingKey) ?? -1,
+      self: sets.indexOf(keys.votingKey) ?? -1,
       told: this.#told,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
       claimed: this.#options.heights.claimed,

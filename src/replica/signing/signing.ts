@@ -25,7 +25,7 @@ import type {
 } from '../../types/index.ts'
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, type Unsigned } from './own-statements.ts'
 
@@ -77,7 +77,7 @@ const secondFinalized =
 export class Signing {
   readonly #record: SigningRecord
   readonly #votingKey: PublicKey
-  readonly #sets: Pick<Sets, 'placeOf' | 'provenFrom'>
+  readonly #sets: Pick<ValidatorSets, 'indexOf' | 'provenFrom'>
   readonly #log: Log
   readonly #watch = new DoppelgangerDetector({
     validator: () => this.#validator,
@@ -92,7 +92,7 @@ export class Signing {
   constructor(options: {
     record: SigningRecord
     votingKey: PublicKey
-    sets: Pick<Sets, 'placeOf' | 'provenFrom'>
+    sets: Pick<ValidatorSets, 'indexOf' | 'provenFrom'>
     log: Log
   }) {
     this.#record = options.record
@@ -183,7 +183,7 @@ export class Signing {
 
   /** This key's place in the roll, with power or without; undefined if it never had any. */
   get #validator(): ValidatorIndex | undefined {
-    return this.#sets.placeOf(this.#votingKey)
+    return this.#sets.indexOf(this.#votingKey)
   }
 
   #noticeEvidence({ height, first }: Evidence): void {

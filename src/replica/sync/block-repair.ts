@@ -4,7 +4,7 @@ import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
-import { storedRules } from '../sets.ts'
+import { storedRules } from '../validator-sets.ts'
 import { askForBlock, askPeer, demandWhole } from '../peers/asking.ts'
 
 export interface BlockRepairOptions {

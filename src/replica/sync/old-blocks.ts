@@ -7,7 +7,7 @@ import type { SyncPorts } from '../../sync/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'
 import type { Verifier } from '../ports.ts'
 import { isWhole } from '../peers/asking.ts'
-import { storedRules } from '../sets.ts'
+import { storedRules } from '../validator-sets.ts'
 
 /** Blocks of earlier days. */
 export interface OldBlocks extends Pick<ChainStore, 'readSets'> {

@@ -12,7 +12,7 @@ import type {
 } from '../../types/index.ts'
 import type { PeerHeights } from '../peers/peer-heights.ts'
 import type { Log } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
 import { Away, type AwayOptions } from './away.ts'
 import { ForkSearch, type ForkSearchOptions } from './fork-search.ts'
@@ -22,7 +22,7 @@ export interface SynchronyOptions
   extends Pick<AwayOptions, 'clock' | 'inputs' | 'log' | 'onFatal' | 'deltaMs'>,
     Omit<ForkSearchOptions, 'onFork' | 'clock'>,
     Pick<ForksOptions, 'evidence' | 'onFork'> {
-  readonly sets: Pick<Sets, 'next'>
+  readonly sets: Pick<ValidatorSets, 'next'>
   readonly heights: Pick<PeerHeights, 'believable'>
   /** This node's index at a height; undefined if it signs nothing there. */
   readonly selfAt: (height: Height) => ValidatorIndex | undefined

@@ -15,7 +15,7 @@ import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
-import type { Sets } from '../sets.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 import type { LostCommitments } from './lost-commitments.ts'
 import type { PendingWrites } from './pending-writes.ts'
 
@@ -26,7 +26,7 @@ export interface PoolCommitmentsOptions {
   readonly batches: Pick<BatchesInHand, 'get' | 'list'>
   readonly pendingWrites: PendingWrites
   readonly clock: Clock
-  readonly sets: Pick<Sets, 'at' | 'newest'>
+  readonly sets: Pick<ValidatorSets, 'at' | 'newest'>
   /** `believable`: height that is surely final, by the claims of validators. No batches are listed for heights up to
    *  it. */
   readonly heights: { readonly believable: Height }

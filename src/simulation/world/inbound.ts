@@ -22,13 +22,13 @@ import {
   RequestSlots,
 } from '../../network/inbound.ts'
 import { type AskingRules, answeringWith } from '../../network/requests/asking.ts'
-import type { Sets } from '../../replica/index.ts'
+import type { ValidatorSets } from '../../replica/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { listOf } from './wire.ts'
 
 interface InboundOptions {
   readonly genesis: Genesis
-  readonly sets: Sets
+  readonly sets: ValidatorSets
   readonly verifier: FrameVerifier
   readonly handler: Pick<NetworkHandler, 'onFrame' | 'onAhead' | 'heightWindow' | 'log'>
   readonly now: () => number

@@ -9,7 +9,7 @@ import {
   type EraJoinOptions,
   loadChain,
   openStateTrie,
-  Sets,
+  ValidatorSets,
   SourceEnded,
   withDisk,
 } from '../../../src/replica/index.ts'
@@ -110,7 +110,7 @@ test('it has the state of everybody else after the last block before the era, an
 
   const { replica, failures } = await aFollower(chain, {
     store,
-    sets: await Sets.of(chain.genesis, store, undefined, 2),
+    sets: await ValidatorSets.of(chain.genesis, store, undefined, 2),
   })
   while (replica.head.state.height < chain.state.height && failures.length === 0) await pause(5)
   await replica.stop()

@@ -1,7 +1,7 @@
 // Changes of the validator set.
 import type { Mutant } from '../index.ts'
 
-const sets = 'replica/sets.ts'
+const sets = 'replica/validator-sets.ts'
 const setChange = 'sequencing/set-change.ts'
 
 export default [

@@ -21,7 +21,7 @@ import { Attesting } from '../../../src/replica/attesting/attesting.ts'
 import type { AttestingOptions } from '../../../src/replica/attesting/options.ts'
 import { statementOfList } from '../../../src/replica/attesting/signatures.ts'
 import type { AttestingKey } from '../../../src/replica/ports.ts'
-import { Sets } from '../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import { nativeSchemes, verifySignedOf } from '../../../src/replica/signature-schemes.ts'
 import { Scheduler } from '../../../src/simulation/world/scheduler.ts'
 import type { Message, PeerId, PublicKey } from '../../../src/types/index.ts'
@@ -50,7 +50,7 @@ export class AttestingWorld {
   readonly reports: string[] = []
   readonly warnings: string[] = []
   delayMs = () => 5
-  readonly #nodes = new Map<number, { attesting: Attesting; sets: Sets }>()
+  readonly #nodes = new Map<number, { attesting: Attesting; sets: ValidatorSets }>()
   readonly #keys = new Map<string, AttestingKey>()
 
   /** A chain with a block, on which no node runs yet. @param powers 0 for those that join later. */
@@ -210,7 +210,7 @@ export class AttestingWorld {
   async #start(at: number, options: Partial<AttestingOptions>): Promise<void> {
     const { builder } = this.chain
     const { genesis, store } = builder
-    const sets = await Sets.of(genesis, store)
+    const sets = await ValidatorSets.of(genesis, store)
     const schedule = (delayMs: number, action: () => void) =>
       this.scheduler.after(delayMs, () => this.#nodes.get(at)?.sets === sets && action())
     const ignore = () => undefined

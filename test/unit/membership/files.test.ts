@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setOfGenesis } from '../../../src/codec/index.ts'
-import { approve, collectSignatures, ownPlace, sayReady } from '../../../src/membership/collect.ts'
+import { approve, collectSignatures, ownIndex, sayReady } from '../../../src/membership/collect.ts'
 import { refusalOf } from '../../../src/membership/current-set.ts'
 import {
   readRequestFile,
@@ -87,8 +87,8 @@ test('a signature of another request or by another key names its file', () => {
 })
 
 test('the own place is that of the voting key', () => {
-  assert.equal(ownPlace(file, votingSeedOf(4)), 4)
-  assert.equal(ownPlace(file, votingSeedOf(9)), undefined)
+  assert.equal(ownIndex(file, votingSeedOf(4)), 4)
+  assert.equal(ownIndex(file, votingSeedOf(9)), undefined)
 })
 
 test('a request of another chain, one that is late and one that is overtaken are refused', () => {

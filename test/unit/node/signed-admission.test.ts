@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { SignedKindOfRoute, SignedSubmission } from '../../../src/api/index.ts'
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../../src/codec/index.ts'
 import { takeSigned } from '../../../src/node/signed-admission.ts'
-import { Sets } from '../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import type { PublicKey } from '../../../src/types/index.ts'
 import { aBlockId, aChain, type Chain, flipped } from '../network/signed-frames.ts'
 
@@ -17,7 +17,7 @@ function handIn(kind: SignedKindOfRoute, signed: SignedSubmission) {
   const outcome = takeSigned(
     {
       genesis,
-      sets: new Sets(genesis),
+      sets: new ValidatorSets(genesis),
       verifier: chain.verifier(),
       finalHeight: final,
       take: (frame) => taken.push(frame),

@@ -94,7 +94,7 @@ async function aRestartedValidator() {
   const { genesis } = await ChainBuilder.create()
   const record = await openRecord(new MemoryRecordFile())
   await record.signAll([aPoolCommitment(5), aVote('notarize', 5, 0), aPoolCommitment(6)])
-  const sets = { placeOf: () => 0 }
+  const sets = { indexOf: () => 0 }
   return { genesis, sets, keys: {}, signing: new Signing({ record, sets }) }
 }
 

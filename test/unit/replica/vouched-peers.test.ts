@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeVoucher, encodeVoucher } from '../../../src/codec/index.ts'
 import { PeerHeights } from '../../../src/replica/peers/peer-heights.ts'
-import { Sets } from '../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { ChainBuilder } from '../../support/chain-builder.ts'
 
@@ -11,7 +11,7 @@ const peer = (name: string) => name as PeerId
 
 test('a vouched peer counts as a node of its validator, up to a number and a time', async () => {
   const { genesis } = await ChainBuilder.create()
-  const sets = new Sets(genesis)
+  const sets = new ValidatorSets(genesis)
   let changes = 0
   sets.onChange(() => changes++)
   for (const name of ['a', 'b', 'c', 'd', 'e']) sets.vouch(peer(name), { validator: 1, until: later })
@@ -33,7 +33,7 @@ test('a vouched peer counts as a node of its validator, up to a number and a tim
 
 test('a vouched peer that has gone is no node of its validator until it is back, and finds room then', async () => {
   const { genesis } = await ChainBuilder.create()
-  const sets = new Sets(genesis)
+  const sets = new ValidatorSets(genesis)
   sets.vouch(peer('a'), { validator: 1, until: later })
   sets.noteGone(peer('a'))
   assert.deepEqual([sets.members.has(peer('a')), sets.isWelcome(peer('a'))], [false, true])
@@ -46,7 +46,7 @@ test('a vouched peer that has gone is no node of its validator until it is back,
 
 test('several nodes of one validator have one say about heights, the highest of theirs', async () => {
   const { genesis } = await ChainBuilder.create()
-  const sets = new Sets(genesis)
+  const sets = new ValidatorSets(genesis)
   const heights = new PeerHeights(sets)
   const tell = (from: PeerId, finalHeight: number) =>
     heights.note(from, { finalHeight, holding: { height: finalHeight + 1 } })

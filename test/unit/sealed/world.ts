@@ -7,7 +7,7 @@ import { encodeCall, messageIdOf, type SealedData, sealedKindOf } from '../../..
 import { publicKeyOf, sha256, x25519 } from '../../../src/crypto/native/index.ts'
 import { Opener, type OpenerOptions } from '../../../src/node/opener.ts'
 import { openingKeyOf } from '../../../src/node/signing/opening-key.ts'
-import { type FinalEvent, Sets } from '../../../src/replica/index.ts'
+import { type FinalEvent, ValidatorSets } from '../../../src/replica/index.ts'
 import type { SealedReaderOptions } from '../../../src/sealed/index.ts'
 import { committeeOf, deal, withSealedData } from '../../../src/sealed/scheme.ts'
 import type { Message, PublicKey } from '../../../src/types/index.ts'
@@ -42,7 +42,7 @@ export class World {
   timeMs = builderTimeMs + 1
   bestKnownHeight = 0
   isPoolFull = false
-  readonly #sets: Sets
+  readonly #sets: ValidatorSets
   readonly #openers: readonly Opener[]
   readonly #known = new Set<string>()
   readonly #timers: (() => void)[] = []
@@ -57,7 +57,7 @@ export class World {
     this.chain = chain
     this.node = new Node(chain)
     const { genesis, keys, store } = chain.builder
-    this.#sets = new Sets(genesis)
+    this.#sets = new ValidatorSets(genesis)
     const world = this
     const replica: OpenerOptions['replica'] = {
       sets: this.#sets,

@@ -2,7 +2,7 @@
 import { Client, type NodeStatus } from '../../../client/index.ts'
 import { readGenesisText } from '../../../home/genesis.ts'
 import { readTextFile } from '../../../home/text.ts'
-import { ownPlace } from '../../../membership/collect.ts'
+import { ownIndex } from '../../../membership/collect.ts'
 import { readCurrentSet, refusalOf } from '../../../membership/current-set.ts'
 import { type RequestFile, readRequestFile } from '../../../membership/files.ts'
 import { changedParameters, poolBytesFor, protocolNumber } from '../../../membership/parameters.ts'
@@ -68,8 +68,8 @@ export function demandPossible(
 }
 
 /** Index of the home's voting key in the request. @throws UsageError if it has none. */
-export function ownPlaceOf(file: RequestFile, votingSeed: Uint8Array, home: string): ValidatorIndex {
-  const index = ownPlace(file, votingSeed)
+export function ownIndexOf(file: RequestFile, votingSeed: Uint8Array, home: string): ValidatorIndex {
+  const index = ownIndex(file, votingSeed)
   if (index !== undefined) return index
   throw new UsageError(
     `${home}: the request does not include this home's voting key; is it for another node?`,

@@ -2,7 +2,7 @@
 import { ClientError } from '../../../client/index.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'
-import { collectSignatures, type FoundSignature, ownPlace, sayReady } from '../../../membership/collect.ts'
+import { collectSignatures, type FoundSignature, ownIndex, sayReady } from '../../../membership/collect.ts'
 import {
   type RequestFile,
   readSignatureFile,
@@ -17,7 +17,7 @@ import { formatText } from '../../format.ts'
 import { NotYet, retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { tellUnready } from '../../unready-notes.ts'
-import { askOwnNode, demandPossible, type OwnNode, ownPlaceOf, readRequest } from './own-node.ts'
+import { askOwnNode, demandPossible, type OwnNode, ownIndexOf, readRequest } from './own-node.ts'
 
 const pollMs = 500
 const tellAfterMs = 10_000
@@ -36,7 +36,7 @@ export async function printReady(
     const own = await askNodeWithBlock(node, terminal)
     demandPossible(path, file, own)
     const { votingSeed } = readVotingKeys(home)
-    return readyWord(file, { own, votingSeed, index: ownPlaceOf(file, votingSeed, home) })
+    return readyWord(file, { own, votingSeed, index: ownIndexOf(file, votingSeed, home) })
   })
   terminal.print(signatureToJson(word))
   terminal.note('This confirmation is valid for one hour; submit the request within that time.')
@@ -145,7 +145,7 @@ function isLeaver({ request }: RequestFile, index: ValidatorIndex): boolean {
 /** The home's own word, if its key is a newcomer's. */
 function ownWord(file: RequestFile, own: OwnNode, home: string): SignatureFile | undefined {
   const { votingSeed } = readVotingKeys(home)
-  const index = ownPlace(file, votingSeed)
+  const index = ownIndex(file, votingSeed)
   if (index === undefined || (file.request.validators[index]?.power ?? 0) === 0) return undefined
   if ((own.set.validators[index]?.power ?? 0) > 0) return undefined
   return readyWord(file, { own, votingSeed, index })

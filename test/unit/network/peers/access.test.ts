@@ -5,7 +5,7 @@ import { makeSet, setOfGenesis } from '../../../../src/codec/index.ts'
 import { sha256 } from '../../../../src/crypto/native/index.ts'
 import { PeerAccess } from '../../../../src/network/peers/access.ts'
 import { Refusals } from '../../../../src/network/peers/refusals.ts'
-import { Sets } from '../../../../src/replica/index.ts'
+import { ValidatorSets } from '../../../../src/replica/index.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { aChain } from '../signed-frames.ts'
 
@@ -26,7 +26,7 @@ const setOf = (number: number, powers: readonly number[]) =>
 const tenMinutes = 600_000
 
 function aNode(policy = {}) {
-  const sets = new Sets(genesis)
+  const sets = new ValidatorSets(genesis)
   const clock = { ms: 10 * tenMinutes }
   const access = new PeerAccess({ isPermissioned: true, ...policy }, sets, () => clock.ms)
   const allowed = () => [a, b, c, d, outsider].filter((peer) => access.allows(peer))

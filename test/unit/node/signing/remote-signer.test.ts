@@ -5,7 +5,7 @@ import { makeHome } from '../../../../src/home/home.ts'
 import { writeKeys } from '../../../../src/home/keys.ts'
 import { reachSigner } from '../../../../src/node/signing/remote-signer.ts'
 import { startSigner } from '../../../../src/node/signing/signer-process.ts'
-import { Sets } from '../../../../src/replica/index.ts'
+import { ValidatorSets } from '../../../../src/replica/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
 
@@ -31,8 +31,8 @@ test('a node with an empty database follows the chain though its signer’s vali
     await signer.stopped
   })
   // As the node knows the chain, the validator has not joined yet.
-  const sets = new Sets(genesis)
-  Object.defineProperty(sets, 'placeOf', { value: () => undefined })
+  const sets = new ValidatorSets(genesis)
+  Object.defineProperty(sets, 'indexOf', { value: () => undefined })
   const role = await reachSigner({
     ...{ address: { path }, basis: { genesis, keys: own }, store: { signingNumber: 0 }, sets, log },
     onOpen: (close) => defer(t, close),

@@ -12,7 +12,7 @@ function membership(
   const sets = {
     newest: { powers: [1, power], set: { validators: [{ name: 'anna' }] } },
     newestFrom: 9,
-    placeOf: (key: string) => (key === votingKey ? 1 : undefined),
+    indexOf: (key: string) => (key === votingKey ? 1 : undefined),
     leftAt: () => leftAt,
   } as unknown as MembershipSources['sets']
   return membershipOf({ sets, votingKey, isValidator: true, finalHeight: 7, leaving: undefined, ...changes })

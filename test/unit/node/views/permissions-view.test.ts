@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { permissionWarnings, withAllowlistHint } from '../../../../src/node/views/permissions-view.ts'
-import { Sets } from '../../../../src/replica/index.ts'
+import { ValidatorSets } from '../../../../src/replica/index.ts'
 import { aChain } from '../../network/signed-frames.ts'
 
-const sets = new Sets(aChain().genesis)
+const sets = new ValidatorSets(aChain().genesis)
 const [anna = '', ben = ''] = sets.validatorPeers.newest
 const sourcesOf = (peerId: string, permissions?: object) => ({
   sets,

@@ -10,7 +10,7 @@ import { BlockWork } from '../../../../src/replica/blocks/block-work.ts'
 import { ChainHead } from '../../../../src/replica/blocks/chain-head.ts'
 import { BlockExecution } from '../../../../src/replica/blocks/execution.ts'
 import { openTrie } from '../../../../src/replica/blocks/open-trie.ts'
-import { Sets } from '../../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { type CheckpointRule, executionsMax } from '../../../../src/trie/index.ts'
 import type { Batch, BlockId, Height } from '../../../../src/types/index.ts'
@@ -63,7 +63,7 @@ async function aFollowerOf(
     store,
     mempool,
     batches,
-    sets: new Sets(genesis),
+    sets: new ValidatorSets(genesis),
     genesis,
     state: genesisState(genesis, sha256),
     trie,

@@ -4,7 +4,7 @@ import type { Input } from '../../../../src/consensus/index.ts'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
 import { SetLinks } from '../../../../src/replica/peers/set-links.ts'
-import { Sets } from '../../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
 import type { PeerId, SetLink } from '../../../../src/types/index.ts'
 import { askBy } from '../../../support/ask-by.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
@@ -26,7 +26,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     for (let block = 0; block < 3; block++) await chain.addBlock()
   }
   const { genesis } = chain
-  const sets = new Sets(genesis)
+  const sets = new ValidatorSets(genesis)
   const reports: string[] = []
   const asked: number[] = []
   const clock = { ms: 0, elapsedMs: () => clock.ms }

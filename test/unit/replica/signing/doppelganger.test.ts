@@ -19,7 +19,7 @@ import {
 const self = 2
 const silent = () => undefined
 const votingKey = '' as PublicKey
-const sets = { placeOf: () => self, provenFrom: 0 }
+const sets = { indexOf: () => self, provenFrom: 0 }
 
 /** A validator that has signed a commitment and a notarize vote for block X at height 5, and a commitment for 6. */
 async function aValidator(file = new MemoryRecordFile()) {

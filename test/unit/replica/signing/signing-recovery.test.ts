@@ -34,7 +34,7 @@ function aValidator(powers: number[], gap?: Gap) {
   const status = { finalHeight: 9, holding: { height: 10 } }
   const signingGate = new SigningGate({ genesis, signing })
   const recovery = new SigningRecovery({
-    ...{ genesis, signing, head: world, keys: {}, sets: { placeOf: () => world.place } },
+    ...{ genesis, signing, head: world, keys: {}, sets: { indexOf: () => world.place } },
     heights: { believable: 0, claimed: world.claimed },
     signingGate,
     store: { loadFrames: async () => [] },

@@ -34,7 +34,7 @@ async function aRecord(t: TestContext): Promise<SigningRecord> {
 
 test('heights below those of its record are passed over without an alarm; a second signature is one', async (t) => {
   const record = await aRecord(t)
-  const signing = new Signing({ record, votingKey, sets: { placeOf: () => 0, provenFrom: 0 }, log })
+  const signing = new Signing({ record, votingKey, sets: { indexOf: () => 0, provenFrom: 0 }, log })
   assert.equal((await signing.signAll([commitment(5), notarize(5)])).length, 2)
 
   // As when a node with a new database fetches the chain.
@@ -48,7 +48,7 @@ test('heights below those of its record are passed over without an alarm; a seco
 })
 
 test('a validator whose home was lost signs nothing below the height of a later set, with or without a signer', async (t) => {
-  const sets = { placeOf: () => 0, provenFrom: 9 }
+  const sets = { indexOf: () => 0, provenFrom: 9 }
   const signer = {
     sign: async (requests: readonly unknown[]) => requests.map(() => ({ signature: new Uint8Array(64) })),
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
 import { createBlockRepair } from '../../../../src/replica/sync/block-repair.ts'
-import { Sets } from '../../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
 import { blockBatchKey, heightKey } from '../../../../src/storage/keys.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
@@ -66,7 +66,7 @@ test('a damaged block of validators that left long ago is fetched again, and nob
   await chain.addBlock({ messages: [powerChange(chain, [0, 0, 0, 0, 1])] })
   await chain.addBlocksUpTo(80)
   const { genesis } = chain
-  const sets = await Sets.of(genesis, chain.store)
+  const sets = await ValidatorSets.of(genesis, chain.store)
   const whole = (await chain.store.readFinal(2)) ?? assert.fail()
   const verifier = new FrameVerifier({ genesis, sets, crypto: { sha256, sha256Hex, verifySignature } })
   chain.store.mend = createBlockRepair({

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
 import { oldBlocksSource, withOldBlocks } from '../../../../src/replica/sync/old-blocks.ts'
-import { Sets } from '../../../../src/replica/sets.ts'
+import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
 import type { ReceivedBlock } from '../../../../src/sync/index.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
@@ -69,7 +69,7 @@ test('the disk alone gives the whole chain back, also after all first validators
     blockAt: (height: number) => store.readFinal(height),
   }
   const crypto = { sha256, sha256Hex, verifySignature }
-  const verifier = new FrameVerifier({ genesis, sets: new Sets(genesis), crypto })
+  const verifier = new FrameVerifier({ genesis, sets: new ValidatorSets(genesis), crypto })
   const download = withOldBlocks({ genesis, old, verifier }, () => assert.fail('no peer is asked'))
   const heights: number[] = []
   for await (const { block } of download(oldBlocksSource, { from: 1, count: 12 }))

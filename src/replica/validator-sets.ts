@@ -40,7 +40,7 @@ export interface NewerRules {
   readonly known: number
 }
 
-export class Sets {
+export class ValidatorSets {
   readonly #genesis: Pick<Genesis, 'faultModel'>
   readonly #knownProtocol: number
   /** Ascending, from blocks alone. The last one is in force at the second height above the last block. */
@@ -103,9 +103,9 @@ export class Sets {
     store: Pick<ChainStore, 'tip' | 'readSets'>,
     checkpoint?: Checkpoint,
     knownProtocol?: number,
-  ): Promise<Sets> {
+  ): Promise<ValidatorSets> {
     const stored = await store.readSets()
-    return new Sets(genesis, { final: store.tip.height, stored, checkpoint, knownProtocol })
+    return new ValidatorSets(genesis, { final: store.tip.height, stored, checkpoint, knownProtocol })
   }
 
   /** The set in force at a height; undefined if blocks do not tell it yet, or it was long ago. */
@@ -199,19 +199,19 @@ export class Sets {
   }
 
   /** Place of a voting key in the roll, with power or without. */
-  placeOf(votingKey: PublicKey): ValidatorIndex | undefined {
+  indexOf(votingKey: PublicKey): ValidatorIndex | undefined {
     return this.#places.get(votingKey)
   }
 
   /** Index of a voting key that has power at a height. */
   voterAt(height: Height, votingKey: PublicKey): ValidatorIndex | undefined {
-    const index = this.placeOf(votingKey)
+    const index = this.indexOf(votingKey)
     return index !== undefined && (this.at(height)?.powers[index] ?? 0) > 0 ? index : undefined
   }
 
   /** First height at which a former validator has no power; undefined for everybody else. */
   leftAt(votingKey: PublicKey): Height | undefined {
-    const index = this.placeOf(votingKey)
+    const index = this.indexOf(votingKey)
     return index === undefined ? undefined : this.#leftAt.get(index)
   }
 
@@ -300,7 +300,7 @@ export class Sets {
   }
 }
 
-/** Reads all sets of a stored chain once, and tells the one of any of its heights. `Sets` forgets those of long ago.
+/** Reads all sets of a stored chain once, and tells the one of any of its heights. `ValidatorSets` forgets those of long ago.
  *  @throws StorageError `corrupted`. */
 export async function storedRules(
   genesis: Genesis,

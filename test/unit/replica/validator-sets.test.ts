@@ -5,7 +5,7 @@ import { checkDatabase } from '../../../src/check/check.ts'
 import { makeSet, setOfGenesis } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { openStateTrie } from '../../../src/replica/blocks/open-trie.ts'
-import { loadChain, Sets } from '../../../src/replica/index.ts'
+import { loadChain, ValidatorSets } from '../../../src/replica/index.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
 import { heightKey } from '../../../src/storage/keys.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
@@ -27,10 +27,14 @@ test('a checkpoint tells who the validators are today, and that nobody signs up 
   await chain.addBlocksUpTo(9)
   const { set } = chain.state
   const checkpoint = { height: 9, blockId: chain.state.blockId, from: 4, set }
-  const sets = new Sets(chain.genesis, { checkpoint })
+  const sets = new ValidatorSets(chain.genesis, { checkpoint })
   assert.deepEqual([sets.newest.set.hash, sets.newestFrom, sets.provenFrom], [set.hash, 4, 10])
   assert.equal(sets.at(1)?.set.number, 0, 'blocks go by the sets that blocks tell')
-  const later = new Sets(chain.genesis, { final: 9, stored: await chain.store.readSets(), checkpoint })
+  const later = new ValidatorSets(chain.genesis, {
+    final: 9,
+    stored: await chain.store.readSets(),
+    checkpoint,
+  })
   assert.deepEqual([later.newest.set.hash, later.newestFrom], [set.hash, 4])
 })
 
@@ -130,7 +134,7 @@ describe('Sets', () => {
 
   test('knows the two heights above the last block, and those below', async () => {
     const { genesis, first, second } = await known()
-    const sets = new Sets(genesis)
+    const sets = new ValidatorSets(genesis)
     const numbers = (heights: number[]) => heights.map((height) => sets.at(height)?.set.number)
     assert.deepEqual(numbers([1, 2, 3]), [0, 0, undefined])
     sets.advance(1, first)
@@ -142,14 +146,14 @@ describe('Sets', () => {
   test('takes the quorum of each height from the powers of that height', async () => {
     const { genesis, first } = await known()
     const validators = first.validators.map((each) => ({ ...each, power: 10 }))
-    const sets = new Sets(genesis)
+    const sets = new ValidatorSets(genesis)
     sets.advance(1, makeSet({ ...first, number: 1, validators }, sha256))
     assert.deepEqual([sets.at(2)?.thresholds.quorum, sets.at(3)?.thresholds.quorum], [3, 27])
   })
 
   test('counts a leaver until its last height, and welcomes it for 64 more', async () => {
     const { genesis, second, keyOf, peerOf } = await known()
-    const sets = new Sets(genesis)
+    const sets = new ValidatorSets(genesis)
     let changes = 0
     sets.onChange(() => {
       changes += 1
@@ -160,7 +164,7 @@ describe('Sets', () => {
     sets.advance(2, second)
     assert.deepEqual([sets.members.has(peerOf(2)), sets.isWelcome(peerOf(2)), changes], [false, true, 1])
     assert.deepEqual(
-      [sets.placeOf(keyOf(2)), sets.leftAt(keyOf(2)), sets.leftAt(keyOf(1))],
+      [sets.indexOf(keyOf(2)), sets.leftAt(keyOf(2)), sets.leftAt(keyOf(1))],
       [2, 3, undefined],
     )
     for (let height = 3; height <= 65; height++) sets.advance(height, second)
@@ -171,7 +175,7 @@ describe('Sets', () => {
 
   test('goes by a proven later set for claims, but never for the heights before it', async () => {
     const { genesis, first, second, peerOf } = await known()
-    const sets = new Sets(genesis)
+    const sets = new ValidatorSets(genesis)
     sets.prove(100, second)
     assert.deepEqual([sets.newest.set.number, sets.newestFrom, sets.provenFrom], [1, 100, 100])
     assert.equal(sets.at(99), undefined)
@@ -188,7 +192,7 @@ test('newer rules than a release knows are told from their request on, and met a
   const { genesis } = await ChainBuilder.create()
   const first = setOfGenesis(genesis)
   const newer = makeSet({ ...first, number: 1, protocol: 2 }, sha256)
-  const sets = new Sets(genesis, { knownProtocol: 1 })
+  const sets = new ValidatorSets(genesis, { knownProtocol: 1 })
   assert.deepEqual([sets.newerRules, sets.isOutdated], [undefined, false])
   sets.advance(1, newer)
   assert.deepEqual(sets.newerRules, { from: 3, protocol: 2, known: 1 })
@@ -196,7 +200,7 @@ test('newer rules than a release knows are told from their request on, and met a
   sets.advance(2, newer)
   assert.equal(sets.isOutdated, true)
   assert.equal(
-    new Sets(genesis, { final: 2, stored: [{ from: 3, set: newer }], knownProtocol: 2 }).isOutdated,
+    new ValidatorSets(genesis, { final: 2, stored: [{ from: 3, set: newer }], knownProtocol: 2 }).isOutdated,
     false,
   )
 })
