@@ -10,7 +10,7 @@ const floodMs = 2_600
 const busyData = new Uint8Array(8_000)
 
 /** @param busyPerSecond messages of the busy namespace, over all nodes. */
-function scenarioOf(busyPerSecond: number): Scenario {
+function generateScenario(busyPerSecond: number): Scenario {
   const submissions: Scenario['submissions'][number][] = []
   const everyMs = 20
   const each = (busyPerSecond * everyMs) / 1_000 / nodes
@@ -62,7 +62,7 @@ function scenarioOf(busyPerSecond: number): Scenario {
 async function timesUnder(busyPerSecond: number) {
   const quietMs: number[] = []
   let busyCount = 0
-  const report = await run(scenarioOf(busyPerSecond), {
+  const report = await run(generateScenario(busyPerSecond), {
     onFinal: (node, atMs, { final }) => {
       if (node !== 0) return
       for (const { namespace, data } of final.batches.flatMap(({ messages }) => messages)) {

@@ -78,7 +78,7 @@ async function measureRun(options: Omit<Network, 'seeds'> & { readonly seed: num
   const views: number[] = []
   let [receivedBytes, countedBlocks, nowMs] = [0, 0, 0]
   const isLoaded = () => nowMs > warmUpMs && nowMs <= warmUpMs + loadMs
-  const report = await run(scenarioOf(options), {
+  const report = await run(generateScenario(options), {
     onAccepted: (node, atMs, ids) => {
       nowMs = atMs
       if (isLoaded() && views.length >= absenceBlocks)
@@ -104,7 +104,7 @@ async function measureRun(options: Omit<Network, 'seeds'> & { readonly seed: num
 }
 
 /** Uses the settings of a real node. The first `down` validators are down. */
-function scenarioOf(options: Omit<Network, 'seeds'> & { readonly seed: number }): Scenario {
+function generateScenario(options: Omit<Network, 'seeds'> & { readonly seed: number }): Scenario {
   const { validators, down, warmUpMs, loadMs, seed } = options
   const endMs = warmUpMs + loadMs
   const random = Random.stream(seed, 'scale')

@@ -4,7 +4,7 @@ import { sha256 } from '../../src/crypto/native/index.ts'
 import { thresholdsOf } from '../../src/quorum/index.ts'
 import { orderBatches } from '../../src/sequencing/index.ts'
 import { Random } from '../../src/simulation/world/random.ts'
-import { Weather } from '../../src/simulation/world/weather.ts'
+import { NetworkConditions } from '../../src/simulation/world/network-conditions.ts'
 import type { BatchId, Hash, PoolCommitment } from '../../src/types/index.ts'
 
 export interface ChoicePoint {
@@ -30,7 +30,7 @@ export function quorumChoice(options: { validators: number; gapMs: number; pairs
   let [chanced, chosen] = [0, 0]
   for (let pair = 0; pair < pairs; pair++) {
     // Each pair has its own network, with its validators in other regions.
-    const weather = new Weather({ seed: random.between(0, 2 ** 32 - 1), distance: { kind: 'wan' } })
+    const weather = new NetworkConditions({ seed: random.between(0, 2 ** 32 - 1), distance: { kind: 'wan' } })
     const commitments = commitmentsOf({ validators, gapMs, random, weather })
     const isFirst = (without: ReadonlySet<number>) => {
       const attached = commitments.filter(({ validator }) => !without.has(validator))
@@ -52,7 +52,7 @@ function commitmentsOf(options: {
   validators: number
   gapMs: number
   random: Random
-  weather: Weather
+  weather: NetworkConditions
 }): PoolCommitment[] {
   const { validators, gapMs, random, weather } = options
   const [first, second] = [random.between(0, validators - 1), random.between(0, validators - 1)]

@@ -6,7 +6,7 @@ import type { Genesis, SignedKind, TimeMs, ValidatorIndex } from '../types/index
 import type { Random } from './world/random.ts'
 
 /** Tools of a liar. */
-export interface LiarTools {
+export interface ByzantineTools {
   readonly self: ValidatorIndex
   /** 1 for the second of two twins, 0 otherwise. */
   readonly side: number
@@ -51,4 +51,4 @@ export interface Behaviour {
   onTick?(): void
 }
 
-export type MakeBehaviour = (tools: LiarTools) => Behaviour
+export type MakeBehaviour = (tools: ByzantineTools) => Behaviour

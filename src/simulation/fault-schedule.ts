@@ -19,7 +19,7 @@ interface FaultRules {
 }
 
 /** Faults in order of time. */
-export function faultsOf(rules: FaultRules): Fault[] {
+export function drawFaults(rules: FaultRules): Fault[] {
   const { random, groups, healMs, longer } = rules
   const makers = groups.flatMap((group) => faultMakers[group])
   if (makers.length === 0) return []

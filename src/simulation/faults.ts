@@ -9,11 +9,11 @@ import type { Fault, FaultKind } from './scenario.ts'
 import { type DiskImage, emptyImage } from './world/disk.ts'
 import type { Random } from './world/random.ts'
 import type { Scheduler } from './world/scheduler.ts'
-import type { Weather } from './world/weather.ts'
+import type { NetworkConditions } from './world/network-conditions.ts'
 
 interface FaultOptions {
   readonly scheduler: Scheduler
-  readonly weather: Weather
+  readonly conditions: NetworkConditions
   readonly nodes: readonly SimulatedNode[]
   readonly random: Random
   /** Time by which every temporary fault has ended. */
@@ -106,27 +106,27 @@ export class FaultInjector {
   #begin(fault: Fault): void {
     this.#count(fault)
     this.#options.trace(`fault: ${JSON.stringify(fault)}`)
-    const { weather } = this.#options
+    const { conditions } = this.#options
     switch (fault.kind) {
       case 'partition': {
         const groupOf = new Map(fault.groups.flatMap((group, at) => group.map((node) => [node, at] as const)))
         const cuts = (from: number, to: number) => (groupOf.get(from) ?? 0) !== (groupOf.get(to) ?? 0)
-        this.#lasting(fault.forMs, weather.disturb({ cuts }))
+        this.#lasting(fault.forMs, conditions.disturb({ cuts }))
         return
       }
       case 'one-way-cut': {
         const [from, to] = [new Set(fault.from), new Set(fault.to)]
-        this.#lasting(fault.forMs, weather.disturb({ cuts: (a, b) => from.has(a) && to.has(b) }))
+        this.#lasting(fault.forMs, conditions.disturb({ cuts: (a, b) => from.has(a) && to.has(b) }))
         return
       }
       case 'loss':
-        this.#lasting(fault.forMs, weather.disturb({ loss: fault.rate }))
+        this.#lasting(fault.forMs, conditions.disturb({ loss: fault.rate }))
         return
       case 'duplication':
-        this.#lasting(fault.forMs, weather.disturb({ duplication: fault.rate }))
+        this.#lasting(fault.forMs, conditions.disturb({ duplication: fault.rate }))
         return
       case 'reordering':
-        this.#lasting(fault.forMs, weather.disturb({ delay: { rate: fault.rate, maxMs: fault.maxMs } }))
+        this.#lasting(fault.forMs, conditions.disturb({ delay: { rate: fault.rate, maxMs: fault.maxMs } }))
         return
       default: {
         const node = this.#nodeOf(fault)
@@ -342,8 +342,8 @@ export class FaultInjector {
 
 /** `diseq checkpoint` of an honest node that has a block, and whose newest validators are in force. */
 function checkpointOf(nodes: readonly SimulatedNode[]): Checkpoint | undefined {
-  for (const { replica, isLiar } of nodes) {
-    if (replica === undefined || isLiar) continue
+  for (const { replica, isByzantine } of nodes) {
+    if (replica === undefined || isByzantine) continue
     const { height, blockId, set } = replica.head.state
     const from = replica.sets.newestFrom
     if (height > 0 && from <= height + 1) return { height, blockId, set, from }

@@ -11,13 +11,13 @@ import {
   plotterLie,
   twinLie,
 } from './byzantine/index.ts'
-import { type FaultGroup, faultGroups, faultsOf } from './fault-schedule.ts'
+import { type FaultGroup, faultGroups, drawFaults } from './fault-schedule.ts'
 import { FrailNodes } from './frail-nodes.ts'
 import { newestProtocol } from './node.ts'
-import type { Liar, Scenario, Submission } from './scenario.ts'
-import { withSeams } from './seams/index.ts'
-import { setWishesOf } from './set-wishes.ts'
-import { timelyRunOf } from './timely-runs.ts'
+import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
+import { withCombinedScenarios } from './combined-scenarios/index.ts'
+import { drawSetWishes } from './set-wishes.ts'
+import { drawSynchronousRun } from './synchronous-runs.ts'
 import { Random } from './world/random.ts'
 
 export interface GenerateOptions {
@@ -41,10 +41,10 @@ const realCryptoEvery = 10
 /** Share of the runs in which the validators change. */
 const changesShare = 0.5
 
-export function scenarioOf(options: GenerateOptions): Scenario {
+export function generateScenario(options: GenerateOptions): Scenario {
   const scenario = plainScenarioOf(options)
-  const hasSeams = (options.faults ?? faultGroups).includes('seams') && options.lies === undefined
-  return hasSeams ? withSeams(scenario, options) : scenario
+  const hasCombinedScenarios = (options.faults ?? faultGroups).includes('seams') && options.lies === undefined
+  return hasCombinedScenarios ? withCombinedScenarios(scenario, options) : scenario
 }
 
 function plainScenarioOf(options: GenerateOptions): Scenario {
@@ -59,7 +59,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const frail = new FrailNodes(powers, faultModel, random)
   const liars =
     groups.includes('liars') && (random.chance(0.6) || options.lies !== undefined)
-      ? liarsOf({
+      ? drawByzantine({
           random,
           company: Random.stream(seed, 'company'),
           copies: Random.stream(seed, 'copied home'),
@@ -73,10 +73,12 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const nodes = powers.length + observers
   const schedule = Random.stream(seed, 'schedule')
   const { isOverdue = false } = options
-  const timely = isTimed ? timelyRunOf({ random: schedule, frail, nodes, healMs, isOverdue }) : undefined
+  const synchronousRun = isTimed
+    ? drawSynchronousRun({ random: schedule, frail, nodes, healMs, isOverdue })
+    : undefined
   const faults =
-    (isOverdue ? undefined : timely?.faults) ??
-    faultsOf({ random: schedule, groups, nodes, healMs, longer, frail })
+    (isOverdue ? undefined : synchronousRun?.faults) ??
+    drawFaults({ random: schedule, groups, nodes, healMs, longer, frail })
   // Drawn apart, so that it changes nothing else in the run.
   const changing = Random.stream(seed, 'validator sets')
   const hasChanges =
@@ -88,7 +90,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const upgrade = Random.stream(seed, 'upgrade')
   const genesisRules = genesisRulesOf(Random.stream(seed, 'genesis'), hasChanges)
   const setWishes = hasChanges
-    ? setWishesOf({
+    ? drawSetWishes({
         ...{ random: changing, nodes: nodes + newcomers, healMs, faultModel, frail: frail.chosen },
         limits: { first: firstLimits, random: rising },
         protocol: {
@@ -136,7 +138,9 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     distance: random.chance(0.3)
       ? { kind: 'wan' }
       : { kind: 'uniform', minMs: random.within(0.1, 5), maxMs: random.within(5, 60) },
-    ...(timely === undefined ? {} : { distance: timely.distance, deltaMs: timely.deltaMs, isOverdue }),
+    ...(synchronousRun === undefined
+      ? {}
+      : { distance: synchronousRun.distance, deltaMs: synchronousRun.deltaMs, isOverdue }),
     clockOffsetsMs: Array.from({ length: nodes }, () =>
       groups.includes('clock') && random.chance(0.5) ? random.between(-3_000, 3_000) : 0,
     ),
@@ -198,15 +202,15 @@ const roomyLimits = { maxBlockBatches: 100, maxCommitmentEntries: 200 }
 const addedLies = [completerLie, copiedHomeLie, plotterLie, falseWitnessLie]
 const drawnLies = lieNames.filter((name) => !addedLies.includes(name))
 
-function liarsOf(options: {
+function drawByzantine(options: {
   random: Random
   company: Random
   copies: Random
   frail: FrailNodes
   chosen: readonly string[] | undefined
-}): Liar[] {
+}): ByzantineValidator[] {
   const { random, company, copies, frail, chosen } = options
-  const liars: Liar[] = []
+  const liars: ByzantineValidator[] = []
   do {
     const node = frail.take({ lies: true })
     if (node === undefined) break

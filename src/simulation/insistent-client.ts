@@ -40,7 +40,7 @@ export class InsistentClient {
   onTick(): void {
     const { nodes, submit } = this.#options
     this.#count += 1
-    const honest = nodes.filter((node) => !node.isLiar && node.replica !== undefined)
+    const honest = nodes.filter((node) => !node.isByzantine && node.replica !== undefined)
     const height = Math.max(...honest.map((node) => node.replica?.head.state.height ?? 0))
     const level = honest.filter((node) => node.replica?.head.state.height === height)
     const node = level[this.#count % level.length]

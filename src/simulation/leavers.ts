@@ -22,6 +22,6 @@ export class Leavers {
   onTick(): void {
     const { nodes, isWanted, switchOff } = this.#options
     for (const node of nodes)
-      if (!node.isLiar && node.replica?.leaving?.mayStop === true && !isWanted(node)) switchOff(node)
+      if (!node.isByzantine && node.replica?.leaving?.mayStop === true && !isWanted(node)) switchOff(node)
   }
 }

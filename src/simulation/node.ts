@@ -95,7 +95,7 @@ export class SimulatedNode implements Machine {
     return this.replica?.sets.members.has(this.peerId) === true
   }
 
-  get isLiar(): boolean {
+  get isByzantine(): boolean {
     return !this.behaviours.areNone
   }
 
@@ -137,7 +137,7 @@ export class SimulatedNode implements Machine {
       ...this.#options,
       machine: this,
       sign: (kind, bytes) => this.signAnything(kind, bytes),
-      takes: (frame, from) => !this.isLiar || this.behaviours.takes(frame, nodeOfPeerId(from)),
+      takes: (frame, from) => !this.isByzantine || this.behaviours.takes(frame, nodeOfPeerId(from)),
       onRecordRead: (isMute) => {
         this.isMute = isMute
       },

@@ -18,7 +18,7 @@ import { ChainStore, checkAgainstDatabase, messagesOf, SigningRecord } from '../
 import type { Genesis, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
 import type { SimulatedHistory } from './history.ts'
 import type { Identity, SimulatedSchemes } from './schemes.ts'
-import { verifierOf } from './verifier.ts'
+import { createVerifier } from './verifier.ts'
 import type { SimulatedDisk } from './world/disk.ts'
 import { Inbound } from './world/inbound.ts'
 import { LateTrie } from './world/late-trie.ts'
@@ -26,7 +26,7 @@ import type { Random } from './world/random.ts'
 import type { SimulatedRecordFile } from './world/record-disk.ts'
 import type { Scheduler } from './world/scheduler.ts'
 import type { SimulatedSigner } from './world/shared-signer.ts'
-import { type CarriedRequest, wireOf } from './world/wire.ts'
+import { type CarriedRequest, createWire } from './world/wire.ts'
 
 /** So few that crashes interrupt the sorting and merging of the message index. */
 const partMessages = 2
@@ -174,7 +174,7 @@ export class SimulatedProcess {
     const sets = await ValidatorSets.of(genesis, store, checkpoint, machine.knownProtocol)
     for (const { peer, validator } of common.vouched)
       sets.vouch(peer, { validator, until: Number.MAX_SAFE_INTEGER })
-    const verifier = verifierOf({ genesis, sets, schemes, good })
+    const verifier = createVerifier({ genesis, sets, schemes, good })
     const old = await machine.history.openDamaged(store, genesis)
     const signing = await this.#openSigning(store, sets, log)
     if (signing !== undefined) this.#reportStrikes(signing)
@@ -344,7 +344,7 @@ export class SimulatedProcess {
   #wire(sets: ValidatorSets, inbound: Inbound): Transport {
     const { events } = this.#options
     const { conduct, rules } = inbound
-    return wireOf({
+    return createWire({
       rules,
       carry: events.carry,
       punish: (peer, reason) => conduct.punish(peer, reason),

@@ -12,14 +12,14 @@ import { sentMessagesOf } from './checks/requests.ts'
 import { FaultInjector } from './faults.ts'
 import { InsistentClient } from './insistent-client.ts'
 import { Leavers } from './leavers.ts'
-import { liarToolsOf } from './liar-tools.ts'
+import { createByzantineTools } from './byzantine-tools.ts'
 import { genesisOf, peerIdOfNode } from './network-of.ts'
 import { SimulatedNode } from './node.ts'
 import { ForkChoice } from './operators/fork-choice.ts'
 import { Resuming } from './operators/resuming.ts'
 import type { Common } from './process.ts'
 import type { RunReport } from './report.ts'
-import type { Liar, Scenario, Submission } from './scenario.ts'
+import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
 import { identityOf, realSchemes, standbyOf, standInSchemes } from './schemes.ts'
 import { SetChanges } from './set-changes.ts'
 import { Settling } from './settling.ts'
@@ -27,7 +27,7 @@ import { StandbySigners } from './standby-signers.ts'
 import { Links } from './world/links.ts'
 import { Random } from './world/random.ts'
 import { Scheduler } from './world/scheduler.ts'
-import { Weather } from './world/weather.ts'
+import { NetworkConditions } from './world/network-conditions.ts'
 
 export interface RunOptions {
   /** Called with one line for each event that helps to understand a failed run. */
@@ -97,11 +97,11 @@ class Run {
     }
     this.#signers = new StandbySigners({ common: this.#common, seed, standbys, signers })
     const trace = (text: string) => this.#trace(text)
-    const weather = new Weather({ seed, distance })
+    const conditions = new NetworkConditions({ seed, distance })
     this.#links = new Links({
       nodes: this.#nodes,
       groups: scenario.links,
-      weather,
+      conditions,
       scheduler: this.#scheduler,
       trace,
       onCarried: (from, to, sizeBytes) => options.onCarried?.(from, to, sizeBytes),
@@ -142,10 +142,10 @@ class Run {
       submit: (node, message) => void this.#submit({ node: node.number, messages: [message] }),
       violate: (check, text) => this.#violate(check, text),
     })
-    for (const liar of scenario.liars) this.#makeLiar(liar)
+    for (const liar of scenario.liars) this.#createByzantine(liar)
     this.#faults = new FaultInjector({
       scheduler: this.#scheduler,
-      weather,
+      conditions,
       nodes: this.#nodes,
       random: Random.stream(seed, 'faults'),
       healMs: scenario.healMs,
@@ -159,7 +159,7 @@ class Run {
     })
     const operators = {
       ...{ scenario, trace },
-      nodes: () => nodes.filter((node) => !node.isLiar && !this.#faults.isGone(node)),
+      nodes: () => nodes.filter((node) => !node.isByzantine && !this.#faults.isGone(node)),
       putAside: (node: SimulatedNode) => this.#faults.loseDisk(node),
       sendLast: ({ number }: SimulatedNode) => this.#submit({ node: number, messages: [lastMessage] }),
       violate: (check: string, text: string) => this.#violate(check, text),
@@ -228,7 +228,7 @@ class Run {
 
   #isTainted(validator: number): boolean {
     return this.#nodes.some(
-      (node) => node.validator === validator && (node.isLiar || this.#faults.isTainted(node)),
+      (node) => node.validator === validator && (node.isByzantine || this.#faults.isTainted(node)),
     )
   }
 
@@ -247,7 +247,7 @@ class Run {
       trieRandom: Random.stream(this.#scenario.seed, `trie ${number}`),
       events: {
         onBroadcast: (frame) => {
-          if (!node.isLiar) this.#checks.onSent(frame, node)
+          if (!node.isByzantine) this.#checks.onSent(frame, node)
           this.#links.broadcast(node, frame)
         },
         peers: () => this.#links.peersOf(node),
@@ -260,18 +260,18 @@ class Run {
             `node ${number} finalises ${event.height} (${event.messageIds.length} messages, view ${event.final.finalization.view})`,
           )
           this.#options.onFinal?.(node.number, this.#scheduler.nowMs, event)
-          if (!node.isLiar) this.#checkFinal(node, event)
+          if (!node.isByzantine) this.#checkFinal(node, event)
         },
         onStarted: () => {
           const { height, blockId } = node.replica?.head.state ?? { height: 0, blockId: undefined }
           this.#trace(`node ${number} is up at height ${height}${node.isMute ? ', not signing' : ''}`)
-          if (!node.isLiar && blockId !== undefined)
+          if (!node.isByzantine && blockId !== undefined)
             this.#checks.onStarted(number, { height, blockId, wasPutBack: this.#faults.wasPutBack(node) })
         },
         onJoined: (height) => this.#checks.onJoined(number, height),
         onStruck: (height) => this.#checks.onStruck(standby?.validator ?? validator, height),
         onFatal: (error) => {
-          if (!node.isLiar && !this.#faults.isTainted(node))
+          if (!node.isByzantine && !this.#faults.isTainted(node))
             this.#violate(
               'fatal',
               `node ${number} stopped: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
@@ -300,14 +300,14 @@ class Run {
     else this.#fork.onFinal({ node, height: event.height, id: event.final.block.id, check })
   }
 
-  #makeLiar(liar: Liar): void {
+  #createByzantine(liar: ByzantineValidator): void {
     const node = this.#nodes[liar.node]
     if (node === undefined) return
     const sides = [node]
     if (liar.lies.includes(twinLie) || liar.lies.includes(copiedHomeLie))
       sides.push(this.#addNode(this.#nodes.length, node.validator))
     for (const [side, each] of sides.entries()) {
-      const tools = liarToolsOf(each, side, {
+      const tools = createByzantineTools(each, side, {
         scenario: this.#scenario,
         common: this.#common,
         links: this.#links,
@@ -334,7 +334,7 @@ class Run {
     this.#trace(`node ${node.number} blames node ${sender?.number}: ${reason}`)
     // Blocks of the other side of a fork do not fit.
     if (this.#fork?.awaited !== undefined) return
-    if (sender?.isLiar !== false || this.#faults.isTainted(sender)) return
+    if (sender?.isByzantine !== false || this.#faults.isTainted(sender)) return
     this.#violate('verification', `node ${node.number} blames honest node ${sender.number}: ${reason}`)
   }
 
@@ -358,7 +358,7 @@ class Run {
       this.#trace(`node ${number} refuses messages: ${submission.code}`)
       return
     }
-    if (node.isLiar || this.#faults.isTainted(node)) return
+    if (node.isByzantine || this.#faults.isTainted(node)) return
     this.#options.onAccepted?.(number, this.#scheduler.nowMs, submission.ids)
     onAccepted()
   }
@@ -373,7 +373,7 @@ class Run {
       if (this.#isQuiet) this.#client.onTick()
       for (const node of this.#nodes) {
         if (node.isUp) node.behaviours.onTick()
-        if (node.replica !== undefined && !node.isLiar)
+        if (node.replica !== undefined && !node.isByzantine)
           this.#checks.onLook(node.number, node.replica, this.#scenario.settings)
       }
       this.#everyTick()
@@ -392,7 +392,7 @@ class Run {
       atMs: this.#scheduler.nowMs,
       hasFaults: this.#faults.isActive || this.#scenario.liars.length > 0,
       isHealed: this.#scheduler.nowMs > this.#scenario.healMs,
-      hasLiars: this.#scenario.liars.length > 0 || this.#faults.hasTainted,
+      hasByzantine: this.#scenario.liars.length > 0 || this.#faults.hasTainted,
     }
   }
 

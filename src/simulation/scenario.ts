@@ -1,7 +1,7 @@
 // The description of a run: plain data that a seed decides, so that it can be printed, reduced and run again.
 import type { ReplicaSettings } from '../replica/index.ts'
 import type { FaultModel, Genesis, Message, ProtocolLimits } from '../types/index.ts'
-import type { Distance } from './world/weather.ts'
+import type { Distance } from './world/network-conditions.ts'
 
 /** Names of lies; each is a file of byzantine/. */
 type LieName = string
@@ -91,7 +91,7 @@ export interface Submission {
   readonly withinBlocks?: number
 }
 
-export interface Liar {
+export interface ByzantineValidator {
   readonly node: number
   readonly lies: readonly LieName[]
 }
@@ -159,7 +159,7 @@ export interface Scenario {
   readonly links?: readonly (readonly number[])[]
   /** After `healMs` nothing but load delays a message, so every wait has a bound (checks/waits.ts). */
   readonly checksWaits?: boolean
-  readonly liars: readonly Liar[]
+  readonly liars: readonly ByzantineValidator[]
   /** In order of time. All temporary faults end before `healMs`. */
   readonly faults: readonly Fault[]
   readonly submissions: readonly Submission[]

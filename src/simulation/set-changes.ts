@@ -73,7 +73,7 @@ export class SetChanges {
   #try(wish: SetWish): void {
     const { common, nodes, trace } = this.#options
     const [best] = nodes
-      .filter((node) => !node.isLiar && node.replica !== undefined)
+      .filter((node) => !node.isByzantine && node.replica !== undefined)
       .sort((a, b) => heightOf(b) - heightOf(a))
     const set = best?.replica?.head.state.nextSet
     if (best !== undefined && set !== undefined) {

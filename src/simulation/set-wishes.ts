@@ -8,7 +8,7 @@ import type { Random } from './world/random.ts'
 
 /** @param limits those of genesis, and a source of randomness for their changes.
  *  @param frail nodes that lie, and those that fail for good. */
-export function setWishesOf({
+export function drawSetWishes({
   random,
   nodes,
   healMs,

@@ -108,7 +108,7 @@ export class Settling {
   #heights(): { node: number; height: number | undefined }[] {
     const { nodes, faults } = this.#options
     return nodes
-      .filter((node) => !faults.isGone(node) && !node.isLiar)
+      .filter((node) => !faults.isGone(node) && !node.isByzantine)
       .map((node) => ({ node: node.number, height: node.replica?.head.state.height }))
   }
 }

@@ -40,7 +40,7 @@ class Shrinker {
     let best = scenario
     best = await this.#without(best, best.faults, (faults) => ({ ...best, faults }))
     const liars = best.liars.flatMap(({ node, lies }) => lies.map((lie) => ({ node, lie })))
-    best = await this.#without(best, liars, (kept) => ({ ...best, liars: liarsOf(kept) }))
+    best = await this.#without(best, liars, (kept) => ({ ...best, liars: drawByzantine(kept) }))
     best = await this.#without(best, best.submissions, (submissions) => ({ ...best, submissions }))
     best = await this.#without(best, best.setWishes, (setWishes) => ({ ...best, setWishes }))
     return { scenario: best, report: this.#report, runs: this.#runs }
@@ -84,7 +84,7 @@ class Shrinker {
   }
 }
 
-function liarsOf(kept: readonly { node: number; lie: string }[]): Scenario['liars'] {
+function drawByzantine(kept: readonly { node: number; lie: string }[]): Scenario['liars'] {
   const nodes = [...new Set(kept.map(({ node }) => node))]
   return nodes.map((node) => ({
     node,

@@ -5,7 +5,7 @@ import { conflictOf } from '../sequencing/index.ts'
 import type { SimulatedSchemes } from './schemes.ts'
 
 /** @param options.good all processes of a run share it, so each signature is verified once. */
-export function verifierOf({
+export function createVerifier({
   schemes,
   ...options
 }: Pick<FrameVerifierOptions, 'genesis' | 'sets' | 'good'> & {

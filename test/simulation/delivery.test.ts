@@ -1,12 +1,12 @@
 // What a client is promised, in scripted runs of the simulator. Its checks of order, waits and liveness judge them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { run, type SeamName, withSeam } from '../../src/simulation/index.ts'
+import { run, type CombinedScenarioName, withCombinedScenario } from '../../src/simulation/index.ts'
 import { scripted } from './scripted.ts'
 
 /** Runs a script, and demands that the named check had work to do. */
-async function passes(script: SeamName, check: 'order' | 'waits' | 'promises'): Promise<void> {
-  const { violation, checks } = await run(withSeam(scripted(), script))
+async function passes(script: CombinedScenarioName, check: 'order' | 'waits' | 'promises'): Promise<void> {
+  const { violation, checks } = await run(withCombinedScenario(scripted(), script))
   assert.equal(violation, undefined, violation?.text)
   assert.ok((checks[check] ?? 0) > 0)
 }

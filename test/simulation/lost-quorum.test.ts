@@ -1,10 +1,10 @@
 // Data loss beyond the fault model must halt the chain until an operator decides, and never fork it (protocol D8, D9).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { run, scenarioOf } from '../../src/simulation/index.ts'
+import { run, generateScenario } from '../../src/simulation/index.ts'
 
 test('the chain halts instead of forking when both validators that finalized a block lose it', async () => {
-  const base = scenarioOf({ seed: 1, validators: 3, faults: [], faultModel: 'crash' })
+  const base = generateScenario({ seed: 1, validators: 3, faults: [], faultModel: 'crash' })
   const sent = (node: number, atMs: number) => ({
     ...{ node, atMs },
     messages: [{ data: Buffer.from('pay'), timestamp: atMs }],

@@ -2,7 +2,7 @@
 // several files, so that all cores share them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { run, scenarioOf, Tally } from '../../src/simulation/index.ts'
+import { run, generateScenario, Tally } from '../../src/simulation/index.ts'
 import type { FaultModel } from '../../src/types/index.ts'
 
 const seedsPerTest = 10
@@ -16,7 +16,7 @@ export function testSeeds(first: number, last: number, faultModel?: FaultModel):
     const to = Math.min(last, from + seedsPerTest - 1)
     test(`keeps every invariant in seeds ${from} to ${to}${flags}`, async () => {
       for (let seed = from; seed <= to; seed++) {
-        const report = await run(scenarioOf({ seed, ...chosen }))
+        const report = await run(generateScenario({ seed, ...chosen }))
         tally.add(report)
         const { violation } = report
         assert.equal(

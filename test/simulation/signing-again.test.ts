@@ -50,10 +50,10 @@ function script(powers: readonly number[], faults: readonly Fault[]): Script {
   return { powers, faults, submissions: [500, 1_500, 7_000].map((sentMs) => sent(sentMs, powers.length - 1)) }
 }
 
-for (const [name, faultsOf] of Object.entries(cases))
+for (const [name, drawFaults] of Object.entries(cases))
   for (const powers of networks)
     test(`${name}: validators of power ${powers.join(', ')}`, () =>
-      passes(script(powers, faultsOf([...powers.keys()].slice(1), needsPerson(powers)))))
+      passes(script(powers, drawFaults([...powers.keys()].slice(1), needsPerson(powers)))))
 
 test('a validator that is no longer needed signs again without traffic', async () => {
   const { marks } = await passes({

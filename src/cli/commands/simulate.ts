@@ -90,10 +90,10 @@ async function simulate(options: Options, context: Context): Promise<void> {
 /** Runs in this process, so that it can be traced. */
 async function simulateOne(options: Options, context: Context): Promise<void> {
   const { terminal } = context
-  const { run, scenarioOf, Tally } = await import('../../simulation/index.ts')
+  const { run, generateScenario, Tally } = await import('../../simulation/index.ts')
   const { trace, json } = options
   const report = await run(
-    scenarioOf(generateOptions(options.seed, options)),
+    generateScenario(generateOptions(options.seed, options)),
     trace === undefined ? {} : { trace: (line) => terminal.print(line) },
   )
   if (json) terminal.print(JSON.stringify(report))
@@ -174,8 +174,8 @@ async function explainFailure(report: RunReport, options: Options, context: Cont
   terminal.note(`seed ${report.seed} violates ${check} at ${Math.round(atMs)} ms: ${text}`)
   terminal.note(`reproduce with: ${replayCommand(report.seed, options)}`)
   if (!options.shrink) return
-  const { run, scenarioOf, shrink } = await import('../../simulation/index.ts')
-  const scenario: Scenario = scenarioOf(generateOptions(report.seed, options))
+  const { run, generateScenario, shrink } = await import('../../simulation/index.ts')
+  const scenario: Scenario = generateScenario(generateOptions(report.seed, options))
   const shrunk = await shrink(scenario, report, {
     runsMax: shrinkRunsMax,
     onStep: (step) => terminal.progress(`shrinking: ${step}`),

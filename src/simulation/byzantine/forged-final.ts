@@ -8,9 +8,9 @@ import {
   type FrameContext,
 } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
-import type { LiarTools } from '../behaviour.ts'
+import type { ByzantineTools } from '../behaviour.ts'
 
-export function forgedFinals(tools: LiarTools, blocks: readonly Uint8Array[]): Uint8Array[] {
+export function forgedFinals(tools: ByzantineTools, blocks: readonly Uint8Array[]): Uint8Array[] {
   const { genesis } = tools
   const context: FrameContext = {
     ...decodingLimits(genesis),
@@ -22,7 +22,7 @@ export function forgedFinals(tools: LiarTools, blocks: readonly Uint8Array[]): U
   })
 }
 
-function forged({ random, self, sign }: LiarTools, final: FinalBlock): FinalBlock {
+function forged({ random, self, sign }: ByzantineTools, final: FinalBlock): FinalBlock {
   const { finalization, batches, block } = final
   const { height, view } = finalization
   const signature = sign('finalize', encodeVoteBody({ kind: 'finalize', height, view, blockId: block.id }))

@@ -2,11 +2,11 @@
 import { encodePoolCommitmentBody, type Frame } from '../../codec/index.ts'
 import { toHex } from '../../crypto/native/index.ts'
 import type { BatchId, PoolCommitment, PoolCommitmentEntry } from '../../types/index.ts'
-import type { LiarTools } from '../behaviour.ts'
+import type { ByzantineTools } from '../behaviour.ts'
 
 /** A signed commitment of the liar. The entries need no order. */
 export function commitmentWith(
-  { self, sign }: LiarTools,
+  { self, sign }: ByzantineTools,
   content: Pick<PoolCommitment, 'height' | 'time' | 'entries'>,
 ): Frame {
   const { height, time } = content
@@ -27,7 +27,7 @@ export function commitmentWith(
 
 /** Entries of batches that do not exist. */
 export function phantoms(
-  { random, nowMs }: LiarTools,
+  { random, nowMs }: ByzantineTools,
   details: { count: number; receivedAt?: number },
 ): PoolCommitmentEntry[] {
   const { count, receivedAt = nowMs() } = details

@@ -15,8 +15,8 @@ import { replayer } from './replayer.ts'
 import { selectiveSender } from './selective-sender.ts'
 import { silentLeader } from './silent-leader.ts'
 import { slowDrip } from './slow-drip.ts'
-import { syncLiar } from './sync-liar.ts'
-import { timeLiar } from './time-liar.ts'
+import { falseSync } from './false-sync.ts'
+import { falseTime } from './false-time.ts'
 import { twin } from './twin.ts'
 import { usurper } from './usurper.ts'
 import { voteCompleter } from './vote-completer.ts'
@@ -43,12 +43,12 @@ export const lies: Readonly<Record<string, MakeBehaviour>> = {
   'selective-sender': selectiveSender,
   'vote-withholder': voteWithholder,
   'batch-withholder': batchWithholder,
-  'time-liar': timeLiar,
+  'time-liar': falseTime,
   'phantom-spammer': phantomSpammer,
   'quorum-chooser': quorumChooser,
   replayer,
   'garbage-sender': garbageSender,
-  'sync-liar': syncLiar,
+  'sync-liar': falseSync,
   'slow-drip': slowDrip,
   'idle-prodder': idleProdder,
   usurper,

@@ -11,7 +11,7 @@ import type {
   ValidatorIndex,
   VoteBody,
 } from '../../types/index.ts'
-import type { LiarTools, MakeBehaviour } from '../behaviour.ts'
+import type { ByzantineTools, MakeBehaviour } from '../behaviour.ts'
 import { thresholdsOfModel } from '../checks/judge.ts'
 
 interface Tally {
@@ -33,7 +33,7 @@ const kindOf = { notarize: 'notarization', nullify: 'nullification', finalize: '
 
 /** The common knowledge of a run's plotters. */
 class Plot {
-  readonly members = new Map<ValidatorIndex, LiarTools>()
+  readonly members = new Map<ValidatorIndex, ByzantineTools>()
   readonly tallies = new Map<Height, Map<string, Tally>>()
   height: Height = 0
 

@@ -21,7 +21,7 @@ interface Moment {
   readonly atMs: number
   readonly hasFaults: boolean
   readonly isHealed: boolean
-  readonly hasLiars: boolean
+  readonly hasByzantine: boolean
 }
 
 /** Checks for which a short run may offer no occasion. */

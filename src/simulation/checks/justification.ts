@@ -53,8 +53,8 @@ export class JustificationCheck {
 
   /** Call when the first honest node has a block final. Votes made it final, so that node must have forwarded its
    *  finalization. With liars in the run the block may have arrived another way. */
-  onBlock(height: Height, { hasLiars }: { hasLiars: boolean }): void {
-    if (!hasLiars && !this.#forwarded.has(height))
+  onBlock(height: Height, { hasByzantine }: { hasByzantine: boolean }): void {
+    if (!hasByzantine && !this.#forwarded.has(height))
       this.#context.report('forwarding', `block ${height} is final, and nobody sent its finalization on`)
     this.#forwarded.delete(height - 8)
   }

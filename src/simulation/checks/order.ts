@@ -64,10 +64,10 @@ export class OrderCheck {
     this.#lanes.delete(node)
   }
 
-  onBlock({ height, messageIds }: FinalEvent, { hasLiars }: { readonly hasLiars: boolean }): void {
+  onBlock({ height, messageIds }: FinalEvent, { hasByzantine }: { readonly hasByzantine: boolean }): void {
     for (const id of messageIds) {
       const copies = this.#copies.get(id) ?? []
-      if (!hasLiars) this.#checkNotOvertaken(id, { height, isResent: copies.length > 1 })
+      if (!hasByzantine) this.#checkNotOvertaken(id, { height, isResent: copies.length > 1 })
       this.#overtaken.delete(id)
       this.#copies.delete(id)
       this.#final.add(id)

@@ -6,7 +6,7 @@ import type { ConnectedPeer } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import type { Scheduler } from './scheduler.ts'
-import type { Weather } from './weather.ts'
+import type { NetworkConditions } from './network-conditions.ts'
 import type { CarriedRequest } from './wire.ts'
 
 interface LinksOptions {
@@ -14,7 +14,7 @@ interface LinksOptions {
   readonly nodes: readonly SimulatedNode[]
   /** Groups of nodes that are connected to each other; undefined if all are. */
   readonly groups: readonly (readonly number[])[] | undefined
-  readonly weather: Weather
+  readonly conditions: NetworkConditions
   readonly scheduler: Scheduler
   readonly trace: (text: string) => void
   /** Called when bytes leave a node for another. */
@@ -35,7 +35,7 @@ export class Links {
 
   /** Sends a frame to all peers. A liar may send each a different one. */
   broadcast(from: SimulatedNode, frame: Frame): void {
-    const bytes = from.isLiar ? undefined : encodeFrame(frame)
+    const bytes = from.isByzantine ? undefined : encodeFrame(frame)
     const isRepeated =
       bytes !== undefined && this.#options.groups !== undefined && !this.#isNewGossip(from, bytes)
     for (const to of this.#options.nodes) {
@@ -57,14 +57,14 @@ export class Links {
 
   /** Carries a request and its answer. If either is lost, no answer comes. */
   carry(from: SimulatedNode, { peer, name, body, answer }: CarriedRequest): void {
-    const { nodes, weather, scheduler, onCarried, trace } = this.#options
+    const { nodes, conditions, scheduler, onCarried, trace } = this.#options
     if (!from.behaviours.asks(name)) return
     // A liar with a twin answers each peer as one of the two.
     const candidates = nodes.filter(
       (node) => node.peerId === peer && node.isUp && this.#areLinked(from, node),
     )
     const to = candidates[from.number % Math.max(1, candidates.length)]
-    const [thereMs] = to === undefined ? [] : weather.fateOf(from.number, to.number, `${name} request`)
+    const [thereMs] = to === undefined ? [] : conditions.fateOf(from.number, to.number, `${name} request`)
     if (to === undefined || thereMs === undefined) return
     onCarried(from.number, to.number, body.length)
     scheduler.after(thereMs + to.lagMs, () => {
@@ -74,7 +74,7 @@ export class Links {
           if (reply === undefined) return
           const sizeBytes = reply.reduce((sum, record) => sum + record.length, 0)
           onCarried(to.number, from.number, sizeBytes)
-          const [backMs] = weather.fateOf(to.number, from.number, `${name} reply`)
+          const [backMs] = conditions.fateOf(to.number, from.number, `${name} reply`)
           if (backMs !== undefined) scheduler.after(backMs + delayMs + from.lagMs, () => answer(reply))
         },
         // The answering process failed, so no answer comes.
@@ -85,11 +85,11 @@ export class Links {
 
   /** Peers to which a node is connected. */
   peersOf(node: SimulatedNode): ConnectedPeer[] {
-    const { nodes, weather } = this.#options
+    const { nodes, conditions } = this.#options
     const peers = new Map<PeerId, ConnectedPeer>()
     for (const other of nodes) {
       if (!this.#areLinked(node, other) || other.replica === undefined) continue
-      if (weather.isCut(node.number, other.number) && weather.isCut(other.number, node.number)) continue
+      if (conditions.isCut(node.number, other.number) && conditions.isCut(other.number, node.number)) continue
       peers.set(other.peerId, { peerId: other.peerId, validator: other.validator })
     }
     return [...peers.values()]
@@ -118,10 +118,10 @@ export class Links {
 
   /** @param isForwarded the sender passes on a frame of another node. Validators send their own on direct streams. */
   #deliver(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array, isForwarded = false): void {
-    const { weather, scheduler, onCarried } = this.#options
+    const { conditions, scheduler, onCarried } = this.#options
     onCarried(from.number, to.number, bytes.length)
     const isDirect = !isForwarded && from.isValidator && to.isValidator
-    for (const delayMs of weather.fateOf(from.number, to.number, frameKindOf(bytes) ?? 'garbage'))
+    for (const delayMs of conditions.fateOf(from.number, to.number, frameKindOf(bytes) ?? 'garbage'))
       scheduler.after(delayMs + to.lagMs, () => {
         if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
       })

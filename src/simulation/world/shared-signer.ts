@@ -1,5 +1,5 @@
 // A signer of its own on the simulated network: it holds the record of one validator for several nodes. It answers as the
-// real one does (signer/desk.ts); only its sockets are imagined (signer-line.ts).
+// real one does (signer/desk.ts); only its sockets are imagined (signer-link.ts).
 import { SignerDesk, Turns } from '../../signer/index.ts'
 import { SigningRecord } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
@@ -7,7 +7,7 @@ import type { Identity } from '../schemes.ts'
 import type { Random } from './random.ts'
 import { SimulatedRecordFile } from './record-disk.ts'
 import type { Scheduler } from './scheduler.ts'
-import { SignerLine } from './signer-line.ts'
+import { SignerLink } from './signer-link.ts'
 
 interface SimulatedSignerOptions {
   readonly genesis: Genesis
@@ -32,9 +32,9 @@ export class SimulatedSigner {
   }
 
   /** Connects a process. Close the line when it ends. */
-  connect(node: { readonly databaseNumber: () => number; readonly isCut: () => boolean }): SignerLine {
+  connect(node: { readonly databaseNumber: () => number; readonly isCut: () => boolean }): SignerLink {
     const desk = () => (node.isCut() ? undefined : this.#desk)
-    return new SignerLine({ ...this.#options, databaseNumber: node.databaseNumber, desk })
+    return new SignerLink({ ...this.#options, databaseNumber: node.databaseNumber, desk })
   }
 
   stop(): void {

@@ -30,7 +30,7 @@ interface WireOptions {
   readonly punish: (peer: PeerId, reason: string) => void
 }
 
-export function wireOf(options: WireOptions): Transport {
+export function createWire(options: WireOptions): Transport {
   const { isAlive, peers, broadcast, carry, after, rules, punish } = options
   const request = (peer: PeerId, name: RequestName, body: Uint8Array): Promise<readonly Uint8Array[]> =>
     new Promise((resolve, reject) => {

@@ -4,20 +4,20 @@ import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { run, scenarioOf, Tally } from '../../../src/simulation/index.ts'
+import { run, generateScenario, Tally } from '../../../src/simulation/index.ts'
 
 const main = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url))
 
 test('two processes that share seeds find what one finds', async () => {
   const tally = new Tally()
-  for (let seed = 3; seed < 5; seed++) tally.add(await run(scenarioOf({ seed, longer: 2 })))
+  for (let seed = 3; seed < 5; seed++) tally.add(await run(generateScenario({ seed, longer: 2 })))
   const words = ['simulate', '--seed', '3', '--count', '2', '--longer', '2', '--jobs', '2', '--json']
   const { stdout } = await promisify(execFile)(process.execPath, [main, ...words])
   assert.deepEqual(JSON.parse(stdout), JSON.parse(JSON.stringify(tally.summary())))
 })
 
 test('a run that is longer has as many more faults, and gets further', async () => {
-  const [plain, longer] = [scenarioOf({ seed: 12 }), scenarioOf({ seed: 12, longer: 3 })]
+  const [plain, longer] = [generateScenario({ seed: 12 }), generateScenario({ seed: 12, longer: 3 })]
   assert.equal(longer.healMs, 3 * plain.healMs)
   assert.ok(longer.faults.length > 2 * plain.faults.length)
   assert.ok(longer.submissions.length > 2 * plain.submissions.length)

@@ -1,7 +1,7 @@
 // Runs of the simulator: a network without faults makes progress, and the seed determines everything.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { run, scenarioOf } from '../../../src/simulation/index.ts'
+import { run, generateScenario } from '../../../src/simulation/index.ts'
 import { passes, traffic } from '../../simulation/scripted.ts'
 
 test('a network without faults makes all accepted messages final', async () => {
@@ -11,7 +11,7 @@ test('a network without faults makes all accepted messages final', async () => {
 })
 
 test('a seed gives one run, bit for bit', async () => {
-  const scenario = scenarioOf({ seed: 4, validators: 4 })
+  const scenario = generateScenario({ seed: 4, validators: 4 })
   const [first, second] = [await run(scenario), await run(scenario)]
   assert.deepEqual(first, second)
 })

@@ -2,7 +2,7 @@
 // nothing breaks. With one that is broken, two blocks may become final, and then all who signed for both are liars.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { run, type Scenario, scenarioOf } from '../../../src/simulation/index.ts'
+import { run, type Scenario, generateScenario } from '../../../src/simulation/index.ts'
 import { passes, scripted, sent } from '../../simulation/scripted.ts'
 import { testSeed } from '../../support/seed.ts'
 
@@ -11,7 +11,7 @@ const faultModel = 'synchronous'
 test('a network that keeps its bound keeps every invariant', async () => {
   let lies = 0
   for (let seed = 1; seed <= 6; seed++) {
-    const report = await run(scenarioOf({ seed, faultModel }))
+    const report = await run(generateScenario({ seed, faultModel }))
     const again = `npx diseq simulate --fault-model ${faultModel} --seed ${seed} --trace`
     assert.equal(report.violation, undefined, `${report.violation?.text}\nsee it again: ${again}`)
     lies += report.lies.length
@@ -66,7 +66,7 @@ test('liars of more power than the fault model allows are an error of the scenar
 test('where the bound is broken, honest validators still sign one block of a height', async () => {
   let heights = 0
   for (let seed = 1; seed <= 12; seed++) {
-    const report = await run(scenarioOf({ seed, faultModel, isOverdue: true }))
+    const report = await run(generateScenario({ seed, faultModel, isOverdue: true }))
     assert.equal(report.violation, undefined, `seed ${seed}: ${report.violation?.text}`)
     heights += report.heights
   }

@@ -4,10 +4,10 @@ import {
   type GenerateOptions,
   run,
   type Scenario,
-  type SeamName,
+  type CombinedScenarioName,
   type SigningCase,
-  scenarioOf,
-  withSeam,
+  generateScenario,
+  withCombinedScenario,
   withSigningCase,
 } from '../../../src/simulation/index.ts'
 import { testSeed } from '../../support/seed.ts'
@@ -24,17 +24,17 @@ function simulated(scenarioFor: (seed: number) => Scenario): Search {
 
 /** The time to settle is short, so that a mutant which halts the chain shows sooner. */
 function among(faults: GenerateOptions['faults'], more: Partial<GenerateOptions> = {}): Search {
-  return simulated((seed) => ({ ...scenarioOf({ seed, faults, ...more }), settleMs: 60_000 }))
+  return simulated((seed) => ({ ...generateScenario({ seed, faults, ...more }), settleMs: 60_000 }))
 }
 
-function seam(name: SeamName): Search {
-  return simulated((seed) => withSeam(scenarioOf({ seed, faults: [] }), name))
+function seam(name: CombinedScenarioName): Search {
+  return simulated((seed) => withCombinedScenario(generateScenario({ seed, faults: [] }), name))
 }
 
 function signing(event: SigningCase['event'], validators: number, more: Partial<SigningCase> = {}): Search {
   const plain = { faultModel: 'byzantine', isBusy: true, trouble: 'none' } as const
   const given = { event, powers: Array(validators).fill(1), ...plain, ...more }
-  return simulated((seed) => withSigningCase(scenarioOf({ seed, faults: [] }), given))
+  return simulated((seed) => withSigningCase(generateScenario({ seed, faults: [] }), given))
 }
 
 /** Mutants of the synchronous model need exact timing, so the voting cores are searched alone. */

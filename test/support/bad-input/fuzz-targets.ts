@@ -38,10 +38,10 @@ import { parseAddress } from '../../../src/network/peers/address.ts'
 import { decodePeerList, encodePeerList } from '../../../src/network/peers/peer-list.ts'
 import { RecordParser } from '../../../src/network/transport/streams.ts'
 import { trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
-import { run, scenarioOf } from '../../../src/simulation/index.ts'
+import { run, generateScenario } from '../../../src/simulation/index.ts'
 import { genesisOf, peerIdOfNode } from '../../../src/simulation/network-of.ts'
 import { realSchemes } from '../../../src/simulation/schemes.ts'
-import { verifierOf } from '../../../src/simulation/verifier.ts'
+import { createVerifier } from '../../../src/simulation/verifier.ts'
 import type { BlockId, Genesis } from '../../../src/types/index.ts'
 import { fixedSets } from '../fixed-sets.ts'
 import { parseAbsenceProofJson, parseProofJson } from '../trie.ts'
@@ -57,7 +57,7 @@ const blocksMax = 12
 
 export async function fuzzTargets(): Promise<readonly FuzzTarget[]> {
   // A seed that uses the real signatures.
-  const scenario = scenarioOf({ seed: 10, validators: 4, faults: [] })
+  const scenario = generateScenario({ seed: 10, validators: 4, faults: [] })
   assert.ok(scenario.hasRealCrypto)
   const finals: FinalBlock[] = []
   await run(scenario, {
@@ -88,7 +88,7 @@ function wireTargets(genesis: Genesis, finals: readonly FinalBlock[]): FuzzTarge
       corpus: frames,
       run: (bytes) => {
         // A new verifier each time, because remembered signatures must not affect the result.
-        const verified = verifierOf({
+        const verified = createVerifier({
           genesis,
           sets: fixedSets(genesis),
           schemes: realSchemes,

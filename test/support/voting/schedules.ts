@@ -5,7 +5,7 @@ import { powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
 import type { FaultModel, ValidatorIndex, View } from '../../../src/types/index.ts'
 import { Random } from '../random.ts'
 import type { CoreStep } from './voting-node.ts'
-import { VotingWorld, type Weather } from './voting-world.ts'
+import { VotingWorld, type NetworkConditions } from './voting-world.ts'
 
 export interface ScheduleResult {
   readonly heightsFinal: number
@@ -65,7 +65,7 @@ const climates = {
     lie: 3,
     work: 2,
   },
-} satisfies Record<string, Weather>
+} satisfies Record<string, NetworkConditions>
 
 /** Runs the schedule of a seed. Throws if a rule is broken. */
 export function runSchedule(seed: number, options: { readonly step?: CoreStep } = {}): ScheduleResult {

@@ -7,7 +7,7 @@ import { thresholdsOf } from '../../../src/quorum/index.ts'
 import type { Block, BlockId, FaultModel, Height, ValidatorIndex, View } from '../../../src/types/index.ts'
 import { aBlock } from '../consensus.ts'
 import { Ledger } from './ledger.ts'
-import { lieOf } from './liars.ts'
+import { lieOf } from './byzantine.ts'
 import type { Random } from '../random.ts'
 import { type CoreStep, type CrashPoint, type Message, VotingNode } from './voting-node.ts'
 import { describeNode } from './voting-text.ts'
@@ -27,7 +27,7 @@ export interface WorldOptions {
 }
 
 /** Weight of each kind of event, chosen by the schedule's seed. */
-export interface Weather {
+export interface NetworkConditions {
   readonly deliver: number
   readonly drop: number
   readonly duplicate: number
@@ -119,11 +119,11 @@ export class VotingWorld {
   }
 
   /** Draws `count` events. */
-  chaos(count: number, weather: Weather): void {
+  chaos(count: number, weather: NetworkConditions): void {
     this.#isolated = weather.isolated
     const kinds = Object.entries(this.#events()).map(([kind, run]) => ({
       run,
-      weight: weather[kind as Exclude<keyof Weather, 'isolated'>],
+      weight: weather[kind as Exclude<keyof NetworkConditions, 'isolated'>],
     }))
     const total = kinds.reduce((sum, { weight }) => sum + weight, 0)
     for (let event = 0; event < count; event++) {
@@ -176,7 +176,7 @@ export class VotingWorld {
     return this.nodes.map(describeNode).join('')
   }
 
-  #events(): Record<Exclude<keyof Weather, 'isolated'>, () => void> {
+  #events(): Record<Exclude<keyof NetworkConditions, 'isolated'>, () => void> {
     const random = this.#random
     const someone = () => random.pick(this.nodes)
     return {

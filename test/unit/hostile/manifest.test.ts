@@ -6,7 +6,7 @@ import { type Fault, faultKinds, type Manifest, makeManifest, nodesOf } from '..
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)
 const manifests = seeds.map((seed) => makeManifest({ seed, minutes: 4 }))
 
-const faultsOf = ({ rounds }: Manifest): readonly Fault[] => rounds.flatMap(({ faults }) => faults)
+const drawFaults = ({ rounds }: Manifest): readonly Fault[] => rounds.flatMap(({ faults }) => faults)
 
 test('one seed gives one plan, and another seed another one', () => {
   const text = (seed: number) => JSON.stringify(makeManifest({ seed, minutes: 4 }).rounds)
@@ -20,7 +20,7 @@ test('a plan says all of it in JSON', () => {
 
 test('an hour has every kind of fault, many times', () => {
   for (const seed of seeds.slice(0, 10)) {
-    const kinds = faultsOf(makeManifest({ seed, minutes: 60 })).map(({ kind }) => kind)
+    const kinds = drawFaults(makeManifest({ seed, minutes: 60 })).map(({ kind }) => kind)
     for (const kind of faultKinds) {
       const count = kinds.filter((other) => other === kind).length
       assert.ok(count >= 10, `seed ${seed}: ${kind} ${count} times`)
@@ -52,18 +52,18 @@ test('the process of the witness lives on in the last two thirds, and its databa
     const spared = rounds.slice(witness.sparedFromRound)
     assert.ok(spared.length > rounds.length / 3 && witness.sparedFromRound > 0, `seed ${manifest.seed}`)
     assert.ok(!spared.some(({ faults }) => faults.some(ends)), `seed ${manifest.seed}`)
-    const damaged = faultsOf(manifest).filter(
+    const damaged = drawFaults(manifest).filter(
       ({ kind }) => kind === 'corrupt-database' || kind === 'full-disk',
     )
     assert.ok(damaged.every((fault) => !nodesOf(fault).includes(witness.node)))
-    if (faultsOf(manifest).some(ends)) earlyEnds += 1
+    if (drawFaults(manifest).some(ends)) earlyEnds += 1
   }
   assert.ok(earlyEnds > 0, 'nobody ever ended a witness, before the last two thirds either')
 })
 
 test('disks are filled and clocks set only of the nodes that have one for it', () => {
   for (const manifest of manifests) {
-    for (const fault of faultsOf(manifest)) {
+    for (const fault of drawFaults(manifest)) {
       if (fault.kind === 'full-disk') assert.deepEqual(fault.nodes, [manifest.smallDisk.node])
       if (fault.kind === 'clock') assert.deepEqual(fault.nodes, [manifest.ownClock.node])
     }
@@ -71,7 +71,7 @@ test('disks are filled and clocks set only of the nodes that have one for it', (
 })
 
 test('partitions split all nodes into two groups, and links are between two nodes', () => {
-  for (const fault of manifests.flatMap(faultsOf)) {
+  for (const fault of manifests.flatMap(drawFaults)) {
     if (fault.kind === 'partition') {
       assert.equal(fault.groups.length, 2)
       assert.deepEqual(fault.groups.flat().sort(), [0, 1, 2, 3])

@@ -16,7 +16,7 @@ test('a vote many blocks behind the chain is judged by the votes of its own heig
     })
     check.onFrame({ kind: 'certificate', certificate: aCertificate({ kind: 'nullification', signers }) })
     check.onFrame({ kind: 'block', block: aBlock({ view: 1 }) })
-    for (let height = 1; height <= 20; height++) check.onBlock(height, { hasLiars: true })
+    for (let height = 1; height <= 20; height++) check.onBlock(height, { hasByzantine: true })
     check.onSent({ kind: 'vote', vote: aVote({ view: 1 }) })
     return reports
   }

@@ -25,7 +25,7 @@ const [first, second, third] = (await Promise.all([1, 2, 3].map((height) => chai
   FinalBlock,
 ]
 
-function verifierOf(genesis: Genesis): FrameVerifier {
+function createVerifier(genesis: Genesis): FrameVerifier {
   const _powers = genesis.validators.map(({ power }) => power)
   return new FrameVerifier({
     genesis,
@@ -35,7 +35,7 @@ function verifierOf(genesis: Genesis): FrameVerifier {
 }
 
 function anAhead(find: (claims: Claims) => Promise<Findings | undefined>) {
-  const verifier = verifierOf(chain.genesis)
+  const verifier = createVerifier(chain.genesis)
   return {
     verifier,
     ahead: new VerifyAhead({ genesis: chain.genesis, sets: fixedSets(chain.genesis), verifier, find }),
@@ -79,7 +79,7 @@ function vrfOf(final: FinalBlock, before: FinalBlock) {
 
 test('the thread finds what holds, of signatures and of a VRF proof', async (t) => {
   const { thread } = aThread(t)
-  const verifier = verifierOf(chain.genesis)
+  const verifier = createVerifier(chain.genesis)
   const signatures = verifier.unverifiedOf(second).map(({ signed }) => signed)
   // Finalization, block and commitments of four validators, and a batch.
   assert.equal(signatures.length, 4 + 1 + 4 + 1)
@@ -171,7 +171,7 @@ test('invalid claims, and those not verified ahead, are verified as usual', asyn
 })
 
 test('nothing is verified ahead for a block that cannot be valid', () => {
-  const verifier = verifierOf(chain.genesis)
+  const verifier = createVerifier(chain.genesis)
   const { finalization } = second
   const noQuorum = { ...finalization, signatures: finalization.signatures.slice(2) }
   assert.deepEqual(verifier.unverifiedOf({ ...second, finalization: noQuorum }), [])

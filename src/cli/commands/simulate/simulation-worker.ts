@@ -51,9 +51,9 @@ export class SimulationWorker {
 if (process.argv[1] === fileURLToPath(import.meta.url) && process.send !== undefined) {
   const send = (answer: Answer) => process.send?.(answer)
   process.once('disconnect', () => process.exit())
-  const { run, scenarioOf } = await import('../../../simulation/index.ts')
+  const { run, generateScenario } = await import('../../../simulation/index.ts')
   process.on('message', (options: GenerateOptions) => {
-    run(scenarioOf(options)).then(
+    run(generateScenario(options)).then(
       (report) => send({ report }),
       (error: unknown) =>
         send({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),

@@ -8,7 +8,7 @@ import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
 
-interface SignerLineOptions {
+interface SignerLinkOptions {
   readonly genesis: Genesis
   readonly scheduler: Scheduler
   readonly random: Random
@@ -24,8 +24,8 @@ interface Connection {
 
 const beatMs = 250
 
-export class SignerLine implements SharedSigner {
-  readonly #options: SignerLineOptions
+export class SignerLink implements SharedSigner {
+  readonly #options: SignerLinkOptions
   readonly #met = Promise.withResolvers<readonly SignedPayload[]>()
   /** Sends a question that has no answer yet. */
   readonly #unanswered = new Set<() => Promise<void>>()
@@ -34,7 +34,7 @@ export class SignerLine implements SharedSigner {
   #final: Height = 0
   #isClosed = false
 
-  constructor(options: SignerLineOptions) {
+  constructor(options: SignerLinkOptions) {
     this.#options = options
     this.#beat()
   }

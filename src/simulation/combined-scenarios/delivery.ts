@@ -3,7 +3,7 @@
 import { newestProtocol } from '../node.ts'
 import type { Fault, Scenario, Submission } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
-import { isTransient, type Seam } from './seam.ts'
+import { isTransient, type CombinedScenario } from './combined-scenario.ts'
 
 /** By then every validator has asked the others what it signed before (protocol D6). */
 const startMs = 1_500
@@ -65,7 +65,7 @@ const restarted = (node: number, times: { atMs: number; forMs: number }): Fault 
 
 /** One client sends single messages, requests of several batches, and groups to one node, without waiting for finality. The
  *  network reorders; the node is cut off, has its clock set back, and restarts. */
-const withOneSender: Seam = (given, random) => {
+const withOneSender: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 1, healMs: 5_000 })
   const node = random.pick([0, follower])
   let timestamp = 0
@@ -87,7 +87,7 @@ const withOneSender: Seam = (given, random) => {
 }
 
 /** A client fails over from a node that nobody hears: it sends the next node all that is not final, and goes on there. */
-const withFailover: Seam = (given, random) => {
+const withFailover: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 1, healMs: 5_000 })
   const [first = 0, second = 1] = random.shuffle([0, 1, follower])
   const sent = submissionsOf([{ node: first, fromMs: startMs, untilMs: startMs + 2_000, everyMs: 100 }])
@@ -106,7 +106,7 @@ const withFailover: Seam = (given, random) => {
 
 /** A validator loses power between publishing a batch and saving it, while the chain is halted, and gets the batch back from a
  *  peer. Its client had no answer and resends the message, then sends the next one just as the partition ends. */
-const withResendAfterCrash: Seam = (given, random) => {
+const withResendAfterCrash: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 0, healMs: 7_000 })
   const endMs = random.between(6_200, 6_900)
   const sent = (atMs: number, timestamp: number) => ({
@@ -148,7 +148,7 @@ function floodOf(nodes: readonly number[], namespaces: readonly string[], forMs:
 }
 
 /** Messages of the largest size, while so many other namespaces fill every block. */
-function withLargeAmong(namespaceCount: number): Seam {
+function withLargeAmong(namespaceCount: number): CombinedScenario {
   return (given, random) => {
     const nodes = random.pick([[0], [follower], [0, 1, follower]])
     const large = {
@@ -175,26 +175,26 @@ function besideFlood(given: Scenario, { flood, node }: { flood: readonly Stream[
 }
 
 /** A quiet namespace on the node that takes a flood. */
-const withQuietNamespace: Seam = (given, random) => {
+const withQuietNamespace: CombinedScenario = (given, random) => {
   const node = random.pick([0, follower])
   return besideFlood(given, { node, flood: floodOf([node], namespacesOf(random.pick([1, 8])), 3_000) })
 }
 
 /** The same, with a namespace for each message of the flood. */
-const withQuietAmongHundreds: Seam = (given, random) => {
+const withQuietAmongHundreds: CombinedScenario = (given, random) => {
   const node = random.pick([0, follower])
   return besideFlood(given, { node, flood: floodOf([node], namespacesOf(900), 3_000) })
 }
 
 /** A quiet node beside a flood that has a namespace for each message. */
-const withQuietNode: Seam = (given, random) => {
+const withQuietNode: CombinedScenario = (given, random) => {
   const [node = 0, flooded = 1] = random.shuffle([0, 1, follower])
   return besideFlood(given, { node, flood: floodOf([flooded], namespacesOf(900), 3_000) })
 }
 
 /** Four sites of a validator and a follower are cut from each other, while each takes more than a block. So every validator
  *  receives the batches in another order. */
-const withBursts: Seam = (given, random) => {
+const withBursts: CombinedScenario = (given, random) => {
   const [forMs, namespaces] = [random.between(1_500, 2_500), namespacesOf(random.between(2, 4))]
   const bursts = validators.map((site) => ({
     ...{ node: follower + site, namespaces, sizeBytes: 1_600 },
@@ -210,7 +210,7 @@ const withBursts: Seam = (given, random) => {
 }
 
 /** Gossip loses many batches of a follower that is cut off, while another node keeps the blocks two thirds full. */
-const withCutUnderLoad: Seam = (given, random) => {
+const withCutUnderLoad: CombinedScenario = (given, random) => {
   const [atMs, forMs] = [startMs + 500, random.between(1_500, 2_500)]
   const untilMs = atMs + forMs + 7_000
   const submissions = submissionsOf([
@@ -229,7 +229,7 @@ const withCutUnderLoad: Seam = (given, random) => {
 }
 
 /** In a chain with eras, a node accepts messages while it is more than an era behind: cut off, or catching up after a start. */
-const withAcceptedBehind: Seam = (given, random) => {
+const withAcceptedBehind: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 1, healMs: 6_000 })
   const [node, away] = [random.pick([3, follower]), { atMs: 2_000, forMs: 3_000 }]
   const eraBlocks = random.pick([8, 12])
@@ -265,7 +265,7 @@ function alongPath(scenario: Scenario, path: readonly number[], random: Random):
 }
 
 /** A follower reaches the validators only through one or two other followers. */
-const withDistantFollower: Seam = (given, random) => {
+const withDistantFollower: CombinedScenario = (given, random) => {
   const path = random.pick([
     [4, 5],
     [4, 5, 6],
@@ -274,10 +274,10 @@ const withDistantFollower: Seam = (given, random) => {
 }
 
 /** A validator's only peer is a follower, its sentry. */
-const withSentry: Seam = (given, random) =>
+const withSentry: CombinedScenario = (given, random) =>
   alongPath(networkOf(given, { observers: 1, healMs: 5_000 }), [follower, 3], random)
 
-export const deliverySeams = {
+export const deliveryScenarios = {
   'one sender': withOneSender,
   failover: withFailover,
   'resend after a crash': withResendAfterCrash,

@@ -1,6 +1,6 @@
 // Makes a liar's tools for a run: its own node and keys, and links over which it can send anything.
 import { encodeFrame } from '../codec/index.ts'
-import type { LiarTools } from './behaviour.ts'
+import type { ByzantineTools } from './behaviour.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'
@@ -8,11 +8,11 @@ import type { Links } from './world/links.ts'
 import { Random } from './world/random.ts'
 
 /** @param side 1 for the second of two twins, 0 otherwise. */
-export function liarToolsOf(
+export function createByzantineTools(
   node: SimulatedNode,
   side: number,
   { scenario, common, links }: { scenario: Scenario; common: Common; links: Links },
-): LiarTools {
+): ByzantineTools {
   const { genesis, scheduler } = common
   const send = (to: number, bytes: Uint8Array) => {
     if (node.isUp) links.send(node, to, bytes)

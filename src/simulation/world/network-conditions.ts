@@ -20,7 +20,7 @@ interface Disturbance {
   readonly cuts?: (from: number, to: number) => boolean
 }
 
-export class Weather {
+export class NetworkConditions {
   readonly #seed: number
   readonly #streams = new Map<string, Random>()
   readonly #distance: Distance

@@ -6,17 +6,17 @@ import type { Mark } from '../../../src/util/marks.ts'
 import {
   type Fault,
   run,
-  type SeamName,
-  scenarioOf,
+  type CombinedScenarioName,
+  generateScenario,
   signingCases,
-  withSeam,
+  withCombinedScenario,
   withSigningCase,
 } from '../../../src/simulation/index.ts'
 import { crash, passes, type Script, scripted, traffic } from '../../simulation/scripted.ts'
 import { testSeed } from '../../support/seed.ts'
 
 const submissions = traffic(40, 150, [0, 1, 2, 3])
-const seam = (name: SeamName) => withSeam(scripted({ submissions }), name)
+const seam = (name: CombinedScenarioName) => withCombinedScenario(scripted({ submissions }), name)
 
 async function reaches(script: Script, mark: Mark): Promise<void> {
   const { marks } = await passes(script)
@@ -83,7 +83,7 @@ for (const [at, given] of signingCases().entries()) {
   const { event, faultModel = 'byzantine', powers, isBusy, trouble } = given
   const seed = testSeed + at
   test(`${event}: ${faultModel}, powers ${powers}, ${isBusy ? 'busy' : 'idle'}, trouble ${trouble}, seed ${seed}`, async () => {
-    const { violation } = await run(withSigningCase(scenarioOf({ seed, faults: [] }), given))
+    const { violation } = await run(withSigningCase(generateScenario({ seed, faults: [] }), given))
     assert.equal(violation, undefined, violation?.text)
   })
 }

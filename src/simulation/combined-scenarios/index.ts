@@ -6,21 +6,21 @@ import type { FaultModel } from '../../types/index.ts'
 import { newestProtocol } from '../node.ts'
 import type { Fault, Scenario, SetWish } from '../scenario.ts'
 import { Random } from '../world/random.ts'
-import { deliverySeams } from './delivery.ts'
+import { deliveryScenarios } from './delivery.ts'
 import { withFork } from './fork.ts'
 import { withLateVotes } from './late-votes.ts'
-import { isTransient, type Seam } from './seam.ts'
+import { isTransient, type CombinedScenario } from './combined-scenario.ts'
 import { signingCases, withSigningCase } from './signing-again.ts'
 
 /** Share of the seeds that have one of the first kind, and of the rest that have one of the second. */
-const seamsShare = 0.4
+const combinedShare = 0.4
 /** Share of the seeds without either that are made for one rare branch. */
 const rareShare = 0.15
 /** Share of all seeds that test the promises to clients. */
 const deliveryShare = 0.15
 
 /** @param wanted the caller's choices. Seams that bring a network of their own leave such runs alone. */
-export function withSeams(
+export function withCombinedScenarios(
   scenario: Scenario,
   wanted: { readonly faultModel?: FaultModel; readonly validators?: number },
 ): Scenario {
@@ -29,8 +29,8 @@ export function withSeams(
   const isFree = wanted.faultModel === undefined && wanted.validators === undefined
   const delivery = Random.stream(scenario.seed, 'delivery')
   if (isFree && delivery.chance(deliveryShare))
-    return delivery.pick(Object.values(deliverySeams))(scenario, delivery)
-  if (random.chance(seamsShare)) {
+    return delivery.pick(Object.values(deliveryScenarios))(scenario, delivery)
+  if (random.chance(combinedShare)) {
     if (scenario.faultModel === 'synchronous') return withStandby(scenario, random)
     const seams = [
       withStandby,
@@ -44,7 +44,7 @@ export function withSeams(
     return random.pick(seams)(scenario, random)
   }
   if (!isFree) return scenario
-  if (!random.chance(seamsShare)) {
+  if (!random.chance(combinedShare)) {
     if (!random.chance(rareShare)) return scenario
     return (random.chance(0.25) ? withCutJoining : withLateVotes)(scenario, random)
   }
@@ -52,10 +52,10 @@ export function withSeams(
   return random.pick([withFork, withFlippedBits, withStandbyRepair])(scenario, random)
 }
 
-export type SeamName = keyof typeof named
+export type CombinedScenarioName = keyof typeof named
 
 /** Gives a scenario the seam of this name, whatever its seed would draw. */
-export function withSeam(scenario: Scenario, name: SeamName): Scenario {
+export function withCombinedScenario(scenario: Scenario, name: CombinedScenarioName): Scenario {
   return named[name](scenario, Random.stream(scenario.seed, name))
 }
 
@@ -64,7 +64,7 @@ export function withSeam(scenario: Scenario, name: SeamName): Scenario {
 const repairing = { operators: { mayDecide: true } }
 
 /** A validator has two nodes and one signer. The second node takes the place of the observer. */
-const withStandby: Seam = (scenario, random) => {
+const withStandby: CombinedScenario = (scenario, random) => {
   const { powers, newcomers, faults, liars, faultModel } = scenario
   const nodes = powers.length
   const isFrail = (node: number) =>
@@ -103,7 +103,7 @@ function placed(
 }
 
 /** Some nodes keep only eras. One of them is away until late, without any data, and joins at the newest era. */
-const withEraNodes: Seam = (scenario, random) => {
+const withEraNodes: CombinedScenario = (scenario, random) => {
   const { powers, limits } = scenario
   // Short, with many blocks.
   const healMs = Math.min(scenario.healMs, 8_000)
@@ -153,7 +153,7 @@ const withEraNodes: Seam = (scenario, random) => {
 
 /** As `withEraNodes`, and more meets there: validators change just before eras begin, messages come again, the late node has a
  *  checkpoint or stands by for a validator, and a node that has pruned repairs its database. */
-const withEraBorders: Seam = (given, random) => {
+const withEraBorders: CombinedScenario = (given, random) => {
   const hasStandby = random.chance(0.5)
   const calm = given.faults.filter(({ kind }) => kind === 'duplication' || kind === 'clock-jump')
   // Its 250 blocks would take most of a search's time in a large network, with real signatures or with a flood.
@@ -190,7 +190,7 @@ const withEraBorders: Seam = (given, random) => {
 }
 
 /** The late node of `withEraNodes` is cut off just after its start, for longer than it waits for a peer while it joins. */
-const withCutJoining: Seam = (given, random) => {
+const withCutJoining: CombinedScenario = (given, random) => {
   const small = { ...ofThree(honest(given)), hasRealCrypto: false, healMs: 8_000, faults: [] }
   const scenario = withEraNodes(small, random)
   const [late, upMs, forMs] = [scenario.powers.length, 8_000, 70_000]
@@ -207,7 +207,7 @@ const withCutJoining: Seam = (given, random) => {
 }
 
 /** One of a validator's two nodes repairs its database, or loses it and gets a checkpoint, while all others lose power. */
-const withStandbyRepair: Seam = (given, random) => {
+const withStandbyRepair: CombinedScenario = (given, random) => {
   const scenario = withStandby(given, random)
   const { powers, healMs, standbys = [] } = scenario
   const node = random.pick(standbys.flatMap((each) => [each.node, each.validator]))
@@ -225,7 +225,7 @@ const withStandbyRepair: Seam = (given, random) => {
 }
 
 /** Bits of a node's blocks flip while it runs. Two nodes take each message, so that blocks skip some. */
-const withFlippedBits: Seam = (given, random) => {
+const withFlippedBits: CombinedScenario = (given, random) => {
   const scenario = ofThree(honest(given))
   const faults = Array.from(
     { length: 12 },
@@ -243,7 +243,7 @@ const withFlippedBits: Seam = (given, random) => {
 }
 
 /** A node repairs its damaged database while the others crash. In half of these runs all three validators are needed. */
-const withRepair: Seam = (given, random) => {
+const withRepair: CombinedScenario = (given, random) => {
   const scenario = random.chance(0.5) ? given : ofThree(given)
   const { healMs, powers } = scenario
   const node = random.between(0, powers.length - 1)
@@ -258,7 +258,7 @@ const withRepair: Seam = (given, random) => {
 }
 
 /** A validator loses its record, and perhaps its database too. Its operator lets it sign again. */
-const withLostRecord: Seam = (scenario, random) => {
+const withLostRecord: CombinedScenario = (scenario, random) => {
   const { healMs, powers } = scenario
   const node = random.between(0, powers.length - 1)
   const atMs = random.between(1_000, Math.floor(healMs * 0.7))
@@ -269,7 +269,7 @@ const withLostRecord: Seam = (scenario, random) => {
 
 /** One of four validators loses its record while nobody sends anything. It has to be back when another one fails for good.
  *  In some runs that one fails while the first still waits, and then an operator may have to decide. */
-const withLossInTurn: Seam = (scenario, random) => {
+const withLossInTurn: CombinedScenario = (scenario, random) => {
   const isEarly = random.chance(0.3)
   // Each of three heights may lose a view that the waiting validator leads.
   const [lossMs, failureMs] = [1_500, isEarly ? random.between(2_000, 5_000) : 20_000]
@@ -303,7 +303,7 @@ const withLossInTurn: Seam = (scenario, random) => {
 }
 
 /** All machines lose power at the same moment, again and again. */
-const withPowerCuts: Seam = (scenario, random) => {
+const withPowerCuts: CombinedScenario = (scenario, random) => {
   const { powers, observers, newcomers, healMs } = scenario
   const nodes = [...Array(powers.length + observers + newcomers).keys()]
   const faults: Fault[] = []
@@ -313,7 +313,7 @@ const withPowerCuts: Seam = (scenario, random) => {
 }
 
 const named = {
-  ...deliverySeams,
+  ...deliveryScenarios,
   fork: withFork,
   'cut while joining': withCutJoining,
   'late votes': withLateVotes,

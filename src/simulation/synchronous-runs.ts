@@ -3,12 +3,12 @@
 import type { FrailNodes } from './frail-nodes.ts'
 import type { Fault, Scenario } from './scenario.ts'
 import type { Random } from './world/random.ts'
-import type { Distance } from './world/weather.ts'
+import type { Distance } from './world/network-conditions.ts'
 
 /** Longest way of a frame, as a part of D. Another D/20 is left for the nodes (protocol T1). */
 const longestWay = 0.9
 
-interface TimelyRules {
+interface SynchronousRules {
   readonly random: Random
   readonly frail: FrailNodes
   readonly nodes: number
@@ -19,13 +19,13 @@ interface TimelyRules {
 
 /** Distances and faults that keep the bound. Pauses, crashes and jumps of the clock happen only to validators that count
  *  as faulty (protocol T3). */
-export function timelyRunOf({
+export function drawSynchronousRun({
   random,
   frail,
   nodes,
   healMs,
   isOverdue,
-}: TimelyRules): Pick<Scenario, 'distance' | 'faults'> & { readonly deltaMs: number } {
+}: SynchronousRules): Pick<Scenario, 'distance' | 'faults'> & { readonly deltaMs: number } {
   const deltaMs = random.pick([250, 400, 1_000])
   const maxMs = longestWay * deltaMs * (isOverdue ? random.pick([1, 2, 3]) : 1)
   const distance: Distance = random.chance(0.6)

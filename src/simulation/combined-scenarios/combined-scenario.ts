@@ -2,7 +2,7 @@
 import type { Fault, Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 
-export type Seam = (scenario: Scenario, random: Random) => Scenario
+export type CombinedScenario = (scenario: Scenario, random: Random) => Scenario
 
 const transient: readonly Fault['kind'][] = [
   ...(['crash', 'partition', 'one-way-cut', 'loss', 'reordering', 'duplication'] as const),

@@ -2,7 +2,7 @@
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 
-export const timeLiar: MakeBehaviour = (tools) => {
+export const falseTime: MakeBehaviour = (tools) => {
   const { random } = tools
   const lie = random.pick(['early', 'late', 'any', 'far-future'] as const)
   return {

@@ -3,7 +3,7 @@ import type { MakeBehaviour } from '../behaviour.ts'
 import { forgedFinals } from './forged-final.ts'
 import { bent } from './garbage-sender.ts'
 
-export const syncLiar: MakeBehaviour = (tools) => {
+export const falseSync: MakeBehaviour = (tools) => {
   const { random } = tools
   const manner = random.pick(['forged', 'forged', 'bent', 'short', 'reversed', 'silent'] as const)
   return {
