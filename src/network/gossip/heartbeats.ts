@@ -9,7 +9,7 @@ import {
   peerIdOf,
 } from '../../codec/index.ts'
 import { signingInput, verifySignature } from '../../crypto/native/index.ts'
-import type { Genesis, PeerId, PublicKey, TimeMs } from '../../types/index.ts'
+import type { Genesis, PeerId, PublicKey, TimeMs, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { topicOf } from '../frames/topics.ts'
 import type { PeerConduct } from '../peers/peer-conduct.ts'
@@ -28,6 +28,8 @@ export interface HeartbeatsOptions {
 
 /** An older heartbeat may be a replay. Far more than the ten seconds by which clocks may differ without an alarm. */
 const ageMaxMs = 60_000
+/** Most heartbeats of one validator per interval: two of its own node and of each of four standby nodes. */
+const perValidatorMax = 10
 
 /** Grows in large networks, so that all validators together send at most ten heartbeats a second. */
 export function heartbeatIntervalMs(validatorCount: number): number {
@@ -38,6 +40,8 @@ export class Heartbeats {
   readonly #options: HeartbeatsOptions
   /** Time in the newest heartbeat of each validator's node. */
   readonly #newest = new Map<PeerId, TimeMs>()
+  /** Local times at which each validator's recent heartbeats were accepted. */
+  readonly #acceptedAt = new Map<ValidatorIndex, readonly TimeMs[]>()
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: HeartbeatsOptions) {
@@ -83,12 +87,16 @@ export class Heartbeats {
     // The forwarder may know a newer validator set, or have another clock.
     const validator = sets.members.get(peer)
     if (validator === undefined || Math.abs(nowMs() - time) > ageMaxMs) return TopicValidatorResult.Ignore
-    // Bounds the traffic that a Byzantine validator can cause.
-    const dueAt = (this.#newest.get(peer) ?? 0) + heartbeatIntervalMs(sets.members.size) / 2
-    if (time < dueAt) return TopicValidatorResult.Ignore
+    const intervalMs = heartbeatIntervalMs(sets.members.size)
+    if (time < (this.#newest.get(peer) ?? 0) + intervalMs / 2) return TopicValidatorResult.Ignore
+    // A Byzantine validator chooses its times and can vouch for ever new nodes. Forwarding them all would use up the rate that
+    // this node's peers allow for its votes.
+    const recent = (this.#acceptedAt.get(validator) ?? []).filter((at) => Math.abs(nowMs() - at) < intervalMs)
+    if (recent.length >= perValidatorMax) return TopicValidatorResult.Ignore
     if (!verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature }))
       return this.#reject(from, 'invalid signature')
     this.#newest.set(peer, time)
+    this.#acceptedAt.set(validator, [...recent, nowMs()])
     counters.add('heartbeats_in')
     // In a task of its own, because gossipsub swallows exceptions.
     queueMicrotask(() => handler.onHeartbeat?.({ peer, validator, time, finalHeight }))

@@ -2,26 +2,34 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { peerIdOf } from '../../../../src/codec/index.ts'
 import { createSigner } from '../../../../src/crypto/native/index.ts'
-import { Heartbeats } from '../../../../src/network/gossip/heartbeats.ts'
+import { Heartbeats, heartbeatIntervalMs } from '../../../../src/network/gossip/heartbeats.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 
 const signerOf = (seed: number) => createSigner(new Uint8Array(32).fill(seed))
 const validator = peerIdOf(signerOf(1).publicKey)
 const nowMs = 1_800_000_000_000
 
-function aNode({ seed = 1, aheadMs = 0, hash = 'aa', members = [validator] } = {}) {
+function aNode({
+  seed = 1,
+  aheadMs = 0,
+  hash = 'aa',
+  members = [validator],
+  indexOf = (at: number) => at,
+} = {}) {
+  const clock = { aheadMs }
   const seen = { heard: [] as object[], blamed: 0 }
   const heartbeats = new Heartbeats({
     genesis: { hash: hash.repeat(32), chainId: 'test' },
-    sets: { members: new Map(members.map((peer, index) => [peer, index])) },
+    sets: { members: new Map(members.map((peer, at) => [peer, indexOf(at)])) },
     signer: signerOf(seed),
     conduct: { allowFrame: () => true, punish: () => seen.blamed++ },
     counters: { add: () => {} },
     handler: { heightWindow: () => ({ final: 7 }), onHeartbeat: (each: object) => seen.heard.push(each) },
-    nowMs: () => nowMs + aheadMs,
+    nowMs: () => nowMs + clock.aheadMs,
   })
   return {
     seen,
+    clock,
     make: () => heartbeats.make(),
     admit: (bytes: Uint8Array) => heartbeats.admit(bytes, 'relay' as PeerId),
   }
@@ -52,4 +60,18 @@ test('a relay is blamed for an altered heartbeat, which does not keep out the re
   for (const bytes of [heartbeat().with(47, 99), heartbeat().subarray(1), heartbeat({ hash: 'bb' })])
     assert.equal(admit(bytes), 'reject')
   assert.deepEqual([seen.blamed, admit(heartbeat())], [3, 'accept'])
+})
+
+test("a validator's budget is shared by all its nodes, however many it vouches for", () => {
+  const seeds = Array.from({ length: 20 }, (_, at) => 10 + at)
+  const members = [validator, ...seeds.map((seed) => peerIdOf(signerOf(seed).publicKey))]
+  const { admit, clock } = aNode({ seed: 2, members, indexOf: (at) => Math.min(at, 1) })
+  const acceptedOf = (times: readonly number[]) =>
+    seeds
+      .flatMap((seed) => times.map((aheadMs) => admit(heartbeat({ seed, members, aheadMs }))))
+      .filter((verdict) => verdict === 'accept').length
+  assert.equal(acceptedOf([-60_000, -30_000, 0]), 10)
+  assert.equal(admit(heartbeat()), 'accept')
+  clock.aheadMs += heartbeatIntervalMs(members.length)
+  assert.equal(acceptedOf([30_000]), 10)
 })
