@@ -158,6 +158,7 @@ async function* read(
   const waitTimeoutMs = demandDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
   if (options.trust.genesis.faultModel === 'synchronous')
     throw new RangeError(String(committeeAt(options.trust, Infinity)))
+  const startedAt = Date.now()
   let hasRead = false
   const isTransient = (error: unknown): boolean =>
     hasRead && error instanceof ClientError && error.code !== 'other-chain' && !isPruned(error)
@@ -179,8 +180,8 @@ async function* read(
     for (const block of blocks) auctions.add(trust, block, now())
     for (let round = auctions.takeComplete(); round !== undefined; round = auctions.takeComplete())
       yield round
-    // The answers may be in the next page.
-    if (blocks.length === pageBlocks) continue
+    // The answers may be in the next page. A short one need not be the last: nodes cut pages of large blocks.
+    if (blocks.length === pageBlocks || (blocks.length > 0 && light.tip.time < startedAt)) continue
     const maxMessageBytes = trust.sets.at(-1)?.set.limits.maxMessageBytes ?? 0
     const calls = auctions.takeCalls({ wallMs: Date.now(), nowMs: now(), maxMessageBytes })
     // The chain ignores a message that it already has. Nobody knows this timestamp early enough to send the call ahead.

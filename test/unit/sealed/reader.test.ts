@@ -64,6 +64,19 @@ test('bids open with one validator down, and a later reader gets the same withou
   await assert.rejects(offline(proofOf(1, 3)), PendingError)
 })
 
+test('a later reader neither calls nor times out while short pages bring it old blocks', async () => {
+  const world = await World.make({ validatorCount: 1 })
+  await world.block(await world.bid('120'))
+  for (const text of ['a', 'b', 'c', 'd']) await world.block(aMessage(text, { namespace: 'lot' }))
+  assert.deepEqual(await open(world), ['120'])
+  // A node cuts a proof short if its messages are large.
+  const { fetch = assert.fail } = world.reader()
+  const short = (url: string, init: RequestInit) => fetch(url.replace(/limit=\d+/, 'limit=1'), init)
+  const calls = world.count('call')
+  assert.deepEqual(await open(world, { fetch: short, waitTimeoutMs: 1_000 }), ['120'])
+  assert.equal(world.count('call'), calls)
+})
+
 test('plain, late and other sealed messages are no bids', async () => {
   const world = await World.make()
   const bid = await world.bid('120')
