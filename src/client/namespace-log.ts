@@ -1,6 +1,6 @@
 // Reads a namespace like a log, and lists namespaces. All of it trusts the node.
 import { fromBase64 } from './base64.ts'
-import { demandChain } from './errors.ts'
+import { ClientError, demandChain } from './errors.ts'
 import { bodyOf } from './exchange.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import { limitText } from './paths.ts'
@@ -66,11 +66,14 @@ type PageJson = Omit<LogPage, 'messages'> & {
   readonly messages: readonly (Omit<LogMessage, 'data'> & { readonly data: string })[]
 }
 
+const behindPollMs = 250
+
+/** @param previous the page that this one continues, perhaps from another node. */
 export async function readPage(
   http: HttpOptions,
   namespace: string,
   { from, since, to, order, limit }: ReadOptions,
-  genesisHash?: string,
+  previous?: LogPage,
 ): Promise<LogPage> {
   const query = {
     namespace,
@@ -80,11 +83,23 @@ export async function readPage(
     order,
     limit,
   }
-  const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
-  demandChain(reply.node, reply.genesisHash, genesisHash)
-  const page = bodyOf<PageJson>(reply, 'isEnd')
-  const messages = page.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
-  return { ...page, messages, genesisHash: reply.genesisHash }
+  const deadline = http.now() + http.busyTimeoutMs
+  for (;;) {
+    const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
+    const { node, genesisHash } = reply
+    demandChain(node, genesisHash, previous?.genesisHash)
+    const page = bodyOf<PageJson>(reply, 'isEnd')
+    const isEarlyEnd = order !== 'desc' && page.isEnd && page.height < (previous?.height ?? 0)
+    if (!isEarlyEnd) {
+      const messages = page.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
+      return { ...page, messages, genesisHash }
+    }
+    if (http.now() + behindPollMs > deadline)
+      throw new ClientError('busy', `${node} is behind: it does not have block ${previous?.height} yet`, {
+        node,
+      })
+    await http.sleep(behindPollMs)
+  }
 }
 
 export async function* readLog(
@@ -96,7 +111,7 @@ export async function* readLog(
   let page: LogPage | undefined
   while (page?.isEnd !== true && signal?.aborted !== true) {
     const from: ReadOptions['from'] = page?.next ?? options.from
-    page = await readPage(http, namespace, { ...options, from, limit }, page?.genesisHash)
+    page = await readPage(http, namespace, { ...options, from, limit }, page)
     for (const message of page.messages) {
       if (signal?.aborted) return
       yield message

@@ -108,6 +108,11 @@ async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQ
   const isReverse = parameters.order === 'desc'
   const [lowest, highest] = isReverse ? [to, from] : [from, to]
   const high = placeOf(highest ?? String(Number.MAX_SAFE_INTEGER), lastIndex)
+  // Such a position comes from another node's page. Starting at this node's tip would skip the messages in between.
+  if (isReverse && from?.includes('/') && high.height > ports.tipHeight()) {
+    const sentence = `This node is behind: it does not have block ${high.height} yet; retry later.`
+    throw new ApiError('not-ready', sentence, { retryAfterSeconds: 1 })
+  }
   const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
   let low = placeOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
   if (sinceHeight !== undefined && sinceHeight > low.height) low = { height: sinceHeight, index: 0 }

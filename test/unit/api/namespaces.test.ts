@@ -113,6 +113,30 @@ test('the client reads page after page and lists namespaces', async (t) => {
   assert.equal((await client.namespaces({ prefix: 'a', after: 'a' })).next, null)
 })
 
+test('a read that fails over to a node that is behind waits for it, in either order', async (t) => {
+  for (const [order, wanted] of [
+    ['asc', '1/1 3/1 5/0 7/0'],
+    ['desc', '7/0 5/0 3/1 1/1'],
+  ] as const) {
+    const [current, behind] = [await aServer(t), await aServer(t, blocks.slice(0, 2))]
+    const [first, second] = [await current.listen(), await behind.listen()]
+    const read = async (busyTimeoutMs: number) => {
+      let requests = 0
+      const client = new Client({
+        ...{ nodes: [first], busyTimeoutMs },
+        fetch: (url, init) => fetch(requests++ === 0 ? url : String(url).replace(first, second), init),
+        sleep: async () => {
+          for (const messages of blocks.slice(behind.node.tipHeight())) await behind.addBlock(messages)
+          await settle(behind.index)
+        },
+      })
+      return (await Array.fromAsync(client.read('b', { order, limit: 1 }))).map(positionOf).join(' ')
+    }
+    await assert.rejects(read(0), { code: 'busy', message: /is behind/ })
+    assert.equal(await read(60_000), wanted)
+  }
+})
+
 test('a stream of a namespace skips the blocks without it, and ends after its last height', async (t) => {
   const chain = Array.from({ length: 40 }, (_, at) => (at % 15 === 4 ? ['a'] : ['b']))
   const { listen, blockReads } = await aServer(t, chain)
