@@ -986,6 +986,9 @@ def run_audit(arguments):
     parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='its first block (default: 1)')
     parser.add_argument('--json', action='store_true', help='print a line of JSON per entry, with the content in hex')
     options = parser.parse_args(arguments)
+    # An unset shell variable must not switch a check off.
+    for name in ('genesis', 'senders', 'checkpoint'):
+        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name)
     trust = read_file(options.genesis, read_genesis)
     names = options.senders and read_file(options.senders, read_senders)
     checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))

@@ -104,6 +104,8 @@ test('a doctored export or a wrong file fails with one sentence, and lists nothi
     [{ senders: `Dear auditor,\n${files.senders}` }, /senders: line 1: .*expected one public key/],
     [{ senders: '-----BEGIN PRIVATE KEY-----' }, /this is a secret key/],
     [{ senders: Buffer.of(0x80) }, /not a text file/],
+    [{}, /--checkpoint: expected a file name/, '--checkpoint', ''],
+    [{}, /--senders: expected a file name/, '--senders', ''],
     [{}, /absent: No such file/, '--senders', 'absent'],
   ]
   for (const [changed, sentence, ...args] of cases) {
