@@ -1,4 +1,4 @@
-// Effects of a final block: on the trie, and on the rules of the next height.
+// The chain's state transition: how a final block changes the trie and the rules for the next height.
 export {
   advance,
   type ChainState,

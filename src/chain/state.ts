@@ -1,5 +1,5 @@
-// The state of the chain that the next height depends on (protocol §3). Each final block leads from one value to the
-// next. The state is not stored: a restart computes it from the last 16 blocks and the convictions.
+// The chain state that the next height depends on (protocol §3). Each final block produces a new value. The state is
+// not persisted: on restart it is recomputed from the last 16 blocks and the convictions.
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { protocolOfForest, setOfGenesis } from '../codec/index.ts'
 import { absenceWindowBlocks, beginsEra, evidenceNamespace, evidenceOfMessage } from '../sequencing/index.ts'
@@ -24,7 +24,7 @@ export interface ChainState {
   /** Height of the last final block; 0 is genesis. */
   readonly height: Height
   readonly blockId: BlockId
-  /** beacon(height), which draws the leaders of the next height. */
+  /** beacon(height), which seeds leader election for the next height. */
   readonly beacon: Hash
   readonly time: TimeMs
   /** The trie after the block. */
@@ -41,7 +41,7 @@ export interface ChainState {
   readonly convicted: ReadonlySet<ValidatorIndex>
   /** The validator set of the next height. */
   readonly set: ValidatorSet
-  /** That of the height after it. No later set follows from the blocks so far. */
+  /** The set for the height after that. Later sets are not yet determined. */
   readonly nextSet: ValidatorSet
 }
 
@@ -55,7 +55,7 @@ export interface ChainStep {
   readonly trie: TrieTop
   /** Result of `convictedBy` for its messages. */
   readonly convicted: readonly ValidatorIndex[]
-  /** The set of the second height after the block (`nextSet` of sequencing). */
+  /** The set for two heights after the block (`nextSet` in sequencing). */
   readonly nextSet: ValidatorSet
 }
 
@@ -80,7 +80,7 @@ export function genesisState(genesis: Genesis, sha256: Hasher): ChainState {
 }
 
 /** Returns the state after the next block.
- *  @throws RangeError unless the block follows `state` and `trie` is the one of its header. */
+ *  @throws RangeError unless the block follows `state` and `trie` matches its header. */
 export function advance(state: ChainState, step: ChainStep): ChainState {
   const { block, beacon, batchIds, trie } = step
   const { height, time, previousBlockId } = block.header
@@ -108,12 +108,12 @@ export function advance(state: ChainState, step: ChainStep): ChainState {
   }
 }
 
-/** @param set in force at `height`. */
+/** @param set the set in effect at `height`. */
 export function trieRulesAt(set: ValidatorSet, height: Height): TrieRules {
   return { beginsEra: beginsEra(set, height), isForest: set.protocol >= protocolOfForest }
 }
 
-/** Validators that a block's messages convict. A sequence has evidence only if it is valid and the first against its
+/** Validators convicted by a block's messages. A block only includes evidence that is valid and the first against its
  *  validator. */
 export function convictedBy(messages: readonly SequencedMessage[]): ValidatorIndex[] {
   const convicted: ValidatorIndex[] = []
@@ -125,13 +125,13 @@ export function convictedBy(messages: readonly SequencedMessage[]): ValidatorInd
   return convicted
 }
 
-/** Restores the state that `advance` reached, from a stored chain.
- *  @param recent the last `restoreWindowBlocks` final blocks, oldest first; fewer only if the chain has fewer.
- *  @param beacon of the last of them.
- *  @param trie after the last of them.
+/** Rebuilds the state that `advance` reached from a stored chain.
+ *  @param recent the last `restoreWindowBlocks` final blocks, oldest first; fewer only if the chain is shorter.
+ *  @param beacon the last block's beacon.
+ *  @param trie the trie after the last block.
  *  @param convicted validators with evidence against them anywhere in the chain.
- *  @param sets of the two heights after the last of them.
- *  @throws RangeError if blocks are missing or `trie` is not the last header's. */
+ *  @param sets the sets for the two heights after the last block.
+ *  @throws RangeError if blocks are missing or `trie` does not match the last header. */
 export function restoreState({
   genesis,
   sha256,
@@ -156,7 +156,7 @@ export function restoreState({
     throw new RangeError(`${recent.length} blocks are too few to resume after block ${last.header.height}`)
   }
   const { height, time, stateRoot } = last.header
-  // Before the first block of an era the trie of its last one may be gone.
+  // At an era boundary, the previous era's trie may no longer be available.
   const isBetween = trie.hash === null && beginsEra(sets.set, height + 1)
   if (stateRootOf(trie) !== stateRoot && !isBetween)
     throw new RangeError(`block ${height} has a different trie root`)

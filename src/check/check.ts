@@ -99,7 +99,7 @@ export async function checkDatabase(options: {
   onProgress?: OnProgress
   /** Option of `ChainStore.open`. */
   partMessages?: number
-  /** Fewest blocks of an era; by default those of a user's chain. */
+  /** Minimum era length; defaults to the production minimum. */
   fewestEraBlocks?: number
   /** Leaves of a full trie; by default those of a user's chain. */
   fullTrieLeaves?: number

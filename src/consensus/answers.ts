@@ -1,4 +1,4 @@
-// Notes the answers to the core's own outputs: blocks that it asked for, verdicts on them, and the end of timers.
+// Handles the responses to the core's outputs: fetched and built blocks, validation results and timer expiries.
 import type { Input } from './input.ts'
 import { noteBlock, noteVerdict } from './proposals.ts'
 import type { CoreState } from './state.ts'

@@ -1,5 +1,5 @@
-// Certificates: counts votes until they make one (E1 on the way), and applies each certificate's effects, whatever this
-// validator votes (V6, V7, V8).
+// Vote tallying and quorum certificates. Aggregates votes into certificates, detects equivocation (E1), and applies
+// each certificate regardless of how this validator voted (V6, V7, V8).
 import { assert } from '../util/assert.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type {
@@ -15,14 +15,14 @@ import type {
 import type { Output } from './output.ts'
 import { beginView, type CoreState, type ViewState, viewOf, viewsAhead, viewsBehind } from './state.ts'
 
-/** Counts a vote. A quorum of equal votes of one view makes a certificate. */
+/** Counts a vote. A quorum of matching votes in one view forms a certificate. */
 export function noteVote(state: CoreState, vote: Verified<Vote>, outputs: Output[]): void {
   const certificate = countVote(state, vote, outputs) ? certificateOf(state, vote) : undefined
   if (certificate !== undefined) noteCertificate(state, certificate, outputs)
 }
 
-/** Returns false for a vote that does not count: an old, distant or known one, or evidence.
- *  @param contradicted finds a counted vote that this one contradicts. */
+/** Returns false if the vote is not counted: it is stale, too far ahead, a duplicate or an equivocation.
+ *  @param contradicted finds a counted vote that conflicts with this one. */
 export function countVote(
   state: CoreState,
   vote: Verified<Vote>,
@@ -50,7 +50,7 @@ export function countVote(
   return true
 }
 
-/** Applies any certificate of the height, of whatever view. A known one changes nothing. */
+/** Applies a certificate for any view of the current height. Idempotent. */
 export function noteCertificate(
   state: CoreState,
   certificate: Verified<Certificate>,
@@ -63,7 +63,7 @@ export function noteCertificate(
       if (view.nullification !== undefined) return
       view.nullification = certificate
       announce(certificate, outputs)
-      // V6: U(v) leads to v+1.
+      // V6: U(v) advances to view v+1.
       enterView(state, certificate.view + 1)
       return
     case 'notarization':
@@ -83,8 +83,8 @@ export function noteCertificate(
   }
 }
 
-/** K3, V9: a certificate also counts as its votes, for a node that saw none of them. Returns false for one that does not
- *  belong to the current height, or came after its end. */
+/** K3, V9: counts a certificate's signers as voters, in case the node saw none of their votes. Returns false if the
+ *  certificate is for another height or the height is already final. */
 export function noteSigners(state: CoreState, { height, signatures }: Certificate): boolean {
   if (height !== state.context.height || state.finalization !== undefined) return false
   for (const { validator } of signatures) {
@@ -94,7 +94,7 @@ export function noteSigners(state: CoreState, { height, signatures }: Certificat
   return true
 }
 
-/** Fetches a notarized block that this validator lacks. V6: N(v,·) leads to v. */
+/** Fetches the notarized block if it is missing. V6: N(v,·) advances to view v. */
 export function followNotarization(
   state: CoreState,
   { view, blockId, signatures }: Notarization,
@@ -107,7 +107,7 @@ export function followNotarization(
   enterView(state, view)
 }
 
-/** V7: F(v,B), of any view, makes B final and ends the height. */
+/** V7: F(v,B) from any view finalizes B and ends the height. */
 export function endHeight(state: CoreState, finalization: Finalization, outputs: Output[]): void {
   state.finalization = finalization
   const block = state.blocks.get(finalization.blockId)?.block
@@ -115,24 +115,24 @@ export function endHeight(state: CoreState, finalization: Finalization, outputs:
   outputs.push({ kind: 'append-block', finalization, ...known })
 }
 
-/** V6: enters a higher view, never a lower one. */
+/** V6: advances to `view`. The view never decreases. */
 export function enterView(state: CoreState, view: View): void {
   if (view <= state.view) return
   beginView(state, view)
   forgetOldViews(state)
 }
 
-/** Block of a vote; undefined for nullify. */
+/** The block that a vote is for; undefined for nullify. */
 export function blockOf(vote: Vote): BlockVote['blockId'] | undefined {
   return vote.kind === 'nullify' ? undefined : vote.blockId
 }
 
-/** V8: forwards a certificate at its first sight. D1: saves it before anything is signed because of it. */
+/** V8: forwards a newly seen certificate. D1: persists it before signing anything that depends on it. */
 function announce(certificate: Certificate, outputs: Output[]): void {
   outputs.push({ kind: 'save-certificate', certificate }, { kind: 'forward-certificate', certificate })
 }
 
-/** Certificate of the votes equal to `vote`; undefined while they are not a quorum. */
+/** Aggregates the votes that match `vote` into a certificate; undefined until they reach a quorum. */
 export function certificateOf(state: CoreState, vote: Vote): Verified<Certificate> | undefined {
   const votes = tallyOf(viewOf(state, vote.view), vote.kind)
   const equal = [...votes.values()].filter((other) => blockOf(other) === blockOf(vote))
@@ -147,7 +147,7 @@ export function certificateOf(state: CoreState, vote: Vote): Verified<Certificat
     vote.kind === 'nullify'
       ? { kind: 'nullification', ...base }
       : { kind: vote.kind === 'notarize' ? 'notarization' : 'finalization', ...base, blockId: vote.blockId }
-  // Made from verified votes. This is the only Verified value that the core makes itself.
+  // Built from verified votes. This is the only Verified value that the core creates itself.
   return certificate as Verified<Certificate>
 }
 
@@ -156,7 +156,7 @@ function tallyOf(view: ViewState, kind: Vote['kind']): ReadonlyMap<ValidatorInde
   return kind === 'notarize' ? view.notarizes : view.finalizes
 }
 
-/** E1: a counted vote that this one contradicts. Notarize and nullify of one view do not contradict each other. */
+/** E1: finds a counted vote that conflicts with this one. Notarize and nullify in the same view do not conflict. */
 export function contradictedIn(view: ViewState, vote: Vote): Vote | undefined {
   const { validator } = vote
   if (vote.kind === 'nullify') return view.finalizes.get(validator)
@@ -165,8 +165,9 @@ export function contradictedIn(view: ViewState, vote: Vote): Vote | undefined {
   return vote.kind === 'finalize' ? view.nullifies.get(validator) : undefined
 }
 
-/** Bounds the memory of a long height. Far below the current view only certificates and own votes stay. A block stays
- *  while it is near, notarized, or signed for; in the last case it is also on disk. */
+/** Prunes old views to bound memory when a height takes many views. Far below the current view, only certificates and
+ *  our own votes are kept. A block is kept if it is recent, notarized or signed by us; in the last case it is also on
+ *  disk. */
 function forgetOldViews(state: CoreState): void {
   for (const [number, view] of state.views) {
     if (number < state.view - viewsBehind) {

@@ -1,10 +1,10 @@
-// Collects pool commitments, and decides when this validator makes its own (K1, K3).
+// Collects pool commitments and decides when this validator issues its own (K1, K3).
 import { exceedsLying, powerOf } from '../quorum/index.ts'
 import type { PoolCommitment, Verified } from '../types/index.ts'
 import type { Output } from './output.ts'
 import type { CoreState } from './state.ts'
 
-/** K1: only the first commitment of a validator counts. Another one is evidence. */
+/** K1: only a validator's first commitment counts. A different one is evidence of equivocation. */
 export function noteCommitment(
   state: CoreState,
   commitment: Verified<PoolCommitment>,
@@ -21,8 +21,8 @@ export function noteCommitment(
   }
 }
 
-/** K3: a commitment requested because of the pool may not have been made, for example because the pool had only the
- *  last block's batches. It has to be requested again when there is a reason, or a height could wait for ever. */
+/** K3: a commitment triggered by the pool may never have been issued, for example because the pool held only the last
+ *  block's batches. It must be requested again on the next trigger, or the height could stall forever. */
 export function notePool(state: CoreState, hasWork: boolean): void {
   state.hasWork = hasWork
   if (hasWork || !state.commitmentIsTentative) return
@@ -30,20 +30,21 @@ export function notePool(state: CoreState, hasWork: boolean): void {
   state.commitmentIsTentative = false
 }
 
-/** K1: notes this validator's commitment of this height or the next, so that it is not requested again. */
+/** K1: records our own commitment for this height or the next, so that it is not requested again. */
 export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment): void {
   state.commitmentAskedFor = Math.max(state.commitmentAskedFor, commitment.height)
   state.commitmentIsTentative = false
 }
 
-/** K3: whether others work on the height. Power of l or less may be liars, or absent validators that come back. */
+/** K3: whether other validators have started the height. Power up to l does not count: it may be Byzantine, or absent
+ *  validators rejoining. */
 export function isBegun({ context, heardOf }: Pick<CoreState, 'context' | 'heardOf'>): boolean {
   const { powers, thresholds } = context.voters
   return exceedsLying(thresholds, powerOf(powers, heardOf))
 }
 
-/** K1, K3: makes one pool commitment a height, when the pool has something, others work on the height, or an empty
- *  block is due. */
+/** K1, K3: issues one pool commitment per height, once the pool has work, other validators have started the height, or
+ *  an empty block is due. */
 export function commitPool(state: CoreState, outputs: Output[]): boolean {
   const { height, voters } = state.context
   if (voters.self === undefined || state.commitmentAskedFor >= height) return false
@@ -55,9 +56,9 @@ export function commitPool(state: CoreState, outputs: Output[]): boolean {
   return true
 }
 
-/** K3: an absent validator commits to a height and the next one as soon as the first begins, even if its pool is empty. The
- *  commitment of a distant one would otherwise come after those of a quorum every time, and L2 would keep it out for ever.
- *  Goes before `commitPool`, whose requests may bring no commitment: the height could wait for it for ever. */
+/** K3: an absent validator issues its commitments for a height and the next as soon as the first starts, even with an
+ *  empty pool. Otherwise a distant validator's commitment would always arrive after a quorum's, and L2 would exclude it
+ *  forever. Runs before `commitPool`, whose requests may yield no commitment, which could stall the height. */
 export function commitEarly(state: CoreState, outputs: Output[]): boolean {
   const { height, isAbsent, nextVoters } = state.context
   const due = Math.max(height, state.commitmentAskedFor + 1)

@@ -1,4 +1,4 @@
-// The pure voting core. See step.ts.
+// The BFT consensus core, a pure state machine. See step.ts.
 export { isBegun } from './collecting.ts'
 export type * from './input.ts'
 export { leaderOf, leaderOrder } from './leader.ts'

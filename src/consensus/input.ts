@@ -1,4 +1,4 @@
-// Inputs of the core. Everything from the network was verified before, and belongs to this height or the next.
+// Inputs to the consensus core. Network inputs are already verified and belong to the current height or the next.
 import type { Thresholds } from '../quorum/index.ts'
 import type {
   Block,
@@ -22,37 +22,37 @@ export type Timer =
   | { readonly kind: 'grace'; readonly height: Height }
   | { readonly kind: 'empty-block'; readonly height: Height }
 
-/** Validators of one height, as the core counts them. */
+/** The voting powers and quorum thresholds of one height. */
 export interface Voters {
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
-  /** This node's validator index. Without it the node watches and never signs. */
+  /** This node's validator index. Without it the node only observes and never signs. */
   readonly self?: ValidatorIndex
 }
 
-/** The chain's values for a height, which follow from the block before it. */
+/** Consensus parameters for a height, derived from the previous block. */
 export interface HeightContext {
   readonly height: Height
   /** `leaderOrder` for this height. */
   readonly leaders: readonly ValidatorIndex[]
-  /** Validators for which a leader does not wait (L2). */
+  /** Validators that a leader does not wait for (L2). */
   readonly demoted: ReadonlySet<ValidatorIndex>
   /** Whether this node's validator is demoted only because it counts as absent (K3). */
   readonly isAbsent?: boolean
   readonly voters: Voters
-  /** Validators of the next height, whose commitments are made and collected ahead (K3). */
+  /** Validators of the next height, whose commitments are issued and collected in advance (K3). */
   readonly nextVoters: Voters
-  /** Whether a block is due though nothing waits, because the next height has other validators (S6). */
+  /** Whether a block is due even with an empty pool, because the validator set changes at the next height (S6). */
   readonly isBlockDue?: boolean
 }
 
-/** Data of the height that was on disk when the node started. */
+/** State of the height as loaded from disk at startup. */
 export interface RestoredHeight {
   readonly certificates: readonly Verified<Certificate>[]
   readonly blocks: readonly Block[]
-  /** Own ones, of the height and of the next. */
+  /** Our own commitments for this height and the next. */
   readonly commitments: readonly Verified<PoolCommitment>[]
-  /** All signatures of the height in the signing record. */
+  /** Everything in the signing record for this height. */
   readonly votes: readonly Verified<Vote>[]
   readonly proposals: readonly Verified<Proposal>[]
 }
@@ -63,24 +63,24 @@ export type Input =
   | { readonly kind: 'certificate'; readonly certificate: Verified<Certificate> }
   /** A block that was requested by its id. */
   | { readonly kind: 'block'; readonly block: Block }
-  /** Answers `check-block`: the block was recomputed, and all of its batches are there. */
+  /** Answers `check-block`: all of the block's batches are available and the block was recomputed. */
   | { readonly kind: 'block-checked'; readonly blockId: BlockId; readonly valid: boolean }
   /** Answers `build-block`. */
   | { readonly kind: 'block-built'; readonly height: Height; readonly view: View; readonly block: Block }
   | { readonly kind: 'block-unbuildable'; readonly height: Height; readonly view: View }
-  /** D12: nobody sends batches that this validator's commitment lists. */
+  /** D12: no peer supplies the batches listed in this validator's commitment. */
   | { readonly kind: 'commitment-unbacked'; readonly height: Height; readonly validator: ValidatorIndex }
-  /** Whether the pool has a batch that the next block could take. Sent after every change. */
+  /** Whether the pool has a batch eligible for the next block. Sent after every change. */
   | { readonly kind: 'pool'; readonly hasWork: boolean }
   | { readonly kind: 'timer'; readonly timer: Timer }
   /** Synchronous model: answers `wake`. */
   | { readonly kind: 'woken' }
-  /** Synchronous model, A1: the node counts itself as away. */
+  /** Synchronous model, A1: the node considers itself offline. */
   | { readonly kind: 'away' }
-  /** Synchronous model, A1: the node is back, and has asked others for all that they hold of the height. */
+  /** Synchronous model, A1: the node is back online and has requested its peers' state for the height. */
   | { readonly kind: 'back' }
 
-/** Height of an input; undefined for those that count at any height. */
+/** The height of an input; undefined if it applies to any height. */
 export function heightOf(input: Input): Height | undefined {
   switch (input.kind) {
     case 'pool-commitment':

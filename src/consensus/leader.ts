@@ -1,11 +1,11 @@
-// Determines the leaders. A function of the chain alone, so all nodes agree (protocol L1, L2).
+// Leader election. Depends only on the chain, so all nodes agree (protocol L1, L2).
 import { sha256 } from '../crypto/portable/hash.ts'
 import { fromHex } from '../crypto/portable/hex.ts'
 import type { Hash, ValidatorIndex, View } from '../types/index.ts'
 
-/** L1, L2: the order in which validators with power lead the views of a height. SHA-256(beacon(h−1) ‖ k) draws them
- *  without replacement, weighted by power. Then those in `demoted` (absent, or convicted by evidence in the chain) move to
- *  the end, and both parts keep the drawn order. */
+/** L1, L2: the order in which validators with power lead the views of a height. They are sampled without replacement,
+ *  weighted by power, using SHA-256(beacon(h−1) ‖ k). A stable partition then moves those in `demoted` (absent, or
+ *  convicted by on-chain evidence) to the end. */
 export function leaderOrder(options: {
   beacon: Hash
   powers: readonly number[]

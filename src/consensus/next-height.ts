@@ -1,23 +1,23 @@
-// Keeps inputs of the next height that arrive before the present one is over, so that faster nodes need not repeat
-// them. Nodes push again the ones that find no room here.
+// Buffers inputs for the next height that arrive before the current one ends, so that faster nodes need not resend
+// them. Peers retransmit any that overflow the buffer.
 import { blockOf } from './certificates.ts'
 import { equalBytes, noteOwnCommitment } from './collecting.ts'
 import type { Input } from './input.ts'
 import { type CoreState, certificateSender, nextHeightInputsPerValidator } from './state.ts'
 
-/** Keeps an input of the next height until it starts, a few for each validator. */
+/** Buffers an input until the next height starts, subject to a per-validator limit. */
 export function deferToNextHeight(state: CoreState, input: Input): void {
   const sender = senderOf(input)
   if (sender === undefined) return
   if (input.kind === 'pool-commitment' && sender === state.context.nextVoters.self)
     noteOwnCommitment(state, input.commitment)
   const kept = state.next.get(sender) ?? []
-  // Peers push their frames again and again. The copies must not take the room of later inputs.
+  // Peers retransmit their frames. Duplicates must not crowd out later inputs.
   if (kept.length >= nextHeightInputsPerValidator || kept.some((other) => isSame(other, input))) return
   state.next.set(sender, [...kept, input])
 }
 
-/** Whether two inputs of one sender have the same content. */
+/** Whether two inputs from the same sender have the same content. */
 function isSame(a: Input, b: Input): boolean {
   if (a.kind === 'pool-commitment' && b.kind === 'pool-commitment')
     return equalBytes(a.commitment.bytes, b.commitment.bytes)

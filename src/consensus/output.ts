@@ -1,5 +1,6 @@
-// Outputs of the core. The driver performs those of a step in a fixed order: save, sign, send, the rest. No signature
-// is sent before the data that it depends on is on disk (protocol D1).
+// Outputs of the consensus core. The driver executes a step's outputs in a fixed order: save, sign, send, then the
+// rest. This enforces the write-ahead rule: no signature is sent until the data it depends on is on disk (protocol
+// D1).
 import type {
   Block,
   BlockId,
@@ -17,27 +18,27 @@ import type {
 import type { Timer } from './input.ts'
 
 export type Output =
-  /** Durable before any signature of the same or a later step. */
+  /** Must be durable before anything is signed in this or a later step. */
   | { readonly kind: 'save-certificate'; readonly certificate: Certificate }
   /** Saves the block with its commitments and batches. */
   | { readonly kind: 'save-block'; readonly block: Block }
-  /** Signs (the signing record may refuse), sends, and returns the vote as an input. */
+  /** Signs the vote (double-sign protection may refuse), sends it and feeds it back as an input. */
   | { readonly kind: 'sign-vote'; readonly body: VoteBody }
-  /** As `sign-vote`. `block` travels with a new proposal; a repeated one may name it by its id. */
+  /** Like `sign-vote`. A new proposal carries `block`; a re-proposal may refer to it by id. */
   | { readonly kind: 'sign-proposal'; readonly proposal: Omit<Proposal, 'leader' | 'signature'> }
-  /** Chooses the entries (of the pool as it would be with `assuming` in the chain), signs, sends, and returns the
-   *  commitment as an input. */
+  /** Selects entries from the pool, as if block `assuming` were final, then signs and sends the commitment and feeds it
+   *  back as an input. */
   | {
       readonly kind: 'make-commitment'
       readonly height: Height
       readonly assuming?: BlockId
       readonly evenIfEmpty: boolean
     }
-  /** V8: forwards a certificate at its first sight. */
+  /** V8: forwards a newly seen certificate. */
   | { readonly kind: 'forward-certificate'; readonly certificate: Certificate }
-  /** V8s: passes on a proposal without its block, or a pool commitment, at its first sight. */
+  /** V8s: forwards a newly seen pool commitment, or a proposal without its block. */
   | { readonly kind: 'forward-statement'; readonly statement: Statement }
-  /** Sends own frames from before a restart again. */
+  /** Resends our own frames from before a restart. */
   | { readonly kind: 'resend-own' }
   | { readonly kind: 'arm-timer'; readonly timer: Timer; readonly growth: number }
   | {
@@ -48,19 +49,19 @@ export type Output =
     }
   | { readonly kind: 'check-block'; readonly block: Block }
   | { readonly kind: 'fetch-block'; readonly blockId: BlockId; readonly holders: readonly ValidatorIndex[] }
-  /** Requests frames of the height that peers must have, at once. */
+  /** Immediately requests frames of this height that peers must have. */
   | { readonly kind: 'fetch-view' }
-  /** V7: appends the final block, which ends the height. Without `block` it still has to be fetched. */
+  /** V7: appends the final block, which ends the height. If `block` is absent, it must be fetched first. */
   | { readonly kind: 'append-block'; readonly finalization: Finalization; readonly block?: Block }
-  /** Two statements of one validator that no honest one makes (protocol E1). */
+  /** Equivocation: two conflicting statements from one validator (protocol E1). */
   | { readonly kind: 'evidence'; readonly pair: readonly [Statement, Statement] }
-  /** Asks for `woken` at this time of the monotonic clock. Replaces the last request. */
+  /** Schedules `woken` for this time on the monotonic clock. Replaces the previous request. */
   | { readonly kind: 'wake'; readonly atMs: number }
-  /** A1: the core counts itself as away until it gets `back`. */
+  /** A1: the core considers itself offline until it receives `back`. */
   | { readonly kind: 'away'; readonly reason: 'late-timer' | 'far-behind' }
-  /** X1: two blocks of the height are final, which the fault model excludes. */
+  /** X1: two blocks are final at one height, which violates the fault model. */
   | { readonly kind: 'fork'; readonly finalizations: readonly [Finalization, Finalization] }
-  /** X2: a notarization that cannot be beside this finalization while the fault model holds. */
+  /** X2: a notarization that cannot coexist with this finalization under the fault model. */
   | {
       readonly kind: 'impossible'
       readonly finalization: Finalization

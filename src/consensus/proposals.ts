@@ -1,11 +1,11 @@
-// Keeps proposals and blocks of other validators (P3, L1), for rule V1 to vote on.
+// Records incoming proposals and blocks (P3, L1) for rule V1 to vote on.
 import type { Block, BlockId, Proposal, Verified } from '../types/index.ts'
 import { noteCertificate } from './certificates.ts'
 import { leaderOf } from './leader.ts'
 import type { Output } from './output.ts'
 import { type CoreState, viewOf, viewsAhead } from './state.ts'
 
-/** P3: keeps the first proposal of a view's leader. Another one is evidence. */
+/** P3: keeps the first proposal from a view's leader. A different one is evidence of equivocation. */
 export function noteProposal(state: CoreState, proposal: Verified<Proposal>, outputs: Output[]): void {
   if (proposal.leader !== leaderOf(state.context.leaders, proposal.view)) return
   state.heardOf.add(proposal.leader)
@@ -29,18 +29,18 @@ export function keepProposal(state: CoreState, proposal: Verified<Proposal>, out
   if (proposal.block !== undefined) noteBlock(state, proposal.block)
 }
 
-/** Keeps a block only if a proposal or a notarization names it, so that strangers cannot fill the memory. */
+/** Keeps a block only if a proposal or notarization refers to it, so that untrusted peers cannot exhaust memory. */
 export function noteBlock(state: CoreState, block: Block): void {
   const known = state.blocks.get(block.id)
-  // Another node of this validator may have made the same block, and only one of the two gets it signed.
+  // Another node of this validator may have built the same block, and only one of the two gets it signed.
   if (known !== undefined) state.blocks.set(block.id, { ...known, block })
   if (known !== undefined || !isNamed(state, block.id)) return
-  // V1: the block's maker has to be the leader of the view in which it was made.
+  // V1: the block's proposer must be the leader of the view in which it was built.
   const isByLeader = block.header.leader === leaderOf(state.context.leaders, block.header.view)
   state.blocks.set(block.id, { block, verdict: isByLeader ? 'unchecked' : 'invalid' })
 }
 
-/** Notes the driver's verdict after it recomputed the block (V1). */
+/** Records the result of the driver's block validation (V1). */
 export function noteVerdict(state: CoreState, blockId: BlockId, isValid: boolean): void {
   const known = state.blocks.get(blockId)
   if (known !== undefined && known.verdict !== 'invalid') known.verdict = isValid ? 'valid' : 'invalid'

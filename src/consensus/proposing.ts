@@ -1,4 +1,4 @@
-// Decides when a leader proposes, and which block (P1, P2, P3).
+// The leader's logic: when to propose, and which block (P1, P2, P3).
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import { mark } from '../util/marks.ts'
 import type { Block, BlockId, Certificate, Notarization } from '../types/index.ts'
@@ -6,11 +6,11 @@ import { leaderOf } from './leader.ts'
 import type { Output } from './output.ts'
 import { type CoreState, viewOf } from './state.ts'
 
-/** Most certificates in one proposal, the latest ones. Nodes request older ones. */
+/** Maximum number of certificates in a proposal. The latest are included; nodes request older ones. */
 const justificationMax = 64
 
-/** P2, P3: the leader of the current view proposes once. It repeats the highest notarized block that it can justify;
- *  otherwise it makes a new one, and proposes nothing until that is ready. */
+/** P2, P3: the leader of the current view proposes once. It re-proposes the highest notarized block that it can
+ *  justify; otherwise it builds a new block and proposes when that is ready. */
 export function propose(state: CoreState, outputs: Output[]): boolean {
   return isToPropose(state) && proposeOn(state, highestBelow(state), outputs)
 }
@@ -21,7 +21,7 @@ export function isToPropose(state: CoreState): boolean {
   return own.proposed === undefined && !own.nullify && state.ownBlock !== 'building'
 }
 
-/** @param highest the notarization whose block is repeated; undefined for a new block. */
+/** @param highest the notarization whose block is re-proposed; undefined for a new block. */
 export function proposeOn(state: CoreState, highest: Notarization | undefined, outputs: Output[]): boolean {
   const justification = justificationOf(state, highest)
   if (justification === undefined) {
@@ -35,14 +35,14 @@ export function proposeOn(state: CoreState, highest: Notarization | undefined, o
   const { ownBlock } = state
   if (ownBlock === undefined) return buildBlock(state, outputs)
   if (typeof ownBlock === 'string') return false
-  // This node made the block, so it has all batches and knows that the block is valid.
+  // This node built the block, so it has all batches and knows that the block is valid.
   const block = state.blocks.get(ownBlock.id)?.block ?? ownBlock
   state.blocks.set(block.id, { block, verdict: 'valid' })
   outputs.push({ kind: 'save-block', block })
   return sign(state, { blockId: block.id, block, justification }, outputs)
 }
 
-/** P1: waits for commitments of a quorum, and in the first view for a short grace for the others that are not
+/** P1: waits for a quorum of commitments and, in view 0, a short grace period for the remaining validators that are not
  *  demoted. */
 function buildBlock(state: CoreState, outputs: Output[]): boolean {
   const { context, commitments } = state
@@ -82,8 +82,8 @@ function highestBelow(state: CoreState): Notarization | undefined {
   return undefined
 }
 
-/** Certificates that justify a proposal of the current view (P4, P5): N(v',B) with U of every view between, or U of every
- *  view below. Undefined while one is missing. */
+/** The certificates that justify a proposal in the current view (P4, P5): N(v',B) plus U for every view in between, or
+ *  U for every lower view. Undefined if any is missing. */
 function justificationOf(state: CoreState, highest: Notarization | undefined): Certificate[] | undefined {
   const nullifications: Certificate[] = []
   for (let below = state.view - 1; below > (highest?.view ?? -1); below--) {

@@ -1,5 +1,5 @@
-// D2: restores the height at which the node stopped. Everything signed before stays binding. Certificates, blocks and
-// own votes are noted like new inputs.
+// Crash recovery (D2): restores the height at which the node stopped. Earlier signatures remain binding. Certificates,
+// blocks and our own votes are replayed like new inputs.
 import { enterView, noteCertificate, noteVote } from './certificates.ts'
 import { noteOwnCommitment } from './collecting.ts'
 import type { RestoredHeight } from './input.ts'
@@ -26,22 +26,22 @@ export function bindToOwn(state: CoreState, restored: RestoredHeight): void {
     else own[vote.kind] = vote.blockId
   }
   const present = restored.commitments.find(({ height }) => height === state.context.height)
-  // If that of this height is lost, another one is due, whatever was signed for the next height.
+  // If the commitment for this height was lost, a new one is due, regardless of what was signed for the next height.
   if (present === undefined) return
   state.commitments.set(present.validator, present)
   state.heardOf.add(present.validator)
   for (const commitment of restored.commitments) noteOwnCommitment(state, commitment)
 }
 
-/** Call when everything is noted. */
+/** Call after all restored data has been replayed. */
 export function resume(state: CoreState, outputs: Output[]): void {
   if (state.finalization !== undefined) return
   enterSignedView(state)
   outputs.push({ kind: 'resend-own' })
 }
 
-/** V6: votes are cast in the current view only, which must not be lower than before the restart. If anything was signed
- *  in v+1, N(v,·) leads there because its timer had ended. */
+/** V6: votes are cast only in the current view, which must not regress across a restart. If anything was signed in v+1,
+ *  the timer for N(v,·) had already expired, so N(v,·) advances to v+1. */
 function enterSignedView(state: CoreState): void {
   const signed = [...state.views].filter(([, { own }]) => Object.keys(own).length > 0).map(([view]) => view)
   const highest = Math.max(0, ...signed)

@@ -1,5 +1,5 @@
-// The core's state of the current height, and a little of the next. Plain data that the exhaustive search and the
-// simulator copy, compare and print.
+// Consensus state for the current height, plus buffered inputs for the next. Plain data, so that the exhaustive search
+// and the simulator can copy, compare and print it.
 import type {
   Block,
   BlockId,
@@ -19,17 +19,17 @@ import type { HeightContext, Input, Voters } from './input.ts'
 import type { Output } from './output.ts'
 import { createSynchrony, type Synchrony, type TimedView } from './synchronous/state.ts'
 
-/** Votes and proposals are kept for so many views above the current one. Certificates need no such bound. */
+/** How many views ahead of the current one votes and proposals are kept. Certificates need no such bound. */
 export const viewsAhead = 8
-/** Votes of views further below the current one are dropped. Their certificates stay. */
+/** Votes more than this many views behind the current one are dropped. Certificates are kept. */
 export const viewsBehind = 64
-/** Most inputs of the next height kept for each validator: a commitment, a proposal, and three votes in each of two
+/** Maximum next-height inputs buffered per validator: a commitment, a proposal, and three votes in each of two
  *  views. */
 export const nextHeightInputsPerValidator = 8
 /** Key of `CoreState.next` for certificates, which have no single sender. */
 export const certificateSender: ValidatorIndex = -1
 
-/** This validator's own signatures in a view, restored from its record so that nothing contradicts them. */
+/** What this validator has signed in a view. Restored from the signing record to prevent double-signing. */
 export interface OwnVotes {
   notarize?: BlockId
   nullify?: true
@@ -38,7 +38,7 @@ export interface OwnVotes {
 }
 
 export interface ViewState {
-  /** The first proposal of the view's leader. A second one is evidence. */
+  /** The first proposal from the view's leader. A second one is evidence of equivocation. */
   proposal?: Verified<Proposal>
   readonly notarizes: Map<ValidatorIndex, Verified<BlockVote>>
   readonly nullifies: Map<ValidatorIndex, Verified<NullifyVote>>
@@ -48,7 +48,7 @@ export interface ViewState {
   readonly notarized: Set<BlockId>
   nullification?: Nullification
   readonly own: OwnVotes
-  /** The timer ended while this was the current view. */
+  /** The timer expired while this was the current view. */
   timedOut: boolean
   /** Only in the synchronous model. */
   readonly timed?: TimedView
@@ -66,9 +66,9 @@ export interface CoreState {
   /** V9: the timers of the current view. */
   viewTimerArmed: boolean
   finalizeTimerArmed: boolean
-  /** The block that this validator makes as leader of the current view; absent if none was requested. */
+  /** The block that this validator is building as leader of the current view; absent if none was requested. */
   ownBlock?: 'building' | 'unbuildable' | Block
-  /** The grace for commitments beyond a quorum is over (P1). */
+  /** The grace period for commitments beyond a quorum has expired (P1). */
   graceOver: boolean
   graceArmed: boolean
   readonly views: Map<View, ViewState>
@@ -79,12 +79,12 @@ export interface CoreState {
   readonly votersSeen: Set<ValidatorIndex>
   hasWork: boolean
   emptyBlockDue: boolean
-  /** Height of the last commitment that was requested from the driver. */
+  /** Height of the last commitment requested from the driver. */
   commitmentAskedFor: Height
-  /** It was requested because of the pool, so none is made if the pool has emptied meanwhile (K3). */
+  /** The pool triggered the request, so no commitment is issued if the pool has since emptied (K3). */
   commitmentIsTentative: boolean
   finalization?: Finalization
-  /** Inputs of the next height by validator, until it starts. */
+  /** Buffered inputs for the next height, by validator. */
   readonly next: Map<ValidatorIndex, Input[]>
   /** Only in the synchronous model. */
   readonly synchrony?: Synchrony
@@ -103,8 +103,9 @@ export function isTimed(state: CoreState): state is TimedCore {
   return state.synchrony !== undefined
 }
 
-/** State before any height. @param voters those of the first height to come.
- *  @param deltaMs D of the synchronous model, which alone has it. */
+/** Creates the initial state, before any height has started.
+ *  @param voters the validators of the first height.
+ *  @param deltaMs the delay bound D; synchronous model only. */
 export function createState(voters: Voters, deltaMs?: number): CoreState {
   return {
     ...(deltaMs === undefined ? {} : { synchrony: createSynchrony(deltaMs) }),
@@ -127,9 +128,9 @@ export function createState(voters: Voters, deltaMs?: number): CoreState {
   }
 }
 
-/** Drops the state of the height before. Inputs deferred to this one stay. */
+/** Resets the state for a new height. Inputs buffered for it are kept. */
 export function beginHeight(state: CoreState, context: HeightContext, outputs: Output[]): void {
-  // A height that begins again wants its commitment again, unless the record has one.
+  // A restarted height requests its commitment again, unless the signing record has one.
   if (state.context.height === context.height) state.commitmentAskedFor = context.height - 1
   state.context = context
   beginView(state, 0)
@@ -143,7 +144,7 @@ export function beginHeight(state: CoreState, context: HeightContext, outputs: O
   outputs.push({ kind: 'arm-timer', timer: { kind: 'empty-block', height: context.height }, growth: 0 })
 }
 
-/** Drops state that belongs only to the view before. */
+/** Resets the per-view state. */
 export function beginView(state: CoreState, view: View): void {
   state.view = view
   state.viewTimerArmed = false
@@ -152,7 +153,7 @@ export function beginView(state: CoreState, view: View): void {
   if (state.synchrony !== undefined) state.synchrony.enteredMs = state.synchrony.nowMs
 }
 
-/** State of a view, made at the first request. */
+/** Returns the state of a view, creating it on first use. */
 export function viewOf(state: TimedCore, view: View): TimedViewState
 export function viewOf(state: CoreState, view: View): ViewState
 export function viewOf(state: CoreState, view: View): ViewState {
@@ -177,13 +178,13 @@ export function notarizationsOf({ notarization, timed }: ViewState): Notarizatio
   return notarization === undefined ? [] : [notarization]
 }
 
-/** The proposals of a view that matter to others. In the synchronous model a second one matters as much as the first. */
+/** The proposals of a view that peers need. In the synchronous model this includes a conflicting second one. */
 export function proposalsOf({ proposal, timed }: ViewState): Proposal[] {
   if (timed !== undefined) return [...timed.proposed.values()].map((held) => held.proposal)
   return proposal === undefined ? [] : [proposal]
 }
 
-/** Whether no vote for a block of this view is of use any more. */
+/** Whether the view is fully notarized, so that further votes for its blocks add nothing. */
 export function isNotarizedWhole({ notarization, timed }: ViewState): boolean {
   if (timed === undefined) return notarization !== undefined
   return [...timed.notarizations.values()].some(({ strongMs }) => strongMs !== undefined)

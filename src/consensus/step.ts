@@ -1,9 +1,9 @@
-// The voting core: Simplex (Chan & Pass, ePrint 2023/463), one height at a time. Pure and deterministic: it gets
-// verified inputs and timers, changes only the given state, and returns outputs. replica/voting/driver.ts and the
-// simulator call it with one input at a time. Rule numbers are those of docs/protocol.md.
+// The BFT consensus state machine: Simplex (Chan & Pass, ePrint 2023/463), one height at a time. Pure and
+// deterministic: it consumes verified inputs and timer events, mutates only the given state, and returns outputs.
+// replica/voting/driver.ts and the simulator feed it one input at a time. Rule numbers refer to docs/protocol.md.
 //
-// A step has two halves. First `note` records the input. It only counts and keeps, except that certificates lead from
-// view to view whatever this validator votes (V6, V7, V8). Then the rules below act on the recorded state.
+// A step has two phases. First `note` records the input; its only other effect is that certificates advance the view,
+// regardless of how this validator votes (V6, V7, V8). Then the rules below act on the recorded state.
 import { noteAnswer } from './answers.ts'
 import { noteCertificate, noteVote } from './certificates.ts'
 import { commitEarly, commitPool, noteCommitment, notePool } from './collecting.ts'
@@ -18,10 +18,10 @@ import { stepInTime } from './synchronous/step.ts'
 import { armTimers } from './timers.ts'
 import { finalize, notarize, nullify } from './voting.ts'
 
-/** Does at most one action that is due. Returns whether it changed the state. */
+/** Performs at most one pending action. Returns whether the state changed. */
 type Rule = (state: CoreState, outputs: Output[]) => boolean
 
-/** In the order of the protocol. After the first rule that acts, all are tried again. */
+/** In protocol order. When a rule fires, evaluation restarts from the top. */
 const rules: readonly Rule[] = [
   commitEarly, // K3: an absent validator, to come back
   commitPool, // K1, K3: one pool commitment a height, when there is a reason
@@ -32,14 +32,14 @@ const rules: readonly Rule[] = [
   armTimers, // V9
 ]
 
-/** Applies one input and changes `state` in place. Returns the outputs in the order in which they arose. Throws
- *  (assert) only if more power lies than the fault model allows, or the code is wrong.
- *  @param nowMs time of a monotonic clock. Only the synchronous model asks for it, and wants every input at once. */
+/** Applies one input, mutating `state`, and returns the outputs in order. Throws (assert) only on a bug or if Byzantine
+ *  power exceeds the fault model's bound.
+ *  @param nowMs monotonic time. Used only by the synchronous model, which needs every input delivered immediately. */
 export function step(state: CoreState, input: Input, nowMs = 0): Output[] {
   if (isTimed(state)) return stepInTime(state, input, nowMs)
   const outputs: Output[] = []
   if (!note(state, input, outputs)) return outputs
-  // The height is over after F, so later inputs change nothing.
+  // F ends the height, so later inputs have no effect.
   let isActing = state.context.height > 0
   while (isActing && state.finalization === undefined) isActing = rules.some((rule) => rule(state, outputs))
   return outputs

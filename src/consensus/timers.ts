@@ -1,18 +1,19 @@
-// Starts timers and records their end (V6, V9, K3, P1). replica/voting/core-timers.ts decides how long they take.
+// Consensus timeouts: arms timers and handles their expiry (V6, V9, K3, P1). replica/voting/core-timers.ts sets their
+// durations.
 import { exceedsLying, isQuorum, powerOf } from '../quorum/index.ts'
 import { enterView } from './certificates.ts'
 import type { Timer } from './input.ts'
 import type { Output } from './output.ts'
 import { type CoreState, viewOf } from './state.ts'
 
-/** Records the end of a timer of the height. */
+/** Handles the expiry of a timer for the current height. */
 export function noteTimer(state: CoreState, timer: Timer): void {
   switch (timer.kind) {
     case 'view':
       if (timer.view === state.view) viewOf(state, timer.view).timedOut = true
       return
     case 'finalize':
-      // V6: N(v,·) leads to v+1 if no finalization follows in time.
+      // V6: N(v,·) advances to view v+1 if no finalization follows in time.
       if (timer.view === state.view && state.views.get(timer.view)?.notarization !== undefined)
         enterView(state, timer.view + 1)
       return
@@ -24,7 +25,7 @@ export function noteTimer(state: CoreState, timer: Timer): void {
   }
 }
 
-/** V9: starts the current view's timer and, after N(v,·), the one that waits for its finalization, each once. */
+/** V9: arms the view timer and, after N(v,·), the finalization timer, each once per view. */
 export function armTimers(state: CoreState, outputs: Output[]): boolean {
   const { view } = state
   if (armViewTimer(state, view, outputs)) return true
@@ -43,8 +44,8 @@ export function armViewTimer(state: CoreState, growth: number, outputs: Output[]
   return true
 }
 
-/** V9: view 0 begins with commitments of a quorum, or votes of power > l. After its notarization a timer would have
- *  nothing to end, and would be measured as a view without duration. A later view begins when it is entered. */
+/** V9: view 0 starts with a quorum of commitments, or votes of power > l. Once it is notarized, a timer would serve no
+ *  purpose and would be measured as a zero-length view. Later views start on entry. */
 function isViewUnderWay(state: CoreState): boolean {
   if (state.view > 0) return true
   if (state.views.get(0)?.notarization !== undefined) return false

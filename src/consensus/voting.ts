@@ -1,5 +1,4 @@
-// Casts this validator's votes (V1 to V4). Each function is one rule: it does at most one action that is due, and
-// returns whether it changed anything.
+// The voting rules (V1 to V4). Each rule performs at most one pending action and returns whether the state changed.
 import { exceedsFaulty, powerOf } from '../quorum/index.ts'
 import { mark } from '../util/marks.ts'
 import type { Block, BlockId, View } from '../types/index.ts'
@@ -7,17 +6,19 @@ import { leaderOf } from './leader.ts'
 import type { Output } from './output.ts'
 import { type CoreState, type ViewState, viewOf } from './state.ts'
 
-/** V1: notarizes, once a view, the leader's proposal if it is justified and valid and all batches are there. */
+/** V1: votes once per view to notarize the leader's proposal, if it is justified and valid and all its batches are
+ *  available. */
 export function notarize(state: CoreState, outputs: Output[]): boolean {
   const { proposal, own } = state.views.get(state.view) ?? {}
-  // A leader need not see its own proposal first: both signatures take one write to the record, and one packet.
+  // A leader does not wait to receive its own proposal, so both signatures share one signing-record write and one
+  // packet.
   const blockId = proposal?.blockId ?? own?.proposed
   if (blockId === undefined || own?.notarize !== undefined) return false
   const block = checkBlock(state, blockId, outputs)
   return block !== undefined && signNotarize(state, block, outputs)
 }
 
-/** Returns a block for the current view if it is valid and justified. Otherwise asks for what is missing. */
+/** Returns the block if it is valid and justified in the current view. Otherwise requests whatever is missing. */
 export function checkBlock(state: CoreState, blockId: BlockId, outputs: Output[]): Block | undefined {
   const known = state.blocks.get(blockId)
   if (known === undefined) {
@@ -44,8 +45,8 @@ export function signNotarize(state: CoreState, block: Block, outputs: Output[]):
   return sign(state, { kind: 'notarize', view: state.view, blockId: block.id }, outputs)
 }
 
-/** V2: finalizes on N(v,B), of whatever view, unless nullify(v) was sent. Makes the commitment for the next height at
- *  the same time (K3), so that collecting costs no extra time under load. */
+/** V2: votes to finalize on N(v,B) from any view, unless nullify(v) was sent. Also issues the commitment for the next
+ *  height (K3), so that collection is pipelined and adds no latency under load. */
 export function finalize(state: CoreState, outputs: Output[]): boolean {
   if (state.context.voters.self === undefined) return false
   for (const [view, { notarization, own }] of state.views) {
@@ -69,8 +70,8 @@ export function signFinalize(
   return true
 }
 
-/** V3, V4: nullifies the current view when its timer ended without N, when its leader gave it up, or when an honest
- *  validator must have nullified it; never after finalize. */
+/** V3, V4: votes to nullify the current view if it timed out without N, its leader abandoned it, or at least one honest
+ *  validator has nullified it. Never after voting to finalize. */
 export function nullify(state: CoreState, outputs: Output[]): boolean {
   const view = state.views.get(state.view)
   return view !== undefined && isGivenUp(state, view) && signNullify(state, view, outputs)
@@ -94,7 +95,7 @@ export function signNullify(state: CoreState, view: ViewState, outputs: Output[]
   return sign(state, { kind: 'nullify', view: state.view }, outputs)
 }
 
-/** P4, P5: a new block needs U(0) … U(view−1); a repeated one needs N(v',B), v' < view, and U(v'+1) … U(view−1). */
+/** P4, P5: a new block needs U(0) … U(view−1); a re-proposed one needs N(v',B), v' < view, and U(v'+1) … U(view−1). */
 function isJustified(state: CoreState, proposed: { view: View; madeIn: View; blockId: BlockId }): boolean {
   for (let below = proposed.view - 1; below >= 0; below--) {
     const view = state.views.get(below)

@@ -1,22 +1,23 @@
-// Power sums and thresholds in integers, computed only here (protocol §1). Safety depends on 2Q − W > l, in the synchronous
-// model on Q > f and 2S − W > f. `thresholdsOf` asserts it.
+// Voting power sums and quorum thresholds, in integers and computed only here (protocol §1). Safety requires 2Q − W >
+// l, or Q > f and 2S − W > f in the synchronous model. `thresholdsOf` asserts this.
 import type { FaultModel, ValidatorIndex } from '../types/index.ts'
 
 export interface Thresholds {
-  /** W: the power of all validators. */
+  /** W: the total voting power. */
   readonly powerTotal: number
   /** f: the power that may be faulty. */
   readonly faultyMax: number
-  /** l: the power that may lie. */
+  /** l: the power that may be Byzantine. */
   readonly lyingMax: number
   /** Q = W − f. */
   readonly quorum: number
-  /** S: two sets of this power share an honest validator. Only in the synchronous model, where two quorums need not. */
+  /** S: any two sets with this power share an honest validator. Synchronous model only, where two quorums need not. */
   readonly strong?: number
 }
 
-/** Thresholds of a validator set (protocol §1, table). @param powers by validator index, 0 for those who have left:
- *  integers with a sum from 1 to below 2^52; others throw RangeError. */
+/** Computes the thresholds of a validator set (protocol §1, table).
+ *  @param powers by validator index, 0 for former validators. Throws RangeError unless they are integers whose sum is
+ *  at least 1 and below 2^52. */
 export function thresholdsOf(powers: readonly number[], faultModel: FaultModel): Thresholds {
   const powerTotal = powers.reduce((sum, power) => sum + power, 0)
   const sound = powerTotal > 0 && powers.every((power) => Number.isInteger(power) && power >= 0)
@@ -35,7 +36,7 @@ export function thresholdsOf(powers: readonly number[], faultModel: FaultModel):
   return { powerTotal, faultyMax, lyingMax, quorum }
 }
 
-/** Power of distinct validators. An unknown index has none, and a repeated one counts once. */
+/** Total power of the given validators. Unknown indexes count as 0, and duplicates count once. */
 export function powerOf(powers: readonly number[], validators: Iterable<ValidatorIndex>): number {
   let sum = 0
   for (const validator of new Set(validators)) sum += powers[validator] ?? 0
@@ -51,12 +52,12 @@ export function isStrong({ strong }: Thresholds, power: number): boolean {
   return strong !== undefined && power >= strong
 }
 
-/** Whether the power exceeds f: then at least one of the validators is alive and honest. */
+/** Whether the power exceeds f, so that at least one of the validators is online and honest. */
 export function exceedsFaulty(thresholds: Thresholds, power: number): boolean {
   return power > thresholds.faultyMax
 }
 
-/** Whether the power exceeds l: then at least one of the validators does not lie. */
+/** Whether the power exceeds l, so that at least one of the validators is not Byzantine. */
 export function exceedsLying(thresholds: Thresholds, power: number): boolean {
   return power > thresholds.lyingMax
 }

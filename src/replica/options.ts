@@ -52,7 +52,7 @@ export interface ReplicaOptions {
   readonly oldBlocks?: OldBlocks | undefined
   /** Verifies parts of a block of block sync ahead. Without it nothing is verified ahead. */
   readonly verifyAhead?: SyncPorts['verifyAhead']
-  /** Fewest blocks of an era; by default those of a user's chain. */
+  /** Minimum era length; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
   readonly clock: Clock
   readonly log: Log

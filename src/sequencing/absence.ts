@@ -1,6 +1,5 @@
-// Decides which validators count as absent (protocol §3.2). An absent validator comes last in the order of leaders, and
-// no leader waits for its commitment. The chain alone decides it, and one attached commitment brings the validator
-// back.
+// Detects absent validators (protocol §3.2). An absent validator goes last in the leader order, and no leader waits
+// for its commitment. Absence depends only on the chain, and a single attached commitment clears it.
 import type { Height, ValidatorIndex } from '../types/index.ts'
 
 /** Number of recent blocks that decide whether a validator is absent. */

@@ -1,5 +1,5 @@
-// Chooses the content of a block: batches up to the limits, and their messages that are new, not expired and valid
-// (protocol §3.3, §3.7). A function of the order and of the chain before the block.
+// Selects a block's content: batches up to the block limits, and those of their messages that are new, unexpired and
+// valid (protocol §3.3, §3.7). Depends only on the batch order and the preceding chain.
 import { batchOverheadBytes, isTrailer, minMessageBytes } from '../codec/index.ts'
 import type {
   Batch,
@@ -16,7 +16,7 @@ import { type EraPlan, isInItsTime, noEras } from './eras.ts'
 import type { OrderedBatch } from './order.ts'
 import { evidenceNamespace, evidenceOfMessage, isReserved, validatorsNamespace } from './reserved.ts'
 
-/** A message that its block leaves out: the batch's place in the block, and the message's place in the batch. */
+/** A message that the block skips: the batch's index in the block and the message's index in the batch. */
 interface SkippedMessage {
   readonly batch: number
   readonly message: number
@@ -28,15 +28,15 @@ export interface SelectedContent extends BlockContent {
 
 export type Selection =
   | { readonly kind: 'content'; readonly content: SelectedContent }
-  /** The block may need batches that the caller does not have. Call again when they are there. */
+  /** The block may need batches that the caller does not have. Retry once they are available. */
   | { readonly kind: 'missing'; readonly batchIds: readonly BatchId[] }
 
-/** Facts about the chain before the block. None may depend on the block itself. */
+/** Queries on the chain before the block. None may depend on the block itself. */
 export interface ChainView {
   readonly isInChain: (batchId: BatchId) => boolean
   readonly isMessageInChain: (messageId: MessageId) => boolean
-  /** Whether a message in a reserved namespace is valid by genesis and the chain before the block
-   *  (`checkReservedMessage`). This file handles conflicts within the block. */
+  /** Whether a message in a reserved namespace is valid given genesis and the preceding chain (`checkReservedMessage`).
+   *  This file handles conflicts within the block. */
   readonly isReservedValid: (message: Message, id: MessageId) => boolean
 }
 
@@ -46,7 +46,7 @@ const minBatchBytes = batchOverheadBytes + minMessageBytes
 /** Returns the content of block `height`, or the batches needed to determine it.
  *  @param ordered result of `orderBatches`.
  *  @param batchOf returns the batch if this node has it and it is valid.
- *  @param eras those of the block's own set. */
+ *  @param eras the era plan of the block's validator set. */
 export function selectContent({
   ordered,
   batchOf,
@@ -68,8 +68,8 @@ export function selectContent({
   return { kind: 'content', content: { batchIds, batches, ...takeMessages(batches, isDue, chain) } }
 }
 
-/** Takes batches up to the first that would exceed a limit. A missing batch counts with the least possible size, so
- *  every batch that is asked for may really be in the block. */
+/** Selects batches until one would exceed a limit. A missing batch is assumed to have the minimum size, so only batches
+ *  that could be in the block are requested. */
 function takeBatches({
   ordered,
   batchOf,
@@ -106,7 +106,7 @@ function takeMessages(
   const taken = new Set<MessageId>()
   const once = { accused: new Set<ValidatorIndex>(), hasRequest: false }
   for (const [batchAt, batch] of batches.entries()) {
-    // By index, because `entries` would make an object for each of thousands of messages.
+    // An indexed loop, because `entries` would allocate for each of thousands of messages.
     for (let messageAt = 0; messageAt < batch.messages.length; messageAt += 1) {
       const message = batch.messages[messageAt]
       const id = batch.messageIds[messageAt]
@@ -124,14 +124,14 @@ function takeMessages(
   return { messages, skipped }
 }
 
-/** Messages of which a block takes only the first valid one. */
+/** Tracks the kinds of message of which a block includes only the first valid one. */
 interface Once {
   readonly accused: Set<ValidatorIndex>
   hasRequest: boolean
 }
 
-/** A message in a reserved namespace must be valid. If a block has several pieces of evidence against one validator, or
- *  several requests for another validator set, only the first is. */
+/** A message in a reserved namespace must be valid. Within a block, only the first evidence against each validator and
+ *  the first change request are valid. */
 function isAllowed(message: Message, id: MessageId, chain: ChainView, once: Once): boolean {
   if (!isReserved(message)) return true
   if (isTrailer(message) || !chain.isReservedValid(message, id)) return false

@@ -1,6 +1,6 @@
-// Decides whether two signed payloads convict a validator (protocol §2, §3.7), by their signed content and not by their
-// signature bytes. A replica asks when its core meets a contradiction, when evidence enters the pool, and when it
-// computes a block.
+// Equivocation evidence: decides whether two signed payloads prove that a validator double-signed (protocol §2, §3.7).
+// Compares the signed content, not the signature bytes. Used when the core detects a conflict, when evidence enters
+// the pool, and when a block is computed.
 import {
   commitmentEntryBytes,
   compareBytes,
@@ -22,19 +22,20 @@ import type {
   View,
 } from '../types/index.ts'
 
-/** Contradictions that no honest validator signs. */
+/** Kinds of equivocation. No honest validator signs such a pair. */
 export type Conflict =
   | 'pool-commitments'
   | 'proposals'
   | 'notarizes'
   | 'finalizes'
   | 'finalize-and-nullify'
-  /** Finalizes of two views (protocol E1s). Only in the synchronous model: elsewhere honest validators may sign both. */
+  /** Conflicting finalize votes in two views (protocol E1s). Synchronous model only: in the others, honest validators
+   *  may sign both. */
   | 'finalizes-of-a-height'
 
 type EvidenceFault = 'unknown-validator' | 'not-canonical' | 'no-conflict' | 'bad-signature'
 
-/** Whether `signature` was made with `key` over `bytes`, in the signing domain of `kind` and of the chain's genesis. */
+/** Whether `signature` is valid for `key` over `bytes`, in the signing domain of `kind` and the chain's genesis. */
 export type VerifySigned = (signed: {
   readonly kind: SignedKind | SetSignatureKind | 'ethereum-address'
   readonly bytes: Uint8Array
@@ -42,11 +43,11 @@ export type VerifySigned = (signed: {
   readonly key: PublicKey
 }) => boolean
 
-/** The most entries that any genesis allows. The limit of this chain does not change what was signed. */
+/** The maximum entries that any genesis allows. This chain's own limit has no bearing on what was signed. */
 const anyEntriesMax = Math.floor((1024 * 1024) / commitmentEntryBytes)
 
-/** Returns the contradiction between two payloads of one validator, in either order. Undefined if an honest validator
- *  can have signed both (notarize and nullify of one view, for example), or if either is malformed. */
+/** Returns the conflict between two payloads from one validator, in either order. Undefined if an honest validator
+ *  could have signed both (such as notarize and nullify in one view), or if either is malformed. */
 export function conflictOf(
   first: SignedPayload,
   second: SignedPayload,
@@ -69,8 +70,8 @@ export function conflictOf(
   return conflictOfTwoBlocks(a.kind)
 }
 
-/** Makes evidence of two payloads, the smaller first; undefined if they do not contradict each other. The caller has to
- *  check their signatures. */
+/** Builds evidence from two payloads, the smaller first; undefined if they do not conflict. The caller must verify
+ *  their signatures. */
 export function makeEvidence({
   validator,
   payloads: [a, b],
@@ -87,7 +88,7 @@ export function makeEvidence({
 }
 
 /** Checks whether evidence convicts a validator. The chain decides whether it is the first against that validator.
- *  @param genesis `validators`: all that the newest set lists, because a validator keeps its index and key for ever. */
+ *  @param genesis `validators` is the newest set's full list, because indexes and keys are permanent. */
 export function checkEvidence({
   evidence,
   genesis,
@@ -102,7 +103,7 @@ export function checkEvidence({
   const { first, second } = evidence
   const key = genesis.validators[evidence.validator]?.votingKey
   if (key === undefined) return { ok: false, rejected: 'unknown-validator' }
-  // Anybody can write down two long commitments. Only what the validator signed is worth decoding.
+  // Anyone can fabricate two large commitments, so verify the signatures before paying to decode them.
   if (!verify({ ...first, key }) || !verify({ ...second, key }))
     return { ok: false, rejected: 'bad-signature' }
   const conflict = conflictOf(first, second, genesis.faultModel)
@@ -115,7 +116,7 @@ export function checkEvidence({
 interface Statement {
   readonly kind: SignedKind
   readonly height: Height
-  /** Absent for a pool commitment, of which there is one a height. */
+  /** Absent for a pool commitment, of which there is one per height. */
   readonly view?: View
   readonly blockId?: BlockId
 }

@@ -1,5 +1,5 @@
-// Makes the one header that commitments, content and chain allow, and compares headers (protocol §3.3, §3.4). Leaders
-// make it; voters and block sync make it again and compare.
+// Builds and compares block headers (protocol §3.3, §3.4). The commitments, content and chain determine exactly one
+// header. Leaders build it; voters and block sync recompute it and compare.
 import {
   ByteWriter,
   bytesToHex,
@@ -26,8 +26,8 @@ import { namespaceTree, sequenceRoot } from './roots.ts'
 
 type AttachedFault = 'unknown-validator' | 'doubled-validator' | 'other-height' | 'no-quorum'
 
-/** Reason why block `height` cannot have these commitments attached; undefined if it can. Their signatures were checked
- *  when they arrived. */
+/** Returns why these commitments cannot be attached to block `height`, or undefined if they can. Their signatures were
+ *  verified on arrival. */
 export function checkAttached({
   commitments,
   height,
@@ -46,9 +46,10 @@ export function checkAttached({
   return isQuorum(thresholds, powerOf(powers, validators)) ? undefined : 'no-quorum'
 }
 
-/** The block's time: the least t such that twice the attached power with time ≤ t is at least the attached power, but
- *  at least the previous block's time + 1. Liars are less than half of any quorum, so honest clocks bound it.
- *  @param commitments that `checkAttached` accepts. */
+/** The block time, a power-weighted median: the least t such that commitments with time ≤ t hold at least half of the
+ *  attached power, but no less than the previous block's time + 1. Byzantine validators hold less than half of any
+ *  quorum, so honest clocks bound it.
+ *  @param commitments must pass `checkAttached`. */
 export function blockTime({
   commitments,
   powers,
@@ -90,7 +91,7 @@ export interface HeaderParts {
   readonly height: Height
   readonly view: View
   readonly leader: ValidatorIndex
-  /** 80 bytes. It is verified where beacon(h) is computed from it. */
+  /** 80 bytes. Verified when beacon(h) is derived from it. */
   readonly vrfProof: Uint8Array
   readonly previous: { readonly id: BlockId; readonly time: TimeMs }
   readonly commitments: readonly PoolCommitment[]
@@ -105,8 +106,8 @@ export interface HeaderParts {
   readonly sequenceRootOf?: (messageIds: readonly MessageId[]) => Hash
 }
 
-/** Makes the header of a block, its canonical bytes and the block's id. @throws RangeError if a field cannot be
- *  encoded. */
+/** Builds a block's header, its canonical encoding and the block id.
+ *  @throws RangeError if a field cannot be encoded. */
 export function makeHeader(parts: HeaderParts): { header: Header; headerBytes: Uint8Array; id: BlockId } {
   const { commitments, powers, content, previous, sha256 } = parts
   const messageIds = content.messages.map((message) => message.id)
@@ -135,7 +136,7 @@ export function makeHeader(parts: HeaderParts): { header: Header; headerBytes: U
   return { header, headerBytes, id: bytesToHex(sha256(headerBytes)) as BlockId }
 }
 
-/** Fields in the order of their encoding. */
+/** Fields in encoding order. */
 const headerFields = [
   'version',
   'chainId',

@@ -1,4 +1,4 @@
-// Pool commitments -> the one block they allow. Pure: no clock, randomness or disk.
+// Sequencing rules: derive the one valid block from a set of pool commitments. Pure: no clock, randomness or disk.
 export * from './absence.ts'
 export * from './content.ts'
 export * from './eras.ts'

@@ -1,19 +1,20 @@
-// The listing rule: which batches a validator puts in its pool commitment, and with which times (protocol K2, O3). It is local
-// policy that nobody verifies. docs/protocol.md says why it gives order, fair shares and a bounded wait.
+// The listing rule: which mempool batches a validator lists in its pool commitment, and with which times (protocol K2,
+// O3). This is local policy that peers do not verify. docs/protocol.md explains how it provides ordering, fairness and
+// bounded latency.
 import type { SetRules } from '../codec/index.ts'
 import { exceedsFaulty } from '../quorum/index.ts'
 import type { BatchId, Height, PoolCommitment, PoolCommitmentEntry, TimeMs } from '../types/index.ts'
 import { type Candidate, type Listed, queuesOf } from './queues.ts'
 
-/** Part of a block that the queues fill. A block drops its newest batches first, and validators choose slightly different
- *  batches, so without headroom a new batch could not pass a backlog. */
+/** Fraction of a block that the queues fill. A full block drops its newest batches first, and validators choose
+ *  slightly different batches, so without headroom a new batch could not overtake a backlog. */
 const queuedPart = 3 / 4
-/** Most by which a listed time may be ahead of the clock. Each batch of a chain is listed a millisecond after its predecessor,
- *  and without a bound a long chain could move the time of blocks. */
+/** How far a listed time may run ahead of the clock. Each batch in a chain is listed 1 ms after its predecessor, so
+ *  without a bound a long chain could skew block times. */
 const aheadMaxMs = 100
 
 interface Choice {
-  /** The batches that this height may list, oldest first. */
+  /** The batches eligible at this height, oldest first. */
   readonly pool: readonly Candidate[]
   /** The commitments attached to the previous block. */
   readonly previous: readonly Listed[]
@@ -26,10 +27,11 @@ export interface Listing extends Pick<PoolCommitment, 'time' | 'entries'> {
   readonly batches: readonly Candidate[]
 }
 
-/** Returns the content of a commitment, or undefined if it has to wait for the previous block to become final.
- *  @param leaving batches that leave the pool if the previous block becomes final. It may yet be abandoned, so they are listed
- *  again where a successor is.
- *  @param certain those that any block of the previous height includes (`certainBatches`), which need no such entry. */
+/** Returns the content of a commitment, or undefined if it must wait for the previous block to become final.
+ *  @param leaving batches that leave the pool if the previous block becomes final. That block may still be abandoned,
+ *  so they are listed again whenever a successor is.
+ *  @param certain batches that any block at the previous height includes (`certainBatches`), which need no such
+ *  entry. */
 export function listBatches({
   leaving = new Set(),
   certain = () => new Set(),
@@ -54,8 +56,8 @@ export function listBatches({
   return { time: entries.reduce((last, { receivedAt }) => Math.max(last, receivedAt), now), entries, batches }
 }
 
-/** O3: each batch's time of receipt, but later than the times of its predecessors. A batch is left out if one of them is, or if
- *  its time would be too far ahead. */
+/** O3: each batch's receive time, adjusted to follow its predecessors' times. A batch is omitted if a predecessor is,
+ *  or if its time would be too far ahead. */
 function listedTimes(pool: readonly Candidate[], now: TimeMs): Map<BatchId, TimeMs> {
   const times = new Map<BatchId, TimeMs>()
   for (const { batch, receivedAt, after } of pool) {
@@ -66,7 +68,8 @@ function listedTimes(pool: readonly Candidate[], now: TimeMs): Map<BatchId, Time
   return times
 }
 
-/** K2: everything if it fits a block, otherwise what the queues put first. Never a batch without its predecessors. */
+/** K2: selects the whole pool if it fits in a block, otherwise the front of the queues. Never selects a batch without
+ *  its predecessors. */
 function choose({ pool, previous, height, rules }: Choice): Set<BatchId> {
   const { limits, entriesMax, set } = rules
   const block = { bytes: limits.maxBlockBytes, batches: Math.min(entriesMax, limits.maxBlockBatches) }
@@ -107,10 +110,10 @@ function withAncestors(pool: readonly Candidate[], ids: ReadonlySet<BatchId>): C
   return pool.filter(({ batch }) => needed.has(batch.id))
 }
 
-/** The batches that every possible block of a height includes: each quorum has listers of power > f, and no block can be full.
- *  Without this, commitments would list nearly every batch twice under load.
- *  @param commitments those of the height that this node has, at most one of each validator.
- *  @param sizeOf the bytes that a batch would take in the block; undefined if unknown. */
+/** The batches that every possible block at a height includes: in every quorum they are listed by power > f, and no
+ *  block can be full. Without this, commitments would list nearly every batch twice under load.
+ *  @param commitments those that this node has for the height, at most one per validator.
+ *  @param sizeOf the batch's size in the block, in bytes; undefined if unknown. */
 export function certainBatches({
   commitments,
   rules: { powers, thresholds, limits },

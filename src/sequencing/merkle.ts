@@ -4,7 +4,7 @@ import type { Sha256 } from '../codec/index.ts'
 
 const nodeSize = 32
 
-/** Root over leaves in order. The root of no leaves is SHA-256 of nothing. */
+/** Root over the leaves in order. The root of an empty tree is SHA-256 of the empty string. */
 export function merkleRoot(leaves: readonly Uint8Array[], sha256: Sha256): Uint8Array {
   let level = leaves.map((leaf) => hashLeaf(leaf, sha256))
   while (level.length > 1) level = levelAbove(level, sha256)
@@ -32,9 +32,9 @@ export function verifyMerklePath({
   return verifyMerkleRange({ ...place, leaves: [leaf] })
 }
 
-/** Hashes that lead from the leaves `index` to `index + count − 1` to the root: bottom up, and on each level the
- *  missing left sibling before the right one. For one leaf it equals `merklePath`. @throws RangeError if there are no
- *  such leaves. */
+/** Range proof for leaves `index` to `index + count − 1`: the missing siblings bottom up, left before right on each
+ *  level. For one leaf it equals `merklePath`.
+ *  @throws RangeError if there are no such leaves. */
 export function merkleRangePath(
   leaves: readonly Uint8Array[],
   range: { readonly index: number; readonly count: number },
@@ -58,8 +58,8 @@ export function merkleRangePath(
   return path
 }
 
-/** Whether `leaves` are consecutive leaves from `index` on, of the `size` leaves under `root`. The path proves size and
- *  index too, as for one leaf. Accepts any input and never throws. */
+/** Whether `leaves` are the consecutive leaves starting at `index` among the `size` leaves under `root`. As for a
+ *  single leaf, the path also proves size and index. Accepts any input and never throws. */
 export function verifyMerkleRange({
   root,
   leaves,
@@ -80,7 +80,7 @@ export function verifyMerkleRange({
   let level = leaves.map((leaf) => hashLeaf(leaf, sha256))
   let first = index
   let used = 0
-  // One step a level, at most 32. A last node that is a left child has no sibling and moves up.
+  // One iteration per level, at most 32. A last node that is a left child has no sibling and moves up.
   for (let last = size - 1; last > 0; last >>>= 1, first >>>= 1) {
     const end = first + level.length - 1
     const left = first % 2 === 1 ? path.slice(used, ++used) : []

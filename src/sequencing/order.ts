@@ -1,12 +1,12 @@
-// Determines the batches of a block and their order from the attached commitments and the beacon alone (protocol §3.3).
-// Leaders, voters and block sync call it.
+// Fair ordering: derives a block's batches and their order solely from the attached commitments and the beacon
+// (protocol §3.3). Used by leaders, voters and block sync.
 import { bytesToHex, hexToBytes, type Sha256 } from '../codec/index.ts'
 import { exceedsFaulty, type Thresholds } from '../quorum/index.ts'
 import type { BatchId, Hash, PoolCommitment, TimeMs } from '../types/index.ts'
 
 export interface OrderedBatch {
   readonly batchId: BatchId
-  /** Time by which listers of power > f had the batch. The header's time does not limit it. */
+  /** Time by which validators with power > f had received the batch. Not bounded by the header's time. */
   readonly fairTime: TimeMs
 }
 
@@ -15,10 +15,10 @@ interface Reception {
   readonly power: number
 }
 
-/** Batches that attached commitments of power > f list, the oldest fair time first. Ties are broken by
- *  SHA-256(beacon(h) ‖ batchId) as unsigned bytes, which nobody knows before the leader publishes its VRF output.
- *  @param commitments that `checkAttached` accepts, in any order.
- *  @param beacon beacon(h) of this block's height.
+/** Returns the batches listed by attached commitments with power > f, sorted by fair time. Ties are broken by
+ *  SHA-256(beacon(h) ‖ batchId) as unsigned bytes, which is unpredictable until the leader publishes its VRF output.
+ *  @param commitments must pass `checkAttached`; any order.
+ *  @param beacon beacon(h) for this block's height.
  *  @throws Error if a validator appears twice, because its power would count twice. */
 export function orderBatches({
   commitments,
@@ -42,8 +42,8 @@ export function orderBatches({
   return ordered.sort((a, b) => a.fairTime - b.fairTime || (tieOf(a.batchId) < tieOf(b.batchId) ? -1 : 1))
 }
 
-/** First time at which listers of power > f had the batch; undefined if the listers have no more power than f. At least
- *  one of them is honest, so the time is not before the first honest reception. */
+/** The earliest time by which validators with power > f had received the batch; undefined if too few list it. At least
+ *  one of them is honest, so the time cannot precede the first honest receipt. */
 function fairTimeOf(receptions: Reception[], thresholds: Thresholds): TimeMs | undefined {
   receptions.sort((a, b) => a.receivedAt - b.receivedAt)
   let power = 0
@@ -73,8 +73,7 @@ function receptionsOf(
   return byBatch
 }
 
-/** Hashes of batches that tie, computed at the first comparison, because most batches never tie. Lower-case hex sorts
- *  like the bytes. */
+/** Computes tie-break hashes lazily, because most batches never tie. Lower-case hex sorts like the bytes. */
 function tieBreaker(beacon: Hash, sha256: Sha256): (batchId: BatchId) => string {
   const input = new Uint8Array(64)
   input.set(hexToBytes(beacon))

@@ -1,16 +1,16 @@
-// Parameters of a chain that a request may change, and how (protocol §3.8, U1 and U2).
+// Validates changes to chain parameters in a change request (protocol §3.8, U1 and U2).
 import { eraBlocksBounds, limitNames } from '../codec/index.ts'
 import type { SetPlan, ValidatorSet } from '../types/index.ts'
 
-/** The rules that know eras. */
+/** The protocol version that introduces eras. */
 export const protocolOfEras = 2
 const [shortestEra, longestEra] = eraBlocksBounds
 
 type Parameters = Omit<SetPlan, 'validators'>
 
-/** Reason why a request cannot follow the set with these parameters; undefined if it can. The decoder keeps limits within
- *  the bounds of genesis.
- *  @param fewestBlocks of an era; another number than a user's chain has only in tests and simulations. */
+/** Returns why these parameters cannot follow `set`, or undefined if they can. The decoder already enforces the genesis
+ *  bounds on limits.
+ *  @param fewestBlocks minimum era length; overridden only in tests and simulations. */
 export function checkParameters(
   wanted: Parameters,
   set: Pick<ValidatorSet, keyof Parameters>,
@@ -19,7 +19,8 @@ export function checkParameters(
   const { protocol, limits } = wanted
   if (protocol < set.protocol)
     return `the request downgrades to protocol ${protocol}, but protocol ${set.protocol} is in effect`
-  // A batch that waits would fit no block any more, and stand first in line for ever. K has no such batches.
+  // After a decrease, a pending batch might fit no block and would hold up the queue forever. Lowering K has no such
+  // effect.
   const lowered = limitNames.find(
     (name) => name !== 'maxCommitmentEntries' && limits[name] < set.limits[name],
   )

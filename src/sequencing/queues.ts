@@ -1,5 +1,5 @@
-// The three queues that share a block when more waits than it can take (protocol K2). Each holds pending batches in another
-// order, and in each a batch follows its predecessors.
+// Fair queuing for an overloaded mempool: three queues share a block when the backlog exceeds its capacity (protocol
+// K2). Each orders the pending batches differently, but a batch always follows its predecessors.
 import type { Batch, BatchId, Height, PoolCommitment, TimeMs, ValidatorSet } from '../types/index.ts'
 
 /** A pending batch. */
@@ -18,8 +18,8 @@ type Cost = (candidate: Candidate) => number
 /** Merges the queues so that each gets an equal share.
  *  @param pool oldest first.
  *  @param previous the commitments attached to the previous block.
- *  @param block its capacity. A batch costs its part of both.
- *  @returns also the `heads` of the two queues that guarantee progress. */
+ *  @param block the block's capacity. A batch costs the sum of its shares of both limits.
+ *  @returns the merged queue, and the `heads` of the two queues that guarantee progress. */
 export function queuesOf({
   pool,
   previous,
@@ -41,8 +41,9 @@ export function queuesOf({
   }
 }
 
-/** Batches that the previous block's commitments list and the block left out, one of each lister in turn. The order comes from
- *  the chain, so validators agree on it however they received the batches. Each height starts at another lister. */
+/** Batches listed in the previous block's commitments but left out of it, round-robin across validators. The order
+ *  derives from the chain, so validators agree on it regardless of arrival order. The starting validator rotates with
+ *  the height. */
 function carriedOver(pool: Queue, previous: readonly Listed[], height: Height): Queue {
   const byId = new Map(pool.map((candidate) => [candidate.batch.id, candidate]))
   const lists = previous.map(({ entries }) =>
@@ -52,7 +53,7 @@ function carriedOver(pool: Queue, previous: readonly Listed[], height: Height): 
   return [...new Set(interleave([...lists.slice(first), ...lists.slice(0, first)], () => 1))]
 }
 
-/** Equal shares for each validator's node. Keys cost nothing, so all other authors divide one share among them. */
+/** Gives each validator's node an equal share. Keys are free to create, so all other authors split a single share. */
 function fairShares(pool: Queue, { validators }: ValidatorSet, cost: Cost): Queue {
   const nodeKeys = new Set(validators.map(({ nodeKey }) => nodeKey))
   const shares = Map.groupBy(pool, ({ batch }) => (nodeKeys.has(batch.author) ? batch.author : undefined))
@@ -66,8 +67,8 @@ function fairShares(pool: Queue, { validators }: ValidatorSet, cost: Cost): Queu
   return interleave([...shares.values()].map(amongAuthors), cost)
 }
 
-/** One author's batches by the cost of the longest chain that each is part of. A chain is the backlog of a namespace, so a quiet
- *  namespace comes first however many others are flooded. */
+/** Sorts one author's batches by the cost of the longest chain that each belongs to. A chain is a namespace's backlog,
+ *  so a quiet namespace goes first no matter how many others are flooded. */
 function shortestChainFirst(own: Queue, cost: Cost): Queue {
   const behind = new Map<BatchId, number>()
   for (const candidate of own.toReversed()) {
@@ -86,7 +87,7 @@ function shortestChainFirst(own: Queue, cost: Cost): Queue {
   return sorted(keyed)
 }
 
-/** Fair queuing: orders batches by the cost that their queue has had once they are taken. The earlier queue wins a tie. */
+/** Fair queuing: orders batches by their queue's cumulative cost, including their own. The earlier queue wins a tie. */
 function interleave(queues: readonly Queue[], cost: Cost): Queue {
   return sorted(
     queues.flatMap((queue) => {

@@ -1,5 +1,5 @@
-// Messages for the protocol itself, in namespaces that begin with `diseq/` (protocol §3.7). Blocks skip invalid ones
-// like duplicates, and HTTP refuses them.
+// System messages, in the reserved `diseq/` namespaces (protocol §3.7). Blocks skip invalid ones like duplicates, and
+// the HTTP API rejects them.
 import {
   type Decoded,
   decodeEvidence,
@@ -18,14 +18,14 @@ export { isReserved } from '../codec/index.ts'
 export const evidenceNamespace = 'diseq/evidence'
 export const validatorsNamespace = 'diseq/validators'
 
-/** The one message that carries this evidence. It is as large as its payloads: two pool commitments of K entries need a
+/** The canonical message for this evidence. It is as large as its payloads: two pool commitments of K entries need a
  *  `maxMessageBytes` of about 80·K + 300. */
 export function messageOfEvidence(evidence: Evidence): Message {
   return { namespace: evidenceNamespace, data: encodeEvidence(evidence), timestamp: 0 }
 }
 
-/** Reads the evidence in a message, or says why there is none. Only one form is accepted; otherwise the same evidence
- *  could fill many messages. Signatures are not checked here. */
+/** Decodes the evidence in a message. Only the canonical form is accepted; otherwise the same evidence could fill many
+ *  messages. Does not verify signatures. */
 export function evidenceOfMessage(message: Message): Decoded<Evidence> {
   if (message.namespace !== evidenceNamespace)
     return { ok: false, reason: `namespace is not ${evidenceNamespace}` }
@@ -34,19 +34,19 @@ export function evidenceOfMessage(message: Message): Decoded<Evidence> {
   return decodeEvidence(message.data)
 }
 
-/** A message that carries a request for another validator set.
- *  @param timestamp another number for each attempt: a block that could not take it has its batch for good. */
+/** Wraps a change request in a message.
+ *  @param timestamp must differ on each retry: a batch stays in the chain even if its block skipped the request. */
 export function messageOfSetChange(change: SignedRequest, timestamp: number): Message {
   return { namespace: validatorsNamespace, data: encodeSetChange(change), timestamp }
 }
 
-/** Reads the request in a message, or says why there is none. Signatures are not checked here. */
+/** Decodes the change request in a message. Does not verify signatures. */
 export function setChangeOfMessage(message: Message): Decoded<SetChange> {
   const misfit = misfitOfRequest(message)
   return misfit === undefined ? decodeSetChange(message.data) : { ok: false, reason: misfit }
 }
 
-/** As `setChangeOfMessage`, without decoding the request, so that it costs little, no matter who wrote the message. */
+/** Like `setChangeOfMessage`, but leaves the request undecoded, so it is cheap even on untrusted input. */
 export function signedRequestOfMessage(message: Message): Decoded<SignedRequest> {
   const misfit = misfitOfRequest(message)
   return misfit === undefined ? decodeSignedRequest(message.data) : { ok: false, reason: misfit }
@@ -57,10 +57,10 @@ function misfitOfRequest({ namespace, expiresAt }: Message): string | undefined 
   return expiresAt === undefined ? undefined : 'a request does not expire by height'
 }
 
-/** Reason why the next block may not have a message in a reserved namespace; undefined if it may.
- *  @param message for which `isReserved` is true.
+/** Returns why the next block may not include a message in a reserved namespace, or undefined if it may.
+ *  @param message must satisfy `isReserved`.
  *  @param isConvicted whether the chain has evidence against the validator: only the first is valid.
- *  @param place the block that a request for another validator set would be in. Without it none is valid. */
+ *  @param place the block that would include a change request. If absent, no change request is valid. */
 export function checkReservedMessage({
   message,
   genesis,

@@ -50,7 +50,7 @@ export function verifySequencePath({
   })
 }
 
-/** A message in the namespaces tree: its place in the block, and its id. */
+/** A message in the namespaces tree: its index in the block and its id. */
 interface NamespacePair {
   readonly index: number
   readonly id: MessageId
@@ -60,17 +60,17 @@ interface NamespacePair {
 export interface NamespaceLeaf {
   readonly namespace: string
   readonly root: Hash
-  /** Ascending by index. Their number is the leaf's count. */
+  /** Ascending by index. The length is the leaf's count. */
   readonly pairs: readonly NamespacePair[]
 }
 
 export interface NamespaceTree {
   readonly root: Hash
-  /** In byte order of the namespace. Their number is the header's `namespaceCount`. */
+  /** Sorted by namespace bytes. The length is the header's `namespaceCount`. */
   readonly leaves: readonly NamespaceLeaf[]
 }
 
-/** Makes the namespaces tree of a block's messages, given in their order. */
+/** Builds the namespaces tree from a block's messages, given in block order. */
 export function namespaceTree(messages: readonly SequencedMessage[], sha256: Sha256): NamespaceTree {
   const pairsOf = new Map<string, NamespacePair[]>()
   let next = 0

@@ -1,4 +1,4 @@
-// Decides whether a block can take a request for another validator set (protocol §3.8).
+// Validates a validator set change request for inclusion in a block (protocol §3.8).
 import {
   bytesToHex,
   decodeRequestHead,
@@ -23,30 +23,30 @@ import type {
 import type { VerifySigned } from './evidence.ts'
 import { checkParameters } from './parameters.ts'
 
-/** How far back the block may lie that a validator names to show that it follows the chain. */
+/** Maximum age, in blocks, of the block that a ready confirmation cites to show that the validator is in sync. */
 export const readyWindowBlocks = 65_536
-/** Most time between that word and the block that takes the request, before or after. */
+/** Maximum time difference, either way, between a ready confirmation and the block that includes the request. */
 export const readyWindowMs = 3_600_000
 
-/** The block that would take a request. */
+/** The block that would include a request. */
 export interface ChangePlace {
-  /** In force at the next height after the block. */
+  /** The set in effect at the height after the block. */
   readonly set: ValidatorSet
   readonly faultModel: FaultModel
   readonly height: Height
-  /** Time of the block; at the door of a pool, that of the node's clock. */
+  /** The block time; at mempool admission, the node's clock. */
   readonly time: TimeMs
-  /** Validators whose commitments are attached to the block. Absent at the door of a pool, which cannot know them and
-   *  does not judge whether a quorum of the new set is alive. */
+  /** Validators whose commitments are attached to the block. Unknown at mempool admission, which therefore does not
+   *  check that a quorum of the new set is online. */
   readonly attached?: Iterable<ValidatorIndex>
-  /** Ids of the chain's blocks before this one, at least of the heights that the request names. */
+  /** Ids of earlier blocks. Must cover at least the heights that the request cites. */
   readonly blockIdAt: (height: Height) => BlockId | undefined
-  /** Fewest blocks of an era; by default those of a user's chain. */
+  /** Minimum era length; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
 }
 
-/** Reason why a block cannot take a request (rules S5 a to e); undefined if it can. Anybody can write a request, so who
- *  approved it is judged before the request is decoded, and the keys in it, which cost most, come last. */
+/** Returns why a block cannot include a request (rules S5 a to e), or undefined if it can. Anyone can submit a request,
+ *  so approvals are verified before it is decoded, and its keys, the most expensive check, are validated last. */
 export function checkSetChange({
   change,
   place,
@@ -70,7 +70,7 @@ export function checkSetChange({
   )
 }
 
-/** Rules (a) and (b): whether a request follows the set in force, no matter who signed it. */
+/** Rules (a) and (b): whether a request is a valid successor to the current set. Ignores signatures. */
 export function checkRequest(
   request: SetRequest,
   place: Pick<ChangePlace, 'set' | 'time' | 'fewestEraBlocks'>,
@@ -88,7 +88,7 @@ function checkTurn(
   return time > until ? 'the request has expired' : undefined
 }
 
-/** Rule (b), but for the keys of new places. */
+/** Rule (b), except for the keys of new validators. */
 function checkPlan(
   request: SetRequest,
   { set, fewestEraBlocks }: Pick<ChangePlace, 'set' | 'fewestEraBlocks'>,
@@ -117,7 +117,7 @@ function checkNewKeys({ validators }: SetRequest, { set }: Pick<ChangePlace, 'se
   return bad === -1 ? undefined : `validator ${first + bad} has an invalid key`
 }
 
-/** Rules (a) and (c): a quorum of the set in force wants it. Costs no more than the first signature that is wrong. */
+/** Rules (a) and (c): a quorum of the current set approves. Stops at the first invalid signature. */
 function checkWanted(
   { requestBytes, approvals }: SignedRequest,
   { set, faultModel, time }: ChangePlace,
@@ -135,12 +135,12 @@ function checkWanted(
   return checkApprovals({ requestBytes, approvals: approvals.filter(isKnownTo(set)) }, set, verify)
 }
 
-/** Rule (d): every newcomer follows the chain. */
+/** Rule (d): every incoming validator is in sync with the chain. */
 function checkReady(
   { request, ready }: SetChange,
   { set, height, time, blockIdAt }: ChangePlace,
 ): string | undefined {
-  // With eras a node may know no older blocks.
+  // With eras, older blocks may have been pruned.
   const window = set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)
   for (const word of ready) {
     const isRecent = word.height < height && word.height >= height - window && word.height >= 1
@@ -156,9 +156,10 @@ function checkReady(
   return missing === -1 ? undefined : `incoming validator ${missing} has not confirmed that it is ready`
 }
 
-/** Rule (e): a quorum of the new set is alive. */
+/** Rule (e): a quorum of the new set is online. */
 function checkAlive({ request, ready, approvals }: SetChange, place: ChangePlace): string | undefined {
-  // For newer rules a validator has to run a release that knows them. Its approval says so, and a commitment does not.
+  // A protocol upgrade requires validators to run a release that supports it. An approval shows that; a commitment
+  // does not.
   const isNewer = request.protocol > place.set.protocol
   const others = isNewer ? approvals.map(({ validator }) => validator) : place.attached
   if (others === undefined) return undefined
@@ -168,7 +169,7 @@ function checkAlive({ request, ready, approvals }: SetChange, place: ChangePlace
   return `only ${power} of the required ${thresholds.quorum} voting power of the new set is online`
 }
 
-/** The signatures that `checkWanted` left: those of new places, whose keys are in the request alone. */
+/** Verifies the signatures that `checkWanted` skipped: those of new validators, whose keys are only in the request. */
 function checkOtherSignatures(
   { request, requestBytes, approvals, ready }: SetChange,
   { set }: ChangePlace,

@@ -1,13 +1,13 @@
-// The validator set that follows from a block (protocol §3.8). Nodes with the same final blocks have the same sets.
+// Validator set transitions (protocol §3.8). Nodes with the same final blocks derive the same sets.
 import { makeSet, type Sha256 } from '../codec/index.ts'
 import type { Height, SequencedMessage, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import { setChangeOfMessage, validatorsNamespace } from './reserved.ts'
 
-/** Returns the set of height h+2, from that of h+1 and block h; `current` itself if nothing changes.
+/** Derives the set for height h+2 from the set for h+1 and block h. Returns `current` itself if nothing changes.
  *  @param height h.
- *  @param current the set of h+1.
- *  @param messages of block h, with at most one request, which is valid.
- *  @param convicted everybody with evidence in the blocks up to h. */
+ *  @param current the set for h+1.
+ *  @param messages block h's messages, with at most one change request, which must be valid.
+ *  @param convicted all validators with evidence against them in blocks up to h. */
 export function nextSet({
   height,
   current,

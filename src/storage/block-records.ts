@@ -42,7 +42,7 @@ export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[
   const messages: SequencedMessage[] = []
   let nextSkipped = 0
   for (const [position, batch] of batches.entries()) {
-    // By index, because `entries` would make an object for each of thousands of messages.
+    // An indexed loop, because `entries` would allocate for each of thousands of messages.
     for (let at = 0; at < batch.messages.length; at += 1) {
       const message = batch.messages[at]
       const id = batch.messageIds[at]

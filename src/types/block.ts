@@ -6,11 +6,11 @@ export interface Header {
   readonly version: number
   readonly chainId: string
   readonly height: Height
-  /** The view in which the block was made. Repeated proposals keep it. */
+  /** The view in which the block was built. Unchanged when the block is re-proposed. */
   readonly view: View
   readonly time: TimeMs
   readonly previousBlockId: BlockId
-  /** Its maker: `leader(height, view)`. */
+  /** The block's proposer: `leader(height, view)`. */
   readonly leader: ValidatorIndex
   /** ECVRF proof, 80 bytes. */
   readonly vrfProof: Uint8Array
@@ -27,19 +27,19 @@ export interface Header {
   readonly nextValidatorsHash: Hash
 }
 
-/** A block as a leader makes it and voters check it. The block and the chain determine its content (batches,
- *  messages). */
+/** A block as built by a leader and validated by voters. Its content (batches, messages) is derived from the block and
+ *  the chain. */
 export interface Block {
   readonly id: BlockId
   readonly header: Header
   readonly headerBytes: Uint8Array
-  /** The maker's signature of its proposal of this block in `header.view` (kind `proposal`). */
+  /** The leader's signature on its proposal of this block in `header.view` (kind `proposal`). */
   readonly signature: Uint8Array
-  /** Ascending by validator index, at most one of each. */
+  /** Ascending by validator index, at most one per validator. */
   readonly commitments: readonly PoolCommitment[]
 }
 
-/** A message with its place in the block. */
+/** A message included in a block, with its id. */
 export interface SequencedMessage {
   readonly id: MessageId
   readonly message: Message
@@ -52,10 +52,10 @@ export interface BlockContent {
   readonly messages: readonly SequencedMessage[]
 }
 
-/** The oldest things that a node keeps. */
+/** The lower bounds of a node's retained history. */
 export interface KeptFrom {
-  /** First whole block. */
+  /** First block retained in full. */
   readonly whole: Height
-  /** First block of which the ids are known, at most `whole`. */
+  /** First block whose ids are retained; at most `whole`. */
   readonly ids: Height
 }

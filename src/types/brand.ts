@@ -1,12 +1,12 @@
-// Names for values that look alike but must not be mixed, such as the ids of blocks and batches.
+// Branded types, for values that share a representation but must not be mixed, such as block ids and batch ids.
 
 declare const brand: unique symbol
 
-/** A `T` that only functions naming the brand `N` return. The mark exists in types only. */
+/** A `T` branded with `N`. The brand exists only at compile time. */
 export type Brand<T, N extends string> = T & { readonly [brand]: { readonly [K in N]: true } }
 
-/** A value with checked signatures, proofs and limits. Only `network/frames/verify.ts` (from bytes) and the core (a
- *  certificate from verified votes) make one. */
+/** A value whose signatures, proofs and limits have been verified. Created only by `network/frames/verify.ts` (from
+ *  bytes) and the core (a certificate from verified votes). */
 export type Verified<T> = T & { readonly [verified]: true }
 declare const verified: unique symbol
 

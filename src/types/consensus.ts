@@ -52,38 +52,39 @@ export interface Nullification extends CertificateBase {
 }
 export type Certificate = Notarization | Nullification | Finalization
 
-/** A leader's only proposal in a view (protocol §3.6): a new block, or again a notarized block of a lower view. */
+/** A leader's single proposal in a view (protocol §3.6): a new block, or a re-proposal of a block notarized in a lower
+ *  view. */
 export interface Proposal {
   readonly height: Height
   readonly view: View
   readonly blockId: BlockId
   readonly leader: ValidatorIndex
-  /** Over (height, view, blockId), kind `proposal`. For a fresh block it is the block's own signature. */
+  /** Over (height, view, blockId), kind `proposal`. For a new block it is the block's own signature. */
   readonly signature: Uint8Array
-  /** Absent if a repeated proposal names its block by id only; the receiver fetches it. */
+  /** Absent if a re-proposal refers to its block by id only; the receiver fetches it. */
   readonly block?: Block
-  /** U(0) … U(view−1), or N(v',B) and U(v'+1) … U(view−1). Not covered by the signature, because each certificate
-   *  proves itself. */
+  /** U(0) … U(view−1), or N(v',B) and U(v'+1) … U(view−1). Not covered by the signature, because certificates are
+   *  self-authenticating. */
   readonly justification: readonly Certificate[]
 }
 
-/** Something that a validator says about a height, with its signature. */
+/** A signed consensus message from a validator. */
 export type Statement =
   | { readonly kind: 'pool-commitment'; readonly commitment: PoolCommitment }
   | { readonly kind: 'proposal'; readonly proposal: Proposal }
   | { readonly kind: 'vote'; readonly vote: Vote }
 
-/** Kinds of signed payload of which two can contradict each other. */
+/** Kinds of signed payload on which a validator can equivocate. */
 export type SignedKind = 'pool-commitment' | 'proposal' | VoteKind
 
-/** A validator's signed bytes, exactly as they travelled. */
+/** A validator's signed bytes, exactly as sent on the wire. */
 export interface SignedPayload {
   readonly kind: SignedKind
   readonly bytes: Uint8Array
   readonly signature: Uint8Array
 }
 
-/** Two signatures that no honest validator makes. `first` has the smaller bytes, then the smaller kind. */
+/** Proof of equivocation: two conflicting signed payloads. They are ordered by bytes, then by kind. */
 export interface Evidence {
   readonly validator: ValidatorIndex
   readonly height: Height

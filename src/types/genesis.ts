@@ -2,9 +2,9 @@ import type { Hash, PeerId, PublicKey, TimeMs, VrfPublicKey } from './primitives
 
 export type FaultModel = 'byzantine' | 'crash' | 'synchronous'
 
-/** A member of the validator set. Its index is its place in `Genesis.validators`. */
+/** A member of the validator set, identified by its index in `Genesis.validators`. */
 export interface Validator {
-  /** For people; at most 64 bytes of UTF-8, may be empty. */
+  /** Display name; at most 64 bytes of UTF-8, may be empty. */
   readonly name: string
   readonly votingKey: PublicKey
   readonly vrfKey: VrfPublicKey
@@ -16,7 +16,7 @@ export interface Validator {
   readonly power: number
 }
 
-/** Limits that decide the validity of messages, batches and blocks. All nodes have the same. */
+/** Validity limits for messages, batches and blocks. Identical on all nodes. */
 export interface ProtocolLimits {
   /** Bytes of one encoded message. */
   readonly maxMessageBytes: number
@@ -35,7 +35,7 @@ export interface Genesis {
   readonly chainId: string
   readonly time: TimeMs
   readonly faultModel: FaultModel
-  /** D of the synchronous model, which alone has it: the longest time that a small frame takes between honest validators. */
+  /** Synchronous model only: D, the maximum delay of a small frame between honest validators. */
   readonly deltaMs?: number
   readonly limits: ProtocolLimits
   readonly validators: readonly Validator[]

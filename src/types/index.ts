@@ -1,4 +1,4 @@
-// Plain data of the protocol; no behaviour. Imports nothing.
+// The protocol's data types. No behaviour and no dependencies.
 export type * from './block.ts'
 export type * from './brand.ts'
 export type * from './consensus.ts'

@@ -9,12 +9,12 @@ export interface Message {
   readonly timestamp: number
   /** The last height whose block may include it. */
   readonly expiresAt?: Height
-  /** Last height of a message in a chain with eras, where every message expires. The node that takes it from a client adds
-   *  this, so the id does not cover it: sent to two nodes, it is one message. */
+  /** Expiry height on a chain with eras, where every message expires. Added by the node that accepts the message, so
+   *  the id does not cover it: a message submitted to two nodes is still one message. */
   readonly lastHeight?: Height
 }
 
-/** A message as a client of the chain gets it. `Blob` and `fetch` take its data: no thread shares their memory. */
+/** A message as delivered to a client. Its data is not in shared memory, so `Blob` and `fetch` accept it. */
 export interface ReceivedMessage extends Message {
   readonly data: Uint8Array<ArrayBuffer>
 }
@@ -27,7 +27,7 @@ export interface Batch {
   readonly messages: readonly Message[]
   /** Ids of `messages`, in the same order. */
   readonly messageIds: readonly MessageId[]
-  /** The signed bytes, exactly as they travel. */
+  /** The signed bytes, exactly as sent on the wire. */
   readonly bytes: Uint8Array
   readonly signature: Uint8Array
 }

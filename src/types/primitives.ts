@@ -17,7 +17,7 @@ export type PeerId = Brand<string, 'PeerId'>
 
 /** Position of a block in the chain; genesis is 0. */
 export type Height = number
-/** An attempt at a height, from 0. */
+/** A consensus round within a height, from 0. */
 export type View = number
 /** Position of a validator in the genesis list, from 0. */
 export type ValidatorIndex = number

@@ -3,18 +3,18 @@ import type { BlockId, Hash, Height, TimeMs, ValidatorIndex } from './primitives
 
 /** Everything about a validator set that a request can change. */
 export interface SetPlan {
-  /** Number of the protocol's rules in force. */
+  /** The protocol version in effect. */
   readonly protocol: number
   /** Length of an era in blocks; 0 for none. */
   readonly eraBlocks: number
   readonly limits: ProtocolLimits
-  /** The roll: everybody who ever was a validator, at an index for ever. Who has left has power 0. */
+  /** The registry: every current and former validator, each at a permanent index. Former validators have power 0. */
   readonly validators: readonly Validator[]
 }
 
-/** The validators of a height, and the parameters of the chain there (protocol §3.8). */
+/** The validators and chain parameters at a height (protocol §3.8). */
 export interface ValidatorSet extends SetPlan {
-  /** Number of requests taken until then; 0 is the set of genesis. */
+  /** Number of change requests applied so far; 0 is the genesis set. */
   readonly number: number
   /** First height of the first era; 0 for none. */
   readonly firstEra: Height
@@ -26,20 +26,21 @@ export interface ValidatorSet extends SetPlan {
   readonly hash: Hash
 }
 
-/** A final block that an operator trusts from elsewhere, with the validators after it (docs/proofs.md, "Checkpoints"). */
+/** A final block that an operator trusts out of band, with the validator set that follows it (docs/proofs.md,
+ *  "Checkpoints"). */
 export interface Checkpoint {
   readonly height: Height
   readonly blockId: BlockId
-  /** First height of `set`, which is in force at the height after the block. */
+  /** First height of `set`, which is in effect at the height after the block. */
   readonly from: Height
   readonly set: ValidatorSet
 }
 
-/** A wanted validator set. */
+/** A change request: a proposed validator set. */
 export interface SetRequest extends SetPlan {
-  /** Number of the set that it makes, which is one more than that of the set before it. */
+  /** Number of the resulting set: the previous set's number + 1. */
   readonly number: number
-  /** Last block time at which a block may take it. */
+  /** Expiry: the latest block time at which it may be included. */
   readonly until: TimeMs
 }
 
@@ -49,7 +50,7 @@ export interface SetApproval {
   readonly signature: Uint8Array
 }
 
-/** A validator's signed word that its node follows the chain and is ready for a request (kind `set-ready`). */
+/** A validator's signed confirmation that its node is in sync and ready for a change request (kind `set-ready`). */
 export interface SetReady {
   readonly validator: ValidatorIndex
   readonly time: TimeMs
@@ -62,7 +63,7 @@ export interface SetReady {
 /** A request with its signatures: the data of a message in `diseq/validators`. */
 export interface SetChange {
   readonly request: SetRequest
-  /** The signed bytes, exactly as they travel. */
+  /** The signed bytes, exactly as sent on the wire. */
   readonly requestBytes: Uint8Array
   /** Ascending by validator. */
   readonly approvals: readonly SetApproval[]
@@ -73,7 +74,7 @@ export interface SetChange {
 /** Kinds of signatures in a set change. */
 export type SetSignatureKind = 'set-approval' | 'set-ready'
 
-/** The last block of a set, its finalization, and the set in force from the next height on, all encoded. */
+/** A set's last block, its finalization, and the set in effect from the next height, all encoded. */
 export interface SetLink {
   readonly header: Uint8Array
   readonly finalization: Uint8Array

@@ -1,5 +1,5 @@
-/** An event that no input of peers can cause: a bug of this program, or more lying power than the fault model allows.
- *  The process stops and logs its state. */
+/** An invariant violation that no peer input can cause: either a bug, or more Byzantine power than the fault model
+ *  tolerates. The process logs its state and stops. */
 export class InvariantBroken extends Error {
   override readonly name = 'InvariantBroken'
 }

@@ -1,7 +1,7 @@
-// Marks at rare branches. The simulator counts how often each is reached, and a long search that misses one fails, because no run
-// has tried that branch then. A node does not listen, so a mark costs it one comparison.
+// Coverage marks for rare branches. The simulator counts the hits on each, and a long search fails if it never reaches
+// one. Nodes register no listener, so a mark costs them one comparison.
 
-/** Each says what has just happened. */
+/** Each mark describes the event that just occurred. */
 export const marks = [
   'a leader proposed a block of an earlier view again',
   'a validator gave up a view in which it had notarized',
@@ -35,7 +35,7 @@ export function mark(reached: Mark): void {
   listener?.(reached)
 }
 
-/** Tells of every mark from now on. @param to undefined: nobody listens any more. */
+/** Sets the listener for all subsequent marks. @param to undefined removes the listener. */
 export function listenToMarks(to: ((mark: Mark) => void) | undefined): void {
   listener = to
 }

@@ -1,5 +1,5 @@
-// Votes and certificates of the synchronous model. Several blocks of a view may be notarized. A notarization grows with
-// every further vote until it is strong. Certificates that show that the fault model is broken are reported (X1, X2).
+// Vote tallying and certificates in the synchronous model. Several blocks may be notarized in one view. A notarization
+// accumulates votes until it is strong. Certificates that prove a violation of the fault model are reported (X1, X2).
 
 import { isStrong, powerOf } from '../../quorum/index.ts'
 import type {
@@ -34,13 +34,13 @@ export function noteVote(state: TimedCore, vote: Verified<Vote>, outputs: Output
   )
   if (!isCounted) return
   const { synchrony } = state
-  // A certificate that this vote completes comes now, even if the vote was kept for its height. So it is passed on.
+  // A certificate completed by this vote counts as arriving now, even if the vote was buffered, so it is forwarded.
   synchrony.cameMs = synchrony.nowMs
   const certificate = certificateOf(state, vote) ?? heldFor(viewOf(state, vote.view), vote)
   if (certificate !== undefined) noteCertificate(state, certificate, outputs)
 }
 
-/** Applies any certificate of the height, of whatever view. */
+/** Applies a certificate for any view of the current height. */
 export function noteCertificate(
   state: TimedCore,
   certificate: Verified<Certificate>,
@@ -74,20 +74,20 @@ export function noteCertificate(
   }
 }
 
-/** X1: notes a second finalization of a height that is over. */
+/** X1: detects a fork, i.e. a conflicting finalization for a height that is already final. */
 export function noteAfterFinal(finalization: Finalization, input: Input, outputs: Output[]): void {
   if (input.kind !== 'certificate' || input.certificate.kind !== 'finalization') return
   if (input.certificate.blockId !== finalization.blockId)
     outputs.push({ kind: 'fork', finalizations: [finalization, input.certificate] })
 }
 
-/** Whether validators of power S signed a notarization. */
+/** Whether a notarization's signers hold at least power S. */
 export function isStrongBy({ powers, thresholds }: Voters, { signatures }: Notarization): boolean {
   const signers = signatures.map(({ validator }) => validator)
   return isStrong(thresholds, powerOf(powers, signers))
 }
 
-/** The certificate with the signatures of others of its kind. */
+/** Merges further signatures for the same view and block into a notarization. */
 export function joinedWith(certificate: Notarization, others: readonly CertificateSignature[]): Notarization {
   const signatures = new Map(certificate.signatures.map((signed) => [signed.validator, signed]))
   for (const { validator, signature } of others)
@@ -96,19 +96,19 @@ export function joinedWith(certificate: Notarization, others: readonly Certifica
   return { ...certificate, signatures: [...signatures.values()].sort((a, b) => a.validator - b.validator) }
 }
 
-/** V8s: a certificate that was kept for its height was passed on when it came. */
+/** V8s: a buffered certificate was already forwarded on arrival. */
 function announce({ cameMs, nowMs }: Synchrony, certificate: Certificate, outputs: Output[]): void {
   outputs.push({ kind: 'save-certificate', certificate })
   if (cameMs === nowMs) outputs.push({ kind: 'forward-certificate', certificate })
 }
 
-/** V8s: a notarization that a further vote may make strong. */
+/** V8s: the existing notarization that this vote may make strong. */
 function heldFor({ timed }: TimedViewState, vote: Vote): Verified<Certificate> | undefined {
   if (vote.kind !== 'notarize') return undefined
   return timed.notarizations.get(vote.blockId)?.certificate as Verified<Certificate> | undefined
 }
 
-/** E1s: a counted finalize of the height for another block, in whatever view. */
+/** E1s: finds a counted finalize vote for a different block in any view of the height. */
 function otherFinalize(state: TimedCore, vote: Vote): Vote | undefined {
   if (vote.kind !== 'finalize') return undefined
   for (const { finalizes } of state.views.values()) {
@@ -118,8 +118,8 @@ function otherFinalize(state: TimedCore, vote: Vote): Vote | undefined {
   return undefined
 }
 
-/** Notes a notarization, with all signatures known for its block in that view. Returns the certificate if it is new or
- *  has become strong; undefined if there is nothing to tell. */
+/** Records a notarization, merged with all known signatures for its block and view. Returns the certificate if it is
+ *  new or has become strong; undefined if there is nothing to announce. */
 function joinNotarization(
   { context, synchrony }: TimedCore,
   { timed, notarized, notarizes }: TimedViewState,
@@ -134,7 +134,7 @@ function joinNotarization(
   timed.heardMs ??= cameMs
   const known = { certificate: joined, cameMs: held?.cameMs ?? cameMs }
   const isJoinedStrong = isStrongBy(context.voters, joined)
-  // Signatures known before make it strong here and now, so it has to be passed on.
+  // It only became strong by merging with known signatures, so it must be forwarded now.
   if (isJoinedStrong && !isStrongBy(context.voters, certificate)) synchrony.cameMs = nowMs
   const strong = isJoinedStrong ? { strongMs: synchrony.cameMs } : {}
   timed.notarizations.set(certificate.blockId, { ...known, ...strong })
@@ -142,7 +142,7 @@ function joinNotarization(
   return held === undefined || isJoinedStrong ? joined : undefined
 }
 
-/** X2: notarizations that cannot be beside this finalization while the fault model holds. */
+/** X2: notarizations that cannot coexist with this finalization under the fault model. */
 function impossibleBeside(state: TimedCore, finalization: Finalization): Notarization[] {
   const found: Notarization[] = []
   for (const { timed } of state.views.values()) {

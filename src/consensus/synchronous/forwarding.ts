@@ -1,5 +1,5 @@
-// Proposals and pool commitments of the synchronous model. Notes when they came, and passes on those that every honest
-// validator has to know within D (V8s): two proposals of a view, and two commitments of each validator.
+// Proposals and pool commitments in the synchronous model. Records arrival times and forwards what every honest
+// validator must see within D (V8s): up to two proposals per view and two commitments per validator.
 import type { BlockId, PoolCommitment, Proposal, Verified } from '../../types/index.ts'
 import { equalBytes, noteCommitment as noteFirst } from '../collecting.ts'
 import { leaderOf } from '../leader.ts'
@@ -9,7 +9,7 @@ import { type TimedCore, viewOf, viewsAhead, viewsBehind } from '../state.ts'
 import { noteCertificate } from './certificates.ts'
 import type { Synchrony, TimedView } from './state.ts'
 
-/** Two proposals of a view convict its leader, and show that its block may not be the only one. */
+/** Two proposals in one view prove that the leader equivocated and that its block may not be unique. */
 const proposalsMax = 2
 
 /** K1, V8s. */
@@ -36,18 +36,18 @@ export function noteProposal(state: TimedCore, proposal: Verified<Proposal>, out
   keepProposal(state, proposal, outputs)
 }
 
-/** Whether a block was proposed before the current view was entered. */
+/** Whether the block's proposal arrived before the current view was entered. */
 export function isEarly({ views, view, synchrony }: TimedCore, blockId: BlockId): boolean {
   const cameMs = views.get(view)?.timed.proposed.get(blockId)?.cameMs
   return cameMs !== undefined && cameMs < synchrony.enteredMs
 }
 
-/** A small copy of a proposal, for all validators. */
+/** Forwards a stripped copy of a proposal to all validators. */
 export function passedOn(proposal: Proposal): Output {
   return { kind: 'forward-statement', statement: { kind: 'proposal', proposal: alone(proposal) } }
 }
 
-/** Notes when a new commitment came, and passes on the first two of a validator. */
+/** Records a new commitment's arrival time and forwards the first two from each validator. */
 function noteCommitmentTime(
   { synchrony, context }: TimedCore,
   commitment: PoolCommitment,
@@ -62,7 +62,7 @@ function noteCommitmentTime(
     outputs.push({ kind: 'forward-statement', statement: { kind: 'pool-commitment', commitment } })
 }
 
-/** Notes a block that a view's leader proposed, and passes the proposal on when it is one of the first two. */
+/** Records a block proposed by the view's leader, and forwards the proposal if it is one of the first two. */
 function noteProposed(
   { cameMs, nowMs }: Synchrony,
   { timed, proposal }: { readonly timed: TimedView; readonly proposal: Proposal },

@@ -1,5 +1,5 @@
-// Passes frames of later heights on and keeps them with their times of arrival (V8s, V8t). In the synchronous model a
-// validator whose disk is slow must know, when it begins a height, which frames of it came before, and when.
+// Forwards frames for future heights and buffers them with their arrival times (V8s, V8t). In the synchronous model, a
+// validator with a slow disk must know on starting a height which of its frames have already arrived, and when.
 import type { Certificate, Height } from '../../types/index.ts'
 import { blockOf } from '../certificates.ts'
 import { equalBytes, noteOwnCommitment } from '../collecting.ts'
@@ -10,12 +10,12 @@ import { isStrongBy, joinedWith } from './certificates.ts'
 import { passedOn } from './forwarding.ts'
 import { heightsBehind, type KeptHeight, type Synchrony } from './state.ts'
 
-/** Frames are kept for twice as many heights as an honest validator may begin within D. */
+/** Frames are buffered for twice as many heights as an honest validator can start within D. */
 export const heightsKept = 2 * heightsBehind
-/** Two contradicting versions of a statement are evidence, and a third adds nothing. */
+/** Two conflicting versions of a statement prove equivocation; a third adds nothing. */
 const versionsMax = 2
 
-/** Keeps an input of a later height. */
+/** Buffers an input for a future height. */
 export function keepForLater(
   state: TimedCore,
   { input, height }: { readonly input: Input; readonly height: Height },
@@ -23,7 +23,7 @@ export function keepForLater(
 ): void {
   const { synchrony } = state
   const ahead = height - state.context.height
-  // Before its first height the core does not know where it is.
+  // Until its first height starts, the core cannot tell how far behind it is.
   if (input.kind === 'certificate' && state.context.height > 0) {
     synchrony.certifiedTo = Math.max(synchrony.certifiedTo, height)
     if (ahead >= heightsBehind) synchrony.missedTo = Math.max(synchrony.missedTo, height + heightsBehind + 1)
@@ -35,7 +35,7 @@ export function keepForLater(
   if (known === undefined) synchrony.kept.set(height, kept)
 }
 
-/** Takes the inputs of a height that begins, in order of arrival, and drops those of heights before it. */
+/** Removes and returns the inputs buffered for a height, in arrival order. Drops those for earlier heights. */
 export function takeKept(synchrony: Synchrony, height: Height): KeptHeight['inputs'] {
   const inputs = synchrony.kept.get(height)?.inputs ?? []
   for (const each of synchrony.kept.keys()) if (each <= height) synchrony.kept.delete(each)
@@ -74,7 +74,7 @@ function add(
       if (!isKnown && !count(kept, of, versionsMax)) return false
       kept.versions.set(`${of}/${proposal.blockId}`, 1)
       if (!isKnown) outputs.push(passedOn(proposal))
-      // Blocks are large, and those of distant heights can be fetched when their time comes.
+      // Blocks are large, and those for distant heights can be fetched when needed.
       if (isNext && proposal.block !== undefined && count(kept, `${of}/${proposal.blockId}/block`, 1))
         return keep(input)
       const { block: _, ...alone } = proposal
@@ -100,7 +100,7 @@ function add(
       if (!isNext) return false
       const { kind, validator, view } = input.vote
       const of = `${kind}/${validator}/${view}/${blockOf(input.vote)}`
-      // A liar can sign votes without end, and replies to requests bring them all.
+      // A Byzantine validator can sign unlimited votes, and responses to requests deliver them all.
       if (kept.versions.has(of) || !count(kept, `votes/${validator}`, nextHeightInputsPerValidator))
         return false
       return count(kept, of, 1) && keep(input)
@@ -110,7 +110,7 @@ function add(
   }
 }
 
-/** The certificate if it is new, or has made a notarization strong. */
+/** Returns the certificate if it is new or has made a notarization strong. */
 function newCertificate(
   state: TimedCore,
   kept: KeptHeight,
@@ -127,7 +127,7 @@ function newCertificate(
   return known === undefined || isStrongBy(nextVoters, joined) ? joined : undefined
 }
 
-/** Counts a version; false if there are enough. */
+/** Counts a version; returns false if the limit is already reached. */
 function count({ versions }: KeptHeight, key: string, most: number): boolean {
   const before = versions.get(key) ?? 0
   if (before >= most) return false

@@ -1,5 +1,5 @@
-// The rules of the synchronous model that differ from those of the others. Each function without a `may` or a question in
-// its name is one rule: it does at most one action that is due, and returns whether it changed anything.
+// Consensus rules specific to the synchronous model. Each exported function is one rule: it performs at most one
+// pending action and returns whether the state changed.
 import type { Block, BlockId, Notarization, View } from '../../types/index.ts'
 import { enterView } from '../certificates.ts'
 import { leaderOf } from '../leader.ts'
@@ -12,10 +12,10 @@ import { isEarly, passedOn } from './forwarding.ts'
 import type { HeldNotarization, TimedView } from './state.ts'
 import { isFollowed, isPresent, lockMs, proposalMs, rollCallMs, silenceMs } from './waits.ts'
 
-/** L2: absence is judged by so many blocks. A leader waits once in as many for validators that are back. */
+/** L2: the absence window, in blocks. Once per window, a leader waits for validators that have come back online. */
 const absenceBlocks = 16
 
-/** P1s, P2s: the leader proposes when it has heard of everything, or waited long enough. */
+/** P1s, P2s: the leader proposes once it has all commitments or its wait has timed out. */
 export function propose(state: TimedCore, outputs: Output[]): boolean {
   return isToPropose(state) && mayPropose(state) && proposeOn(state, highestBelow(state), outputs)
 }
@@ -27,7 +27,7 @@ export function notarize(state: TimedCore, outputs: Output[]): boolean {
   const block = checkBlock(state, proposal.blockId, outputs)
   if (block === undefined || state.context.voters.self === undefined || !mayNotarize(state, block))
     return false
-  // V8s: others may have refused it when it came, because this view was far ahead.
+  // V8s: peers may have dropped it on arrival, because this view was too far ahead.
   if (isEarly(state, block.id)) outputs.push(passedOn(proposal))
   return signNotarize(state, block, outputs)
 }
@@ -39,14 +39,14 @@ export function finalize(state: TimedCore, outputs: Output[]): boolean {
   return blockId !== undefined && signFinalize(state, { view: state.view, blockId }, outputs)
 }
 
-/** V4s: a view can be given up before anything came for it. */
+/** V4s: a view can be nullified before any frame for it has arrived. */
 export function nullify(state: TimedCore, outputs: Output[]): boolean {
   const view = viewOf(state, state.view)
   if (!mayNullify(state)) return false
   return (isLeaderSilent(state) || isGivenUp(state, view)) && signNullify(state, view, outputs)
 }
 
-/** V6s: 2D after its first notarization came, a view leads to the next. */
+/** V6s: advances to the next view 2D after the view's first notarization arrived. */
 export function leaveView(state: TimedCore): boolean {
   const { nowMs, deltaMs } = state.synchrony
   const firstMs = state.views.get(state.view)?.timed.firstMs
@@ -55,8 +55,8 @@ export function leaveView(state: TimedCore): boolean {
   return true
 }
 
-/** V9s: a view that ended with a notarization was no failure, unless that came after this validator had given it up: then
- *  the time was too short. */
+/** V9s: a notarized view does not count towards the timeout backoff, unless this validator had nullified it, which
+ *  means that the timeout was too short. */
 export function armTimer(state: TimedCore, outputs: Output[]): boolean {
   if (state.viewTimerArmed) return false
   let failed = state.view
@@ -71,8 +71,8 @@ function mayPropose(state: TimedCore): boolean {
   return synchrony.nowMs >= proposalMs(synchrony, view) || (view === 0 && isCollected(state))
 }
 
-/** P1s: commitments of all who are not demoted. Once in `absenceBlocks` heights also of absent ones that can be heard,
- *  because L2 would keep them out for ever. */
+/** P1s: whether all validators that are not demoted have sent commitments. Every `absenceBlocks` heights this also
+ *  includes absent validators that are reachable, which L2 would otherwise exclude forever. */
 function isCollected({ context, commitments, synchrony }: TimedCore): boolean {
   const { height, voters, demoted } = context
   const isOpen = height % absenceBlocks === 0
@@ -84,7 +84,7 @@ function isCollected({ context, commitments, synchrony }: TimedCore): boolean {
   )
 }
 
-/** Whether a valid block may be notarized in the current view, for which its leader proposed it. */
+/** Whether a valid block proposed by the current view's leader may be notarized. */
 function mayNotarize(state: TimedCore, block: Block): boolean {
   const { view, synchrony } = state
   if (!isPresent(state)) return false
@@ -95,8 +95,8 @@ function mayNotarize(state: TimedCore, block: Block): boolean {
   return block.header.view < view || isRollCalled(state, block)
 }
 
-/** V1c: whether a fresh block attaches a commitment of every validator of whom one had come at the roll-call. A block of
- *  view 0 with those of all who are not demoted needs no roll-call. */
+/** V1c: whether a new block attaches a commitment from every validator whose commitment had arrived by the roll call. A
+ *  view 0 block with commitments from all validators that are not demoted needs no roll call. */
 function isRollCalled({ view, context, synchrony }: TimedCore, block: Block): boolean {
   const attached = new Set(block.commitments.map(({ validator }) => validator))
   const { voters, demoted } = context
@@ -112,8 +112,8 @@ function isRollCalled({ view, context, synchrony }: TimedCore, block: Block): bo
   return true
 }
 
-/** Rank of the highest notarization of a block in a view below the current one; 0 if there is none. The view decides,
- *  then whether it is strong. */
+/** Rank of a block's highest notarization in an earlier view; 0 if there is none. Notarizations rank by view, then by
+ *  strength. */
 function rankOf(state: TimedCore, blockId: BlockId): number {
   let best = 0
   for (const [view, { timed }] of state.views) {
@@ -123,7 +123,7 @@ function rankOf(state: TimedCore, blockId: BlockId): number {
   return best
 }
 
-/** V1s: the highest rank of any notarization of a view below that had come when the lock was taken. */
+/** V1s: the highest rank among the notarizations of earlier views that had arrived when the lock was taken. */
 function lockOf(state: TimedCore): number {
   const byMs = lockMs(state.synchrony)
   let best = 0
@@ -134,7 +134,7 @@ function lockOf(state: TimedCore): number {
   return best
 }
 
-/** P2s: the notarization of the highest rank in the views below the current one. */
+/** P2s: the highest-ranked notarization of any earlier view. */
 function highestBelow(state: TimedCore): Notarization | undefined {
   let best: { rank: number; certificate: Notarization } | undefined
   for (const [view, { timed }] of state.views) {
@@ -147,7 +147,7 @@ function highestBelow(state: TimedCore): Notarization | undefined {
   return best?.certificate
 }
 
-/** @param byMs counts only what had come by then. */
+/** @param byMs ignores anything that arrived after this time. */
 function rankAt(view: View, { cameMs, strongMs }: HeldNotarization, byMs = Number.POSITIVE_INFINITY): number {
   if (cameMs > byMs) return 0
   return 2 * view + (strongMs !== undefined && strongMs <= byMs ? 2 : 1)
@@ -158,7 +158,7 @@ function finalizableOf(state: TimedCore): BlockId | undefined {
   const { timed, own } = state.views.get(state.view) ?? {}
   const { nowMs, deltaMs, enteredMs, presentFromMs } = state.synchrony
   if (timed?.firstMs === undefined || own?.finalize !== undefined || own?.nullify) return undefined
-  // A1: others may long have had a frame that came while the validator was away.
+  // A1: a frame that arrived while this validator was offline may have reached the others much earlier.
   if (!isPresent(state) || (timed.heardMs ?? 0) <= presentFromMs) return undefined
   const overMs = timed.firstMs + 2 * deltaMs
   if (overMs <= enteredMs) return undefined
@@ -166,7 +166,7 @@ function finalizableOf(state: TimedCore): BlockId | undefined {
   return blockId !== undefined && mayFinalize(state, blockId) ? blockId : undefined
 }
 
-/** V2s: one block a height. */
+/** V2s: finalize at most one block per height. */
 function mayFinalize(state: TimedCore, blockId: BlockId): boolean {
   for (const { own } of state.views.values())
     if (own.finalize !== undefined && own.finalize !== blockId) return false
@@ -187,13 +187,13 @@ function loneOf({ notarizations, proposed }: TimedView): BlockId | undefined {
   return blockId
 }
 
-/** V4s: whether the current view may be nullified. A nullification leads all past the view before, too, and others may
- *  still finalize there for D after this validator left it. */
+/** V4s: whether the current view may be nullified. A nullification also moves everyone past the previous view, which
+ *  others may still finalize for D after this validator left it. */
 function mayNullify({ view, synchrony }: TimedCore): boolean {
   return isFollowed(synchrony) && (view === 0 || synchrony.nowMs >= silenceMs(synchrony))
 }
 
-/** V4s: whether the first leader's commitment is missing at the roll-call. That of an honest one would have come. */
+/** V4s: whether the first leader's commitment is missing at the roll call. An honest leader's would have arrived. */
 function isLeaderSilent({ view, context, commitments, synchrony }: TimedCore): boolean {
   const isDue = view === 0 && synchrony.nowMs >= rollCallMs(synchrony)
   return isDue && !commitments.has(leaderOf(context.leaders, view))

@@ -1,66 +1,66 @@
-// State of the core that only the synchronous fault model has. Times are milliseconds of one monotonic clock.
+// Consensus state specific to the synchronous fault model. Times are milliseconds on a single monotonic clock.
 import type { BlockId, Height, Notarization, Proposal, ValidatorIndex, View } from '../../types/index.ts'
 import type { Input } from '../input.ts'
 
-/** Nothing is signed for a height sooner than D after the height this far below began (V8t). */
+/** V8t: nothing is signed for height h until D after height h − `heightsBehind` started. */
 export const heightsBehind = 32
 
-/** A notarization with its times of arrival. */
+/** A notarization with its arrival times. */
 export interface HeldNotarization {
   readonly certificate: Notarization
   readonly cameMs: number
-  /** When it became strong: of power S or more. */
+  /** When it became strong, i.e. reached power S. */
   readonly strongMs?: number
 }
 
-/** A view's certificates and proposals with their times of arrival. */
+/** A view's certificates and proposals with their arrival times. */
 export interface TimedView {
-  /** By block: several blocks of a view may be notarized. */
+  /** Keyed by block, because several blocks may be notarized in one view. */
   readonly notarizations: Map<BlockId, HeldNotarization>
-  /** The leader's first two proposals for different blocks, without these, and their arrival. */
+  /** The leader's first two conflicting proposals, stripped of their blocks, with their arrival times. */
   readonly proposed: Map<BlockId, { readonly proposal: Proposal; readonly cameMs: number }>
-  /** Arrival of the first notarization, of whatever block. */
+  /** Arrival time of the first notarization of any block. */
   firstMs?: number
-  /** Arrival of the first proposal or certificate. */
+  /** Arrival time of the first proposal or certificate. */
   heardMs?: number
 }
 
-/** Frames of a height that has not begun (V8t). */
+/** Buffered frames for a height that has not started (V8t). */
 export interface KeptHeight {
   /** In order of arrival. */
   readonly inputs: { readonly input: Input; readonly cameMs: number }[]
   /** Number of versions of each statement. */
   readonly versions: Map<string, number>
   readonly notarizations: Map<string, Notarization>
-  /** The highest view that a certificate leads to. */
+  /** The highest view that a certificate advances to. */
   viewMax: View
 }
 
 export interface Synchrony {
-  /** D. */
+  /** The network delay bound D. */
   readonly deltaMs: number
-  /** Time of the present step. */
+  /** Time of the current step. */
   nowMs: number
-  /** Arrival of the input that is being noted: earlier than the step if it was kept for its height. */
+  /** Arrival time of the input being processed; earlier than the step if the input was buffered. */
   cameMs: number
   /** When the current view was entered. */
   enteredMs: number
-  /** A1: no notarize, finalize or proposal is signed before. Infinite while the validator counts itself as away. */
+  /** A1: no notarize, finalize or proposal is signed before this time. Infinite while the validator is offline. */
   presentFromMs: number
   /** σ: when the validator first held the last finalization, its own commitment, and commitments of power > f. */
   collectedMs?: number
   /** Arrival of each validator's first commitment for the height. */
   readonly commitmentsMs: Map<ValidatorIndex, number>
-  /** Validators with a second, contradicting commitment for the height. */
+  /** Validators that sent a second, conflicting commitment for the height. */
   readonly contradicted: Set<ValidatorIndex>
-  /** Beginning of the current height and of those before it, the oldest first. */
+  /** Start times of the recent heights, oldest first, ending with the current one. */
   readonly begunMs: number[]
-  /** Validators of which something was seen in the height before. */
+  /** Validators heard from during the previous height. */
   heardBefore: ReadonlySet<ValidatorIndex>
-  /** When the core has to be woken; absent if nothing is due. */
+  /** The next scheduled wake-up; absent if nothing is due. */
   wakeMs?: number
   readonly kept: Map<Height, KeptHeight>
-  /** The highest height of which a certificate came. Those below it are over. */
+  /** The highest height for which a certificate has arrived. All lower heights are final. */
   certifiedTo: Height
   /** Frames of heights up to this one may have been dropped, because this node was far behind. */
   missedTo: Height

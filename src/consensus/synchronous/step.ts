@@ -1,7 +1,7 @@
-// The synchronous fault model: more than half of the power is honest, and small frames take at most D between honest
-// validators (protocol §8). A step is that of the other models with rules of its own: their names end in `s`. Every wait
-// runs from the event that it is named after and is compared with the clock when a rule applies. A timer only wakes the
-// core.
+// The consensus step for the synchronous fault model: more than half of the power is honest, and small frames travel
+// between honest validators within D (protocol §8). It works like the step of the other models, but with its own
+// rules, whose numbers end in `s`. Each wait is measured from the event it is named after and checked against the
+// clock when a rule is evaluated; timers only wake the core.
 import { noteAnswer } from '../answers.ts'
 import { commitPool, notePool } from '../collecting.ts'
 import { heightOf, type Input } from '../input.ts'
@@ -91,7 +91,7 @@ function startHeight(
   const { synchrony } = state
   beginTimes(state)
   beginHeight(state, context, outputs)
-  // P1s has waits of its own in place of the grace.
+  // P1s uses its own waits instead of the grace period.
   state.graceOver = true
   if (restored !== undefined) {
     bindToOwn(state, restored)

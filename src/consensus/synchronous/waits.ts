@@ -1,15 +1,15 @@
-// The clock of the synchronous model: how long each rule waits, whether this validator is present (A1, V8t), and when the
-// core has to be woken.
+// Timing in the synchronous model: each rule's deadline, whether this validator is online (A1, V8t), and when the core
+// must next wake up.
 import { exceedsFaulty, powerOf } from '../../quorum/index.ts'
 import type { View } from '../../types/index.ts'
 import type { Output } from '../output.ts'
 import type { TimedCore } from '../state.ts'
 import { heightsBehind, type Synchrony } from './state.ts'
 
-/** A1: a timer may end this part of D late. */
+/** A1: how late a timer may fire, as a fraction of D. */
 const lateness = 1 / 4
 
-/** Sets the clock. A1: a timer that ended too late shows a pause. */
+/** Advances the clock. A1: a timer that fires too late indicates a process pause. */
 export function setClock(synchrony: Synchrony, nowMs: number, outputs: Output[]): void {
   synchrony.nowMs = nowMs
   synchrony.cameMs = nowMs
@@ -21,7 +21,7 @@ export function setClock(synchrony: Synchrony, nowMs: number, outputs: Output[])
   outputs.push({ kind: 'away', reason: 'late-timer' })
 }
 
-/** Call before the state of the last height is dropped. */
+/** Call before the previous height's state is reset. */
 export function beginTimes({ heardOf, synchrony }: TimedCore): void {
   synchrony.heardBefore = new Set(heardOf)
   delete synchrony.collectedMs
@@ -32,31 +32,31 @@ export function beginTimes({ heardOf, synchrony }: TimedCore): void {
   if (synchrony.begunMs.length > heightsBehind + 1) synchrony.begunMs.shift()
 }
 
-/** A1: the validator counts itself as away. */
+/** A1: the validator marks itself offline. */
 export function goAway(synchrony: Synchrony): void {
   synchrony.presentFromMs = Number.POSITIVE_INFINITY
 }
 
-/** A1: the validator is back and has asked others. For 2D it only follows. */
+/** A1: the validator is back online and has queried its peers. It only observes for the next 2D. */
 export function comeBack(synchrony: Synchrony): void {
   if (synchrony.presentFromMs === Number.POSITIVE_INFINITY)
     synchrony.presentFromMs = synchrony.nowMs + 2 * synchrony.deltaMs
 }
 
-/** Whether the validator may notarize, finalize and propose (A1, V8t). Others need no vote of it for a height that is over,
- *  and it may have missed how that one went. */
+/** Whether the validator may notarize, finalize and propose (A1, V8t). It abstains at a height that is already final:
+ *  its vote is not needed, and it may have missed the outcome. */
 export function isPresent({ context, synchrony }: TimedCore): boolean {
   const isOver = synchrony.certifiedTo > context.height
   return !isOver && synchrony.nowMs >= synchrony.presentFromMs && isFollowed(synchrony)
 }
 
-/** V8t: whether D has passed since the height `heightsBehind` below began. Then every honest validator keeps the
- *  frames of this one. */
+/** V8t: whether D has passed since height h − `heightsBehind` started. From then on, every honest validator buffers
+ *  frames for the current height h. */
 export function isFollowed(synchrony: Synchrony): boolean {
   return synchrony.nowMs >= followedMs(synchrony)
 }
 
-/** Notes σ as soon as it has come. */
+/** Records σ as soon as its conditions hold. */
 export function noteCollected({ context, commitments, synchrony }: TimedCore): void {
   const { voters } = context
   if (synchrony.collectedMs !== undefined) return
@@ -65,7 +65,7 @@ export function noteCollected({ context, commitments, synchrony }: TimedCore): v
     synchrony.collectedMs = synchrony.nowMs
 }
 
-/** Asks to be woken when the clock alone makes a rule apply. */
+/** Schedules a wake-up for when the passage of time alone can enable a rule. */
 export function askToBeWoken(state: TimedCore, outputs: Output[]): void {
   const { synchrony } = state
   const atMs = state.finalization === undefined ? nextMomentOf(state) : undefined
@@ -77,7 +77,7 @@ export function askToBeWoken(state: TimedCore, outputs: Output[]): void {
   }
 }
 
-/** V1s, V4s: the end of the silence of a view above 0. */
+/** V1s, V4s: the end of the quiet period that opens every view above 0. */
 export function silenceMs({ enteredMs, deltaMs }: Synchrony): number {
   return enteredMs + 2 * deltaMs
 }
@@ -87,14 +87,14 @@ export function lockMs(synchrony: Synchrony): number {
   return Math.max(silenceMs(synchrony), synchrony.presentFromMs)
 }
 
-/** V1c: the roll-call of view 0. */
+/** V1c: the time of the roll call in view 0. */
 export function rollCallMs({ collectedMs, presentFromMs, deltaMs }: Synchrony): number {
   return collectedMs === undefined
     ? Number.POSITIVE_INFINITY
     : Math.max(collectedMs + 2 * deltaMs, presentFromMs)
 }
 
-/** P1s, P2s: when a leader that lacks something proposes without it. */
+/** P1s, P2s: the deadline at which a leader stops waiting and proposes. */
 export function proposalMs(
   { enteredMs, collectedMs, presentFromMs, deltaMs }: Synchrony,
   view: View,
@@ -108,7 +108,7 @@ function followedMs({ begunMs, deltaMs }: Synchrony): number {
   return begunMs.length <= heightsBehind || oldest === undefined ? 0 : oldest + deltaMs
 }
 
-/** The next moment at which a rule could apply without any input; undefined if there is none. */
+/** The next time at which a rule could fire without any input; undefined if there is none. */
 function nextMomentOf({ view, views, synchrony }: TimedCore): number | undefined {
   const { nowMs, deltaMs, presentFromMs } = synchrony
   const firstMs = views.get(view)?.timed.firstMs

@@ -8,7 +8,7 @@ import type { Clock } from '../../replica/ports.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 
 interface DelaysOptions {
-  /** D. */
+  /** The network delay bound D. */
   readonly deltaMs: number
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
   /** The validators of the next height, by index. */

@@ -67,7 +67,7 @@ export interface ExecutionOptions {
   /** Returns true only for a message that is surely not in the chain, such as a pending one of the pool. Without it
    *  every message is looked up. */
   readonly isPending?: (id: MessageId) => boolean
-  /** Fewest blocks of an era; by default those of a user's chain. */
+  /** Minimum era length; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
 }
 

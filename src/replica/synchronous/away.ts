@@ -17,7 +17,7 @@ export type AwayReason =
   | 'cut-off'
 
 export interface AwayOptions {
-  /** D. */
+  /** The network delay bound D. */
   readonly deltaMs: number
   readonly clock: Clock
   readonly inputs: Pick<InputQueue, 'add' | 'addFirst'>
