@@ -80,24 +80,24 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   const verifySigned = verifySignedOf(genesis, schemes)
   return {
     attesting: new Attesting({ ...options, head, verifySigned }),
-    ...{ ...options, signingGate, selfAt, inputs, timers, mempool, orphans, batches, head },
+    ...options,
+    signingGate,
+    selfAt,
+    inputs,
+    timers,
+    mempool,
+    orphans,
+    batches,
+    head,
     blockPace: new BlockPace(),
     core: createState(head.context().voters, deltaMs),
     verifySigned,
   }
 }
 
-export function partsOf(
-  options: ReplicaOptions,
-  loaded: Loaded,
-  { onFrame, onBatch, onFinal, onFork, onSigningChange }: Arrivals,
-) {
-  const { genesis, settings, signing, sets, schemes = nativeSchemes } = options
-  const { deltaMs } = genesis
-  const shared = commonPartsOf(options, loaded)
-  const { core, inputs, mempool, batches, head, blockPace } = shared
-
-  // A client's message becomes part of a batch, and the batch enters the pool and the disk.
+/** A client's message becomes part of a batch, and the batch enters the pool and the disk. */
+function createPoolParts(shared: ReturnType<typeof commonPartsOf>) {
+  const { settings, core, mempool, head } = shared
   const pendingWrites = new PendingWrites(shared)
   const poolWork = new PoolWork(shared)
   const admission = new PoolAdmission({ ...shared, poolWork })
@@ -115,6 +115,21 @@ export function partsOf(
     backlogMaxMs: settings.backlogMaxMs,
   })
   const evidence = new EvidenceReports({ ...shared, submissions })
+  return { pendingWrites, poolWork, admission, own, renewal, submissions, evidence }
+}
+
+export function partsOf(
+  options: ReplicaOptions,
+  loaded: Loaded,
+  { onFrame, onBatch, onFinal, onFork, onSigningChange }: Arrivals,
+) {
+  const { genesis, settings, signing, sets, schemes = nativeSchemes } = options
+  const { deltaMs } = genesis
+  const shared = commonPartsOf(options, loaded)
+  const { core, inputs, mempool, batches, head, blockPace } = shared
+
+  const pool = createPoolParts(shared)
+  const { evidence } = pool
 
   // Other nodes fetch the batch if gossip lost it, and make a block of the batches that a quorum lists.
   const fetcher = new BatchFetcher({ ...shared, onBatch })
@@ -156,7 +171,11 @@ export function partsOf(
     signing === undefined
       ? undefined
       : new SigningRecovery({
-          ...{ ...shared, signing, heights, answers, onFrame },
+          ...shared,
+          signing,
+          heights,
+          answers,
+          onFrame,
           onStatus: (peer, status) => gossipRepair.takeStatus(peer, status),
           onChange: onSigningChange,
         })
@@ -166,54 +185,87 @@ export function partsOf(
       ? undefined
       : new Synchrony({ ...shared, deltaMs, heights, gossipRepair, evidence, onFork })
 
-  // Validators list their batches and vote, until the block is final.
+  const voting = createVotingParts(shared, pool, {
+    fetcher,
+    heights,
+    work,
+    gossipRepair,
+    synchrony,
+    onSigningChange,
+  })
+
+  return {
+    ...pool,
+    core,
+    blockPace,
+    mempool,
+    batches,
+    head,
+    fetcher,
+    handover,
+    missing,
+    work,
+    heights,
+    links,
+    sync,
+    awaited,
+    gossipRepair,
+    answers,
+    recovery,
+    attesting: shared.attesting,
+    inputs,
+    synchrony,
+    ...voting,
+  }
+}
+
+interface VotingDependencies extends Pick<Arrivals, 'onSigningChange'> {
+  readonly fetcher: BatchFetcher
+  readonly heights: PeerHeights
+  readonly work: BlockWork
+  readonly gossipRepair: GossipRepair
+  readonly synchrony: Synchrony | undefined
+}
+
+/** Validators list their batches and vote, until the block is final. */
+function createVotingParts(
+  shared: ReturnType<typeof commonPartsOf>,
+  { pendingWrites, admission, submissions, evidence }: ReturnType<typeof createPoolParts>,
+  { fetcher, heights, work, gossipRepair, synchrony, onSigningChange }: VotingDependencies,
+) {
+  const { signing, core, transport } = shared
   const lost =
     signing === undefined
       ? undefined
       : new LostCommitments({
-          ...{ ...shared, signing, onChange: onSigningChange },
+          ...shared,
+          signing,
+          onChange: onSigningChange,
           fetch: (id, height) => fetcher.want(id, { height, holders: [], isUrgent: true }),
-          ...waitingOf(core, options.transport),
+          ...waitingOf(core, transport),
         })
   const unbacked = new UnbackedCommitments({ ...shared, lost })
   const commitments = new PoolCommitments({ ...shared, pendingWrites, heights, work, lost })
   const proofs = new VrfProofs(shared)
   const outputs = new Outputs({
-    ...{
-      ...shared,
-      pendingWrites,
-      commitments,
-      unbacked,
-      proofs,
-      work,
-      gossipRepair,
-      evidence,
-      submissions,
-      admission,
-    },
+    ...shared,
+    pendingWrites,
+    commitments,
+    unbacked,
+    proofs,
+    work,
+    gossipRepair,
+    evidence,
+    submissions,
+    admission,
     allowed: synchrony && ((wanted) => synchrony.allowed(wanted)),
   })
   const driver = new Driver({
-    ...{ ...shared, pendingWrites, proofs, outputs },
+    ...shared,
+    pendingWrites,
+    proofs,
+    outputs,
     run: synchrony && ((loop) => runAtOnce({ ...loop, ...shared, synchrony })),
   })
-
-  return {
-    ...{ core, blockPace, mempool, batches, head },
-    ...{
-      pendingWrites,
-      poolWork,
-      admission,
-      own,
-      renewal,
-      submissions,
-      evidence,
-      fetcher,
-      handover,
-      missing,
-      work,
-    },
-    ...{ heights, links, sync, awaited, gossipRepair, answers, recovery, attesting: shared.attesting },
-    ...{ inputs, driver, commitments, lost, unbacked, synchrony },
-  }
+  return { driver, commitments, lost, unbacked }
 }

@@ -119,21 +119,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     setWishes,
     lateUpgrades,
     leaversGo: hasChanges && Random.stream(seed, 'leavers').chance(0.5),
-    settings: {
-      viewTimeoutMs: random.pick([150, 400, 800, 1_500]),
-      viewTimeoutCapMs: random.pick([8_000, 30_000]),
-      // In a third of the runs first views follow the measured duration.
-      viewTimeoutMinMs: seed % 3 === 2 ? 50 : 30_000,
-      finalizeTimeoutMs: random.pick([100, 300, 1_000]),
-      proposalGraceMs: random.pick([0, 20, 100]),
-      emptyBlockIntervalMs: random.chance(0.1) ? 2_000 : 0,
-      statusIntervalMs: random.pick([500, 2_000]),
-      poolMaxBytes: 64 * 1024 * 1024,
-      poolMaxBatches: random.pick([200, 2_000]),
-      batchMaxDelayMs: random.pick([0, 5, 50]),
-      batchMaxBytes: random.pick([512, 4_096]),
-      backlogMaxMs: 4_000,
-    },
+    settings: drawSettings(random, seed),
     hasRealCrypto: seed % realCryptoEvery === 0,
     distance: random.chance(0.3)
       ? { kind: 'wan' }
@@ -155,6 +141,24 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     healMs,
     // Grows with the run, because all messages have to fit blocks that may be small.
     settleMs: 240_000 * longer,
+  }
+}
+
+function drawSettings(random: Random, seed: number): Scenario['settings'] {
+  return {
+    viewTimeoutMs: random.pick([150, 400, 800, 1_500]),
+    viewTimeoutCapMs: random.pick([8_000, 30_000]),
+    // In a third of the runs first views follow the measured duration.
+    viewTimeoutMinMs: seed % 3 === 2 ? 50 : 30_000,
+    finalizeTimeoutMs: random.pick([100, 300, 1_000]),
+    proposalGraceMs: random.pick([0, 20, 100]),
+    emptyBlockIntervalMs: random.chance(0.1) ? 2_000 : 0,
+    statusIntervalMs: random.pick([500, 2_000]),
+    poolMaxBytes: 64 * 1024 * 1024,
+    poolMaxBatches: random.pick([200, 2_000]),
+    batchMaxDelayMs: random.pick([0, 5, 50]),
+    batchMaxBytes: random.pick([512, 4_096]),
+    backlogMaxMs: 4_000,
   }
 }
 
