@@ -95,19 +95,13 @@ test('the last release and this one read the same replies of each other', { skip
     await waitFor(`${name} has the chain`, async () => (await heightOf(node)) === height)
   }
 
-  const askers = [
-    { Asker: Network, ask: (asker, ...request) => asker.ask(...request) },
-    {
-      Asker: (await import(join(release, 'src', 'network', 'index.ts'))).Network,
-      ask: askOfLastRelease,
-    },
-  ]
+  const askers = [Network, (await import(join(release, 'src', 'network', 'index.ts'))).Network]
   const replies: Awaited<ReturnType<typeof repliesTo>>[] = []
-  for (const { Asker, ask } of askers)
+  for (const Asker of askers)
     for (const node of nodes) {
       const asker = await aStranger(t, { Asker, genesis, node })
       const own = statusOf(genesis)
-      const all = await repliesTo(own, (name, request) => ask(asker, peerOf(node), name, request))
+      const all = await repliesTo(own, (name, request) => asker.ask(peerOf(node), name, request))
       // All kinds of byte arrays become one.
       replies.push(structuredClone(all))
     }
@@ -119,11 +113,6 @@ test('the last release and this one read the same replies of each other', { skip
 })
 
 const peerOf = ({ p2pAddress }: NodeProcess) => p2pAddress.slice(p2pAddress.lastIndexOf('/') + 1) as PeerId
-
-function askOfLastRelease(asker, peer: PeerId, name: RequestName, request: unknown) {
-  const method = `request${name[0]?.toUpperCase()}${name.slice(1)}`
-  return name === 'status' ? asker[method](peer) : asker[method](peer, request)
-}
 
 /** Asks everything that a node asks its peers. */
 async function repliesTo(own: PeerStatus, ask: (name: RequestName, request: unknown) => never) {

@@ -7,7 +7,7 @@ import { tempDir } from '../scope.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-export const lastRelease = '329b430cbf8908a911f43959912aeffe10740073'
+export const lastRelease = '1479cd204dc58a7d6aa654c65ad1ff879aaab644'
 
 /** Whether the history lacks the commit, as in a shallow clone or without git. */
 export function isCommitMissing(commit: string): boolean {
