@@ -1,5 +1,5 @@
-// Bytes of the requests `attest` and `attesters` (docs/attesting.md), by which nodes collect signatures for contracts on
-// Ethereum and pass on the lists that they keep.
+// Wire format of the `attest` and `attesters` requests (docs/attesting.md), which nodes use to collect signatures for
+// Ethereum contracts and to exchange their stored attester lists.
 import type { Height, ValidatorIndex } from '../types/index.ts'
 import {
   type Attestation,
@@ -20,19 +20,20 @@ export type AttestSubject =
   | ({ readonly kind: 'batch' } & NamespaceBlocks)
 
 export type AttestRequest =
-  /** `isForAll`: the asked node asks all validators. Otherwise it answers for itself alone, so no question goes round. */
+  /** With `isForAll`, the responder queries all validators. Otherwise it answers only for itself, so requests cannot
+   *  loop. */
   | (AttestSubject & { readonly isForAll: boolean })
-  /** The asked node takes over the cards, and then signs its own list. */
+  /** The responder adopts the address bindings, then signs its own list. */
   | { readonly kind: 'attesters'; readonly height: Height; readonly cards: readonly Card[] }
 
-/** Both ascend by validator. */
+/** Both lists are ascending by validator. */
 export interface AttestReply {
   readonly attestations: readonly Attestation[]
   /** Validators that answered without a signature. */
   readonly declined: readonly ValidatorIndex[]
 }
 
-/** Asks for the kept lists from a height on, without the first `skip` of them. */
+/** Requests the stored lists starting at a height, skipping the first `skip`. */
 export interface KeptListsRequest {
   readonly from: Height
   readonly skip: number
@@ -40,14 +41,14 @@ export interface KeptListsRequest {
 }
 
 export interface CardsAndLists {
-  /** Ascending by validator and address, at most two of a validator. */
+  /** Ascending by validator and address, at most two per validator. */
   readonly cards: readonly Card[]
   /** Oldest first. */
   readonly lists: readonly SignedList[]
 }
 
 const cardBytes = 2 + ethereumAddressBytes + signatureBytes
-/** A reply with so many lists may be followed by more. */
+/** Page size: a reply with this many lists may not be the last. */
 export const listsPerReply = 8
 export const maxAttestRequestBytes = 16 + 2 * maxRegistrySize * cardBytes
 export const maxAttestReplyBytes = 4 + maxRegistrySize * (cardBytes + signatureBytes + 2)
@@ -139,14 +140,14 @@ function writeAttestations(writer: ByteWriter, attestations: readonly Attestatio
   return writer
 }
 
-/** Cards and signatures are kept for ever, so they must not hold on to the reply around them. */
+/** Address bindings and signatures are retained indefinitely, so copy them rather than pin the whole reply buffer. */
 function readCopy(reader: ByteReader, sizeBytes: number): Uint8Array {
   return new Uint8Array(reader.raw(sizeBytes))
 }
 
 function readCard(reader: ByteReader, validator: ValidatorIndex): Card {
   const address = readCopy(reader, ethereumAddressBytes)
-  // Contracts refuse a list that has it, so one such card would stop all changes.
+  // Contracts reject a list that contains the zero address, so one such binding would block all changes.
   if (address.every((byte) => byte === 0)) throw new DecodeError('the zero address is not allowed')
   return { validator, address, card: readCopy(reader, signatureBytes) }
 }

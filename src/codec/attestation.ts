@@ -1,5 +1,5 @@
-// Bytes that contracts on Ethereum read (docs/ethereum.md): the list of those whose signatures count, and a namespace's
-// range. attest-requests.ts has the questions by which nodes collect signatures of them.
+// Encodings that Ethereum contracts read (docs/ethereum.md): the attester list and a namespace range.
+// attest-requests.ts has the requests that collect signatures over them.
 import type { Hash, Height, ValidatorIndex } from '../types/index.ts'
 import { bytesToHex } from './hex.ts'
 import { hashBytes, maxNamespaceBytes, maxValidators } from './limits.ts'
@@ -9,20 +9,20 @@ import { ByteWriter } from './writer.ts'
 
 export const ethereumAddressBytes = 20
 const entryBytes = ethereumAddressBytes + 8
-/** Most blocks of a range that nodes sign. */
+/** Maximum number of blocks in a range that nodes sign. */
 export const maxRangeBlocks = 1_000
 
-/** A validator's word that an address on Ethereum speaks for it. */
+/** An address binding: a validator's signed statement that an Ethereum address acts on its behalf. */
 export interface Card {
   readonly validator: ValidatorIndex
   readonly address: Uint8Array
-  /** The voting key's signature of the address (kind `ethereum-address`). */
+  /** The voting key's signature over the address (kind `ethereum-address`). */
   readonly card: Uint8Array
 }
 
-/** A validator's signature of a statement. */
+/** A validator's signature over a statement. */
 export interface Attestation extends Card {
-  /** By the address, in the form that contracts take. */
+  /** Signed with the address's key, in the format that contracts accept. */
   readonly signature: Uint8Array
 }
 
@@ -31,7 +31,7 @@ export interface Attester {
   readonly power: number
 }
 
-/** The validators of the second height after `height` that have a card. */
+/** The validators at `height` + 2 that have an address binding. */
 export interface AttesterList<Entry = Card & Attester> {
   readonly height: Height
   readonly threshold: number
@@ -49,18 +49,18 @@ export interface NamespaceBlocks {
   readonly to: Height
 }
 
-/** All messages of a namespace in some blocks: their number, and the root over their ids in order. */
+/** All messages of a namespace in a block range: their count and the Merkle root of their ids in order. */
 export interface NamespaceRange extends NamespaceBlocks {
   readonly count: number
   readonly root: Hash
 }
 
-/** Power that a contract demands. In the synchronous model two quorums need not share an honest validator. */
+/** The power that a contract requires. In the synchronous model two quorums need not share an honest validator. */
 export function attestingThreshold({ thresholds }: Pick<NetworkRules, 'thresholds'>): number {
   return thresholds.strong ?? thresholds.quorum
 }
 
-/** The list of a set, ascending by validator. A validator counts once, with the first of its cards. */
+/** A set's attester list, ascending by validator. Each validator appears once, with its first address binding. */
 export function attesterListOf(
   height: Height,
   rules: Pick<NetworkRules, 'powers' | 'thresholds'>,
@@ -78,7 +78,8 @@ export function powerOfAttesters(attesters: readonly Pick<Attester, 'power'>[]):
   return attesters.reduce((sum, { power }) => sum + power, 0)
 }
 
-/** The list that a contract believes, strictly ascending by address. Validators that name one address share an entry. */
+/** Encodes the list that a contract trusts, strictly ascending by address. Validators with the same address share an
+ *  entry. */
 export function encodeAttesters(
   { height, threshold }: Pick<AttesterList, 'height' | 'threshold'>,
   attesters: readonly Attester[],
@@ -109,7 +110,7 @@ export function decodeAttesters(bytes: Uint8Array): Decoded<AttesterList<Atteste
   })
 }
 
-/** A text that is equal for lists that differ only in their heights. */
+/** A comparison key that is equal for lists that differ only in height. */
 export function contentOfList({ threshold, attesters }: AttesterList<Attester>): string {
   return bytesToHex(encodeAttesters({ height: 0, threshold }, attesters))
 }

@@ -1,5 +1,5 @@
-// Ids of a block's batches and messages, and the bodies of `ids`, the protocol by which a new node asks for them. They are
-// all that it needs of the blocks before the last ones: no message may be in the chain twice.
+// Encodes a block's batch and message ids, and the bodies of the `ids` protocol, which fetches them during state sync.
+// For all but the latest blocks a new node needs only these ids, to reject duplicate messages.
 import type { BatchId, Height, MessageId } from '../types/index.ts'
 import { batchOverheadBytes, hashBytes, maxConfigurableBytes, minMessageBytes } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
@@ -7,7 +7,7 @@ import { ByteWriter } from './writer.ts'
 
 export interface BlockIds {
   readonly batchIds: readonly BatchId[]
-  /** In sequence, without the messages that the block skipped. */
+  /** In block order, excluding skipped messages. */
   readonly messageIds: readonly MessageId[]
 }
 
@@ -16,20 +16,20 @@ export interface HeaderWithIds extends BlockIds {
   readonly header: Uint8Array
 }
 
-/** Blocks from a height down, because each header names the block below. */
+/** Requests blocks in descending order from a height, because each header authenticates its parent. */
 export interface IdsRequest {
   readonly from: Height
   readonly count: number
 }
 
-/** Most blocks of one request. */
+/** Maximum blocks per request. */
 export const maxRequestedIds = 4096
-/** A reply ends with the block that brings it to this size. */
+/** A reply ends with the block that takes it to this size. */
 export const maxIdsReplyBytes = 4 * 1024 * 1024
 const maxHeaderBytes = 1024
 const maxBlockMessages = Math.floor(maxConfigurableBytes / minMessageBytes)
 const maxBlockBatches = Math.floor(maxConfigurableBytes / batchOverheadBytes)
-/** Larger than the record of any block. */
+/** Upper bound on the size of one block's record. */
 export const maxHeaderWithIdsBytes = maxHeaderBytes + 16 + hashBytes * (maxBlockMessages + maxBlockBatches)
 
 export function encodeBlockIds({ batchIds, messageIds }: BlockIds): Uint8Array {
@@ -45,7 +45,7 @@ export function decodeBlockIds(bytes: Uint8Array): Decoded<BlockIds> {
   return decodeAll(bytes, readBlockIds)
 }
 
-/** @param ids as `encodeBlockIds` makes them. */
+/** @param ids output of `encodeBlockIds`. */
 export function encodeHeaderWithIds(header: Uint8Array, ids: Uint8Array): Uint8Array {
   return new ByteWriter(4 + header.length + ids.length).bytes(header).raw(ids).finish()
 }

@@ -1,22 +1,22 @@
-// The first signature of an undecoded frame. Anybody can write down a frame of megabytes in a validator's name, and
-// decoding it costs many times what its signature does.
+// Extracts a frame's first signature so that it can be verified before decoding. Anyone can forge a multi-megabyte
+// frame in a validator's name, and decoding it costs many times more than the signature check.
 import type { Height, SignedPayload, ValidatorIndex } from '../types/index.ts'
 import { decodeProposalBody, encodeProposalBody, heightOfBody, readSignedPayload } from './consensus.ts'
 import { frameKindOf } from './frames.ts'
 import { maxConfigurableBytes, signatureBytes } from './limits.ts'
 import { type ByteReader, decodeAll, unwrap } from './reader.ts'
 
-/** A statement that a frame says a validator signed. */
+/** A statement that a frame attributes to a validator; not yet verified. */
 export interface Claim extends SignedPayload {
   readonly validator: ValidatorIndex
   readonly height: Height
 }
 
-/** Frames up to this size are decoded at once. */
+/** Frames up to this size are decoded without the preliminary check. */
 const smallFrameBytes = 4 * 1024
 
-/** Undefined for small frames, for those without one validator's signature at their start, and for bytes that are no
- *  frame, which decoding finds out. */
+/** Undefined for small frames, frames that do not start with a single validator's signature, and malformed input, which
+ *  decoding then rejects. */
 export function claimOf(frame: Uint8Array): Claim | undefined {
   const read = frame.length > smallFrameBytes ? readers[frameKindOf(frame) ?? 'vote'] : undefined
   if (read === undefined) return undefined

@@ -91,7 +91,7 @@ export function encodeCommitments(commitments: readonly PoolCommitment[]): Uint8
   return writer.finish()
 }
 
-/** Header, its maker's signature and the attached commitments. */
+/** The header, the leader's signature and the attached commitments. */
 export function encodeBlock(block: Block): Uint8Array {
   return new ByteWriter(4096)
     .bytes(block.headerBytes)
@@ -176,7 +176,7 @@ export function encodeCertificate(certificate: Certificate): Uint8Array {
   return writer.finish()
 }
 
-/** Decodes a certificate whose signers ascend strictly. Checks neither signatures nor power. */
+/** Decodes a certificate whose signers are strictly ascending. Checks neither signatures nor power. */
 export function decodeCertificate(bytes: Uint8Array): Decoded<Certificate> {
   return decodeAll(bytes, (reader) => {
     const kind = certificateKinds[reader.u8() - 1]

@@ -1,4 +1,4 @@
-/** A duration in the unit that people would use. */
+/** Formats a duration in a human-friendly unit. */
 export function durationOf(ms: number): string {
   if (ms < 10) return `${Math.round(ms * 10) / 10} ms`
   if (ms < 1_000) return `${Math.round(ms)} ms`

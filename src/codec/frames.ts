@@ -1,5 +1,5 @@
-// Frames: everything that travels between nodes (protocol §4). One frame is one signed statement, with the same bytes
-// in gossip, on direct streams and in replies. A frame is a tag and a body. Each channel decides which tags it accepts.
+// Frames, the wire format between nodes (protocol §4). A frame is a tag and a body holding one signed statement,
+// encoded identically in gossip, on direct streams and in replies. Each channel decides which tags it accepts.
 import type {
   Batch,
   Block,
@@ -37,7 +37,7 @@ export type Frame =
   | { readonly kind: 'evidence'; readonly evidence: Evidence }
   | { readonly kind: 'block'; readonly block: Block }
 
-/** A frame whose signatures hold. `network/frames/verify.ts` makes it from bytes. */
+/** A frame with verified signatures. Created from bytes by `network/frames/verify.ts`. */
 export type VerifiedFrame = WithVerified<Frame>
 
 const frameTags = {
@@ -56,7 +56,7 @@ const frameKinds: ReadonlyMap<number, Frame['kind']> = new Map(
 
 export interface FrameContext {
   readonly limits: ProtocolLimits
-  /** Most entries of a pool commitment (`decodingLimits`). */
+  /** Maximum entries in a pool commitment (`decodingLimits`). */
   readonly entriesMax: number
   readonly sha256: Sha256
   /** Computed from `sha256` if absent. */
@@ -85,13 +85,13 @@ export function encodeFrame(frame: Frame): Uint8Array {
   }
 }
 
-/** Kind of frame that these bytes claim to be; undefined for none. */
+/** The frame kind according to the tag; undefined if the tag is unknown. */
 export function frameKindOf(bytes: Uint8Array): Frame['kind'] | undefined {
   return frameKinds.get(bytes[0] ?? 0)
 }
 
-/** Nodes accept frames of this many heights above the final one: the current height, and the next, whose commitments come
- *  with finalize votes (protocol S3). */
+/** Nodes accept frames up to this many heights above the last final block: the current height, and the next, whose
+ *  commitments accompany finalize votes (protocol S3). */
 export const heightsAhead = 2
 
 /** Height of a frame. Batches have none. */
@@ -116,15 +116,15 @@ export function heightOf(frame: Frame): Height | undefined {
   }
 }
 
-/** Node key that a batch's frame names as its author; undefined for other frames and for bytes that are too short. */
+/** Peeks at a batch frame's claimed author; undefined for other frames and truncated input. */
 export function authorOf(bytes: Uint8Array): PublicKey | undefined {
   // After the tag and the length of the signed bytes.
   if (bytes[0] !== frameTags.batch || bytes.length < 37) return undefined
   return bytesToHex(bytes.subarray(5, 37)) as PublicKey
 }
 
-/** Number of messages that a batch's frame claims to have, and the most that decoding can make of it. 0 for other
- *  frames and for bytes that are too short. */
+/** Peeks at a batch frame's claimed message count, an upper bound on what decoding yields. 0 for other frames and
+ *  truncated input. */
 export function messageCountOf(bytes: Uint8Array): number {
   // Tag, length of the signed bytes, author.
   const at = 1 + 4 + 32
@@ -132,7 +132,7 @@ export function messageCountOf(bytes: Uint8Array): number {
   return new DataView(bytes.buffer, bytes.byteOffset + at, 4).getUint32(0)
 }
 
-/** Decodes a well-formed frame. Checks no signature, so callers may not believe its content yet. */
+/** Decodes a well-formed frame. Verifies no signatures, so the content is still untrusted. */
 export function decodeFrame(bytes: Uint8Array, context: FrameContext): Decoded<Frame> {
   const rest = bytes.subarray(1)
   switch (frameKindOf(bytes)) {
@@ -163,11 +163,11 @@ export function decodeFrame(bytes: Uint8Array, context: FrameContext): Decoded<F
   }
 }
 
-/** A final block with everything needed to verify it, as storage keeps it and block sync sends it. */
+/** A final block with everything needed to verify it, as stored on disk and sent by block sync. */
 export interface FinalBlock {
   readonly block: Block
   readonly finalization: Finalization
-  /** Batches of the block's content, in its order. */
+  /** The block's batches, in block order. */
   readonly batches: readonly Batch[]
 }
 

@@ -1,4 +1,4 @@
-// Genesis: the JSON file that operators share, its canonical bytes, and its hash, which every signature covers.
+// The genesis file: its JSON form, its canonical encoding, and its hash, which every signature covers.
 import type {
   FaultModel,
   Genesis,
@@ -29,13 +29,13 @@ import { ByteWriter } from './writer.ts'
 export const faultModels: readonly FaultModel[] = ['byzantine', 'crash', 'synchronous']
 const base58Digits = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 
-/** Functions that decide whether keys are usable. The codec knows only their form. */
+/** Key validation, supplied by the caller. The codec checks only a key's format. */
 export interface KeyRules {
   readonly isValidPublicKey: (key: Uint8Array) => boolean
   readonly isValidVrfKey: (key: Uint8Array) => boolean
 }
 
-/** In the order of their encoding. */
+/** In encoding order. */
 export const limitNames = [
   'maxMessageBytes',
   'maxBatchBytes',
@@ -70,8 +70,7 @@ export function peerIdOf(nodeKey: PublicKey): PeerId {
   return `1${text}` as PeerId
 }
 
-/** Reads genesis from its JSON text. It refuses unknown and repeated fields, converts no types, and names the wrong
- *  field. */
+/** Parses a genesis file. Rejects unknown and duplicate fields, never coerces types, and names the invalid field. */
 export function parseGenesis(
   text: string | Uint8Array,
   context: { sha256: Sha256; keys: KeyRules },
@@ -101,13 +100,13 @@ export function parseGenesis(
   }
 }
 
-/** The JSON file of a genesis, for people to read and share. */
+/** Formats a genesis file as readable JSON. */
 export function genesisToJson(genesis: Omit<Genesis, 'hash' | 'validatorsHash'>): string {
   const { chainId, time, faultModel, deltaMs, protocol, eraBlocks, limits, validators } = genesis
   return `${JSON.stringify({ chainId, time, faultModel, deltaMs, protocol, eraBlocks, limits, validators }, null, 2)}\n`
 }
 
-/** Canonical bytes of genesis. Their SHA-256 is the genesis hash, so blanks in the file do not matter. */
+/** Canonical encoding of genesis. Its SHA-256 is the genesis hash, so whitespace in the file does not matter. */
 export function encodeGenesis(genesis: Omit<Genesis, 'hash' | 'validatorsHash'>): Uint8Array {
   const writer = new ByteWriter(1024).text('diseq/1/genesis').text(genesis.chainId).u64(genesis.time)
   writer.u8(faultModels.indexOf(genesis.faultModel) + 1)
@@ -158,7 +157,7 @@ function readValidators(value: unknown, keys: KeyRules): Validator[] {
   return validators
 }
 
-/** @throws DecodeError if two validators have a key in common. */
+/** @throws DecodeError if two validators share a key. */
 export function demandDistinctKeys(validators: readonly Validator[]): void {
   for (const field of ['votingKey', 'vrfKey', 'nodeKey'] as const) {
     const distinct = new Set(validators.map((validator) => validator[field]))
@@ -191,7 +190,7 @@ function readValidator(value: unknown, at: string, keys: KeyRules): Validator {
   }
 }
 
-/** Limits within their bounds. @throws DecodeError naming the wrong one. */
+/** Reads the limits and checks their bounds. @throws DecodeError naming the invalid one. */
 export function readLimits(value: unknown, isSynchronous = false): ProtocolLimits {
   const fields = objectOf(value, 'limits', limitNames)
   const limits = {} as Record<keyof ProtocolLimits, number>

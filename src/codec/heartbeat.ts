@@ -1,4 +1,4 @@
-// A validator's heartbeat (protocol §4): one of its nodes was running at this time, with this final height.
+// A validator's heartbeat (protocol §4): states that one of its nodes was running at a given time and final height.
 import type { Height, PublicKey, TimeMs } from '../types/index.ts'
 import { signatureBytes } from './limits.ts'
 import { type Decoded, decodeAll } from './reader.ts'

@@ -1,11 +1,11 @@
-// Bytes <-> lower-case hex. Refuses any other form.
+// Converts between bytes and lower-case hex. Rejects any other form.
 
 const digitCodes = Uint8Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0))
 const digitValue = new Int8Array(256).fill(-1)
 for (let value = 0; value < 16; value++) digitValue['0123456789abcdef'.charCodeAt(value)] = value
 
-/** Lower-case hex of bytes. The string is made in one piece: one grown digit by digit takes ten times the memory for as
- *  long as it is kept, and the node keeps thousands of ids. */
+/** Encodes bytes as lower-case hex. Builds a flat string: appending digit by digit would retain ten times the memory,
+ *  and the node holds thousands of ids. */
 export function bytesToHex(bytes: Uint8Array): string {
   const codes = new Array<number>(2 * bytes.length)
   for (let at = 0; at < bytes.length; at++) {
@@ -16,7 +16,7 @@ export function bytesToHex(bytes: Uint8Array): string {
   return piecesOf(codes)
 }
 
-/** Arguments of one call are bounded by the stack. */
+/** Converts in chunks, because the stack limits the number of arguments per call. */
 function piecesOf(codes: readonly number[]): string {
   const step = 8192
   if (codes.length <= step) return String.fromCharCode(...codes)
@@ -25,7 +25,7 @@ function piecesOf(codes: readonly number[]): string {
   return text
 }
 
-/** Bytes of an even number of lower-case hex digits; RangeError for anything else. */
+/** Decodes an even number of lower-case hex digits; throws RangeError otherwise. */
 export function hexToBytes(text: string): Uint8Array {
   if (text.length % 2 !== 0) throw new RangeError('hex needs an even number of digits')
   const bytes = new Uint8Array(text.length / 2)

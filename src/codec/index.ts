@@ -1,4 +1,4 @@
-// Value <-> bytes in one canonical form, with a limit on every field.
+// Canonical binary encoding and decoding, with a limit on every field.
 export * from './attest-requests.ts'
 export * from './attestation.ts'
 export * from './block-ids.ts'

@@ -1,19 +1,19 @@
-// Reads JSON text that has only one meaning. `JSON.parse` silently accepts a duplicate field and rounds
-// 1.00000000000000001 to 1, so two readers of one file could read two things.
+// Strict JSON parsing that rejects ambiguous input. `JSON.parse` silently accepts duplicate fields and rounds
+// 1.00000000000000001 to 1, so two parsers could disagree about the same file.
 import type { Decoded } from './reader.ts'
 
-/** Most characters of one number; no useful number is longer. */
+/** Maximum length of a number literal; no useful number is longer. */
 const maxNumberLength = 100
 
-/** Reads the value of a JSON text. Escapes, blanks, the order of fields, 1e3 for 1000 and a byte order mark change
- *  nothing. Refuses duplicate fields, and numbers that a double does not hold exactly. Takes time and memory in
- *  proportion to the text, and never throws. */
+/** Parses JSON. Escapes, whitespace, field order, notation (1e3 for 1000) and a byte order mark do not affect the
+ *  result. Rejects duplicate fields and numbers that a double cannot represent exactly. Runs in linear time and memory,
+ *  and never throws. */
 export function parseStrictJson(text: string | Uint8Array): Decoded<unknown> {
   try {
-    // Programs may pass the bytes of a file.
+    // Callers may pass a file's raw bytes.
     const json = (typeof text === 'string' ? text : new TextDecoder().decode(text)).replace(/^\ufeff/, '')
     const value: unknown = JSON.parse(json)
-    // A duplicate field has two colons in the text, but one in the value that was read.
+    // A duplicate field contributes two colons to the input, but only one to the re-serialized value.
     if (colonsIn(json) !== colonsIn(JSON.stringify(value))) throw new Error('duplicate field')
     return { ok: true, value }
   } catch (error) {
@@ -22,8 +22,8 @@ export function parseStrictJson(text: string | Uint8Array): Decoded<unknown> {
   }
 }
 
-/** Number of colons between the tokens of a valid JSON text. Compares single characters, because a regular expression
- *  runs out of stack on a long string. @throws if `JSON.parse` does not represent a number exactly. */
+/** Counts the colons outside strings in valid JSON. Scans character by character, because a regular expression
+ *  overflows the stack on a long string. @throws if `JSON.parse` cannot represent a number exactly. */
 function colonsIn(json: string): number {
   let count = 0
   for (let at = 0; at < json.length; at += 1) {

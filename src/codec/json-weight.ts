@@ -1,5 +1,5 @@
-// Weighs JSON text before it is parsed. A body of ten megabytes takes 80 ms of a node's main thread if it is full of messages,
-// and over a second if it is full of brackets.
+// Estimates the cost of parsing JSON before parsing it. A 10 MB body blocks the main thread for 80 ms if it is full of
+// messages, and for over a second if it is full of brackets.
 
 const quote = 0x22
 const backslash = 0x5c
@@ -9,18 +9,19 @@ const closeList = 0x5d
 const openObject = 0x7b
 const closeObject = 0x7d
 
-/** Deepest nesting of lists and objects. No request needs a third of it. */
+/** Maximum nesting depth of arrays and objects. No request needs a third of it. */
 const maxDepth = 32
 
 export interface JsonWeight {
-  /** Lists, objects, and commas between items or fields, as far as they were counted. */
+  /** Arrays, objects and separating commas counted before the scan stopped. */
   readonly parts: number
-  /** Reason not to parse the text. */
+  /** Why the text must not be parsed. */
   readonly excess?: string
 }
 
-/** Counts the parts of a text, up to the first excess, so a refusal costs little. Says nothing about whether it is JSON.
- *  @param maxParts most lists, objects and commas together. */
+/** Counts a text's structural parts, stopping as soon as a limit is exceeded so that rejection is cheap. Does not
+ *  validate the JSON.
+ *  @param maxParts maximum total of arrays, objects and commas. */
 export function weighJson(text: Uint8Array, maxParts: number): JsonWeight {
   let [depth, parts] = [0, 0]
   for (let at = 0; at < text.length; at += 1) {
@@ -39,7 +40,7 @@ export function weighJson(text: Uint8Array, maxParts: number): JsonWeight {
   return { parts }
 }
 
-/** Place of the closing quote. Strings are most of a body, and `indexOf` passes over them ten times as fast. */
+/** Index of the closing quote. Strings make up most of a body, and `indexOf` skips them ten times faster. */
 function endOfString(text: Uint8Array, start: number): number {
   for (let end = text.indexOf(quote, start + 1); end !== -1; end = text.indexOf(quote, end + 1)) {
     let before = end - 1

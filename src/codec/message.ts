@@ -27,18 +27,18 @@ export const reservedPrefix = 'diseq/'
 const flagNamespace = 1
 const flagExpiresAt = 2
 const flagLastHeight = 4
-/** Most bytes of a message besides its data: with a namespace, expiresAt and lastHeight. */
+/** Maximum encoding overhead of a message: with a namespace, expiresAt and lastHeight. */
 const maxFieldsBytes = minMessageBytes + 1 + maxNamespaceBytes + 16
 /** First byte of the signed bytes, by kind. The signature covers the kind too. */
 export const bodyTags = { 'pool-commitment': 1, notarize: 2, nullify: 3, finalize: 4, proposal: 5 } as const
 
-/** Whether a message names a reserved namespace. It may still be invalid there. */
+/** Whether a message is in a reserved namespace. Says nothing about its validity. */
 export function isReserved(message: Pick<Message, 'namespace'>): boolean {
   return message.namespace?.startsWith(reservedPrefix) ?? false
 }
 
-/** Canonical bytes of a message as its client sent it, without `lastHeight`. @throws RangeError if a field is out of bounds or
- *  a namespace is not well-formed. */
+/** Canonical encoding of a message as submitted, without `lastHeight`.
+ *  @throws RangeError if a field is out of bounds or the namespace is malformed. */
 export function encodeMessage(message: Message): Uint8Array {
   const writer = new ByteWriter(message.data.length + 96)
   writeMessage(writer, message, undefined)
@@ -50,12 +50,12 @@ export function messageIdOf(message: Message, sha256: Sha256): MessageId {
   return bytesToHex(sha256(encodeMessage(message))) as MessageId
 }
 
-/** Bytes that a message takes in a batch. */
+/** Encoded size of a message in a batch. */
 function sizeInBatch(message: Message): number {
   return encodeMessage(message).length + (message.lastHeight === undefined ? 0 : 8)
 }
 
-/** A message as its client sent it. */
+/** Decodes a message as submitted by its client. */
 export function decodeMessage(bytes: Uint8Array, limits: ProtocolLimits): Decoded<Message> {
   return decodeAll(bytes, (reader) => {
     const message = readMessage(reader, limits)
@@ -65,12 +65,12 @@ export function decodeMessage(bytes: Uint8Array, limits: ProtocolLimits): Decode
   })
 }
 
-/** A message as it stands in a batch. */
+/** Decodes a message as it appears in a batch. */
 export function decodeBatchMessage(bytes: Uint8Array, limits: ProtocolLimits): Decoded<Message> {
   return decodeAll(bytes, (reader) => readMessage(reader, limits))
 }
 
-/** The bytes that a batch's author signs. @throws RangeError if a limit is broken. */
+/** The bytes that a batch's author signs. @throws RangeError if a limit is exceeded. */
 export function encodeBatchBody(
   author: string,
   messages: readonly Message[],
@@ -113,7 +113,7 @@ export function decodeBatch(
         return message
       },
     )
-    // Judging such a message takes signature checks, and without this bound a batch could hold thousands.
+    // Validating a reserved message takes signature checks, and without this limit a batch could hold thousands.
     if (messages.filter(isReserved).length > 1)
       throw new DecodeError('more than one reserved message in a batch')
     const id = hashHex(bytes) as BatchId
@@ -121,8 +121,8 @@ export function decodeBatch(
   })
 }
 
-/** Whether validators of a set may list a batch: it is within the set's limits, and not made for eras that the set does not
- *  have. Decoders accept more (`decodingLimits`). */
+/** Whether a set's validators may list a batch: it is within the set's limits, and uses eras only if the set has them.
+ *  Decoders are more permissive (`decodingLimits`). */
 export function isListable(
   { limits, eraBlocks }: Pick<SetPlan, 'limits' | 'eraBlocks'>,
   { bytes, messages }: Batch,
@@ -196,7 +196,7 @@ function readMessage(reader: ByteReader, limits: ProtocolLimits): Message {
   const flags = reader.u8()
   if (flags > (flagNamespace | flagExpiresAt | flagLastHeight)) throw new DecodeError('unknown message flags')
   const timestamp = reader.u32()
-  // The quick way for most messages: the code below makes and spreads objects, which costs as much as the rest.
+  // Fast path for most messages: the object spreads below cost as much as the rest of decoding.
   if (flags === 0)
     return withinLimit(reader, start, limits, { data: reader.bytes(limits.maxMessageBytes), timestamp })
   const namespace = (flags & flagNamespace) === 0 ? {} : { namespace: reader.text(1, maxNamespaceBytes) }
@@ -204,13 +204,13 @@ function readMessage(reader: ByteReader, limits: ProtocolLimits): Message {
   const lastHeight = (flags & flagLastHeight) === 0 ? {} : { lastHeight: reader.u64() }
   const data = reader.bytes(limits.maxMessageBytes)
   const message = { ...namespace, data, timestamp, ...expiresAt, ...lastHeight }
-  // Its validity does not depend on its batch.
+  // A reserved message's validity must not depend on its batch.
   if ('lastHeight' in message && isReserved(message))
     throw new DecodeError('a reserved message with an expiry height')
   return withinLimit(reader, start, limits, message)
 }
 
-/** Checks the size of a message that was read from `start` on. */
+/** Checks the size of the message that was read starting at `start`. */
 function withinLimit(reader: ByteReader, start: number, limits: ProtocolLimits, message: Message): Message {
   if (reader.offset - start > limits.maxMessageBytes) throw new DecodeError('message too large')
   return message

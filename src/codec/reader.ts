@@ -1,18 +1,18 @@
-// Reads canonical bytes. Checks every length against the remaining bytes before it allocates anything, so a short frame
-// that claims a large list costs nothing.
+// Bounds-checked reader for the canonical encoding. Checks every length against the remaining input before allocating,
+// so a short frame that claims a large list costs nothing.
 import { bytesToHex } from './hex.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** A value, or the reason why the bytes do not encode one. Decoders of strangers' bytes never throw. */
+/** A decoded value, or the reason why decoding failed. Decoders of untrusted input never throw. */
 export type Decoded<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly reason: string }
 
-/** Thrown and caught inside this room. */
+/** Thrown and caught within this module. */
 export class DecodeError extends Error {}
 
-/** Runs `read` over `bytes`. Unread bytes make them invalid. */
+/** Runs `read` over `bytes`. Trailing bytes are an error. */
 export function decodeAll<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): Decoded<T> {
   try {
     const reader = new ByteReader(bytes)
@@ -71,7 +71,7 @@ export class ByteReader {
     return this.#bytes.subarray(at, at + sizeBytes)
   }
 
-  /** The bytes already read from `start` on. */
+  /** The bytes consumed since offset `start`. */
   since(start: number): Uint8Array {
     return this.#bytes.subarray(start, this.#at)
   }

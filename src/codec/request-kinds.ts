@@ -1,5 +1,6 @@
-// Every request between nodes (protocol §4) is one row here: its bytes, limits and times. All types follow from the rows,
-// and network/requests/asking.ts sends and answers requests by them. `Answers` names the one method that a row needs.
+// The table of peer-to-peer request kinds (protocol §4). Each row defines a request's encoding, limits and timeouts.
+// All types derive from the rows, and network/requests/asking.ts uses them to send and serve requests. Each row needs
+// one handler in `Answers`.
 import type { BatchId, Genesis, PeerId } from '../types/index.ts'
 import {
   type AttestReply,
@@ -66,13 +67,13 @@ import { maxSetBytes } from './sets.ts'
 
 export interface RequestLimits {
   readonly requestMaxBytes: number
-  /** Most bytes of one record of the reply. */
+  /** Maximum size of one reply record. */
   readonly recordMaxBytes: number
-  /** Time for the request to arrive, and for each record of the reply. */
+  /** Timeout for receiving the request, and for each reply record. */
   readonly timeoutMs: number
-  /** Kinds that bring bulk data: the limit up to which `timeoutMs` is extended while data keeps arriving. */
+  /** For bulk transfers: the limit up to which `timeoutMs` is extended while data keeps arriving. */
   readonly slowLinkMaxMs?: number
-  /** Most requests of one peer that are answered at once. */
+  /** Maximum concurrent inbound requests per peer. */
   readonly inboundPerPeer: number
   /** Slots for requests that all untrusted peers share (network/requests/slots.ts). */
   readonly inboundMax: number
@@ -83,33 +84,34 @@ type Records = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 /** Verifies frames of a reply and returns the valid ones. */
 export type VerifyFrames = (frames: readonly Uint8Array[]) => VerifiedFrame[]
 
-/** @template Answer what the answering node has. @template Reply what the asker makes of each record. */
+/** @template Answer the responder's value. @template Reply what the requester decodes from each record. */
 export interface RequestKind<Request, Answer, Reply> extends RequestLimits {
   readonly encode: (request: Request) => Uint8Array
   readonly decode: (bytes: Uint8Array) => Decoded<Request>
-  /** Records of the reply. They are made only as fast as the asker reads. */
+  /** The reply's records. Produced lazily, so a slow requester applies backpressure. */
   readonly records: (answer: Answer) => Records
   readonly read: (record: Uint8Array, verify: VerifyFrames, request: Request) => Decoded<Reply>
-  /** Whether the record at this place of the reply was asked for. Without this function a reply is one record. */
+  /** Whether the record at this index of the reply was requested. If absent, a reply is a single record. */
   readonly isAskedFor?: (reply: Reply, request: Request, place: number) => boolean
-  /** Estimated main-thread time of making an answer, if its size does not show it. */
+  /** Estimated main-thread time to produce an answer, where its size is not a good proxy. */
   readonly answerCostMs?: (answer: Answer, request: Request) => number
-  /** Kinds of frames that request and reply may bring. */
+  /** Frame kinds allowed in the request and the reply. */
   readonly frames?: readonly Frame['kind'][]
-  /** Frames that the asker hands over with its request. */
+  /** Frames that the requester pushes with its request. */
   readonly pushed?: (request: Request) => readonly Uint8Array[]
 }
 
 const MiB = 1024 * 1024
-/** The largest frame fits twice, and the rest can be requested again. */
+/** Fits two of the largest frames; the rest can be requested again. */
 const framesReplyMaxBytes = 8 * MiB
-/** The largest frame fits. Together with the number of requests answered at once this bounds a node's memory. */
+/** Fits the largest frame. Together with the concurrency limit, this bounds a node's memory. */
 const pushedMaxBytes = 4 * MiB + 128 * 1024
 
 /** Time for a block of 4 MiB at 56 kbit/s, or on a 500 kbit/s link that nine connections share. */
 const slowLinkMaxMs = 600_000
 
-/** For requests that go to one peer after another, so that a peer that drips its reply delays the next. 4 MiB at 280 kbit/s. */
+/** For requests that try peers in sequence, where a peer that trickles its reply delays the next. 4 MiB at 280
+ *  kbit/s. */
 const sequentialMaxMs = 120_000
 
 const ofFrames = {
@@ -136,7 +138,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       records: (status: PeerStatus) => [encodeStatus(status)],
       read: decodeStatus,
     },
-    /** Frames of a height that the asker lacks. */
+    /** Frames of a height that the requester is missing. */
     view: {
       ...ofFrames,
       encode: encodeViewRequest,
@@ -150,16 +152,16 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       decode: decodeBatchesRequest,
       read: (record: Uint8Array, verify: VerifyFrames, { wanted }: BatchesRequest) =>
         readFrames(record, (frames) => verify(onlyWanted(frames, wanted, context))),
-      // Batches from the disk are read one by one, and decoded.
+      // Batches on disk are read and decoded one by one.
       answerCostMs: (frames: readonly Uint8Array[], { wanted }: BatchesRequest) =>
         Math.min(wanted.length, maxAnsweredBatches) / 10 +
         frames.reduce((sum, frame) => sum + messageCountOf(frame) / 1_000, 0),
       frames: ['batch'] as const,
     },
-    /** Links to the validator sets that follow blocks above a height. The asker verifies them. */
+    /** Links to the validator sets that follow blocks above a height. The requester verifies them. */
     sets: {
       requestMaxBytes: 8,
-      // A reply ends with the link that brings it to `maxSetLinksBytes`.
+      // A reply ends with the link that takes it to `maxSetLinksBytes`.
       recordMaxBytes: maxSetLinksBytes + maxSetBytes + MiB,
       timeoutMs: 10_000,
       slowLinkMaxMs: sequentialMaxMs,
@@ -170,23 +172,23 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       records: (reply: SetsReply) => [encodeSetsReply(reply)],
       read: decodeSetsReply,
     },
-    /** Signatures for contracts on Ethereum: the asked node's own, or those of all validators. */
+    /** Signatures for Ethereum contracts: the responder's own, or those of all validators. */
     attest: {
       requestMaxBytes: maxAttestRequestBytes,
       recordMaxBytes: maxAttestReplyBytes,
-      // Time for a block that the peer does not have yet, and to ask all others.
+      // Allows the peer to wait for a block that it does not have yet, and to query all other validators.
       timeoutMs: 8_000,
-      // A node asks four questions for its users and one about a list at once, and the next while these still close.
+      // A node has up to four user requests and one list request in flight, and may send more while those are closing.
       inboundPerPeer: 10,
       inboundMax: 64,
       encode: encodeAttestRequest,
       decode: decodeAttestRequest,
       records: (reply: AttestReply) => [encodeAttestReply(reply)],
       read: decodeAttestReply,
-      // A signature, and perhaps a question to every validator.
+      // One signature, and possibly a request to every validator.
       answerCostMs: ({ attestations, declined }: AttestReply) => 2 * (attestations.length + declined.length),
     },
-    /** Cards of validators, and the signed lists of attesters that a node keeps. The asker verifies them. */
+    /** Validators' address bindings and a node's stored signed attester lists. The requester verifies them. */
     attesters: {
       requestMaxBytes: maxAttestRequestBytes,
       recordMaxBytes: maxKeptListsBytes,
@@ -198,8 +200,8 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       records: (kept: CardsAndLists) => [encodeCardsAndLists(kept)],
       read: (record: Uint8Array) => decodeCardsAndLists(record),
     },
-    /** Headers and ids of consecutive blocks from a height down; fewer if the peer has no more. The asker verifies
-     *  them. */
+    /** Headers and ids of consecutive blocks, descending from a height; fewer if the peer runs out. The requester
+     *  verifies them. */
     ids: {
       requestMaxBytes: 10,
       recordMaxBytes: maxHeaderWithIdsBytes,
@@ -213,11 +215,12 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       read: decodeHeaderWithIds,
       isAskedFor: (_: HeaderWithIds, { count }: IdsRequest, place: number) => place < count,
     },
-    /** Final blocks of consecutive heights from one on; fewer if the peer has no more. The asker verifies them. */
+    /** Block sync: consecutive final blocks, ascending from a height; fewer if the peer runs out. The requester
+     *  verifies them. */
     blocks: {
       requestMaxBytes: 16,
       recordMaxBytes: finalBlockMaxBytes(genesis),
-      // Longest time between two blocks with a busy disk.
+      // The longest gap between two blocks when the disk is busy.
       timeoutMs: 20_000,
       slowLinkMaxMs,
       inboundPerPeer: 2,
@@ -233,7 +236,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
 }
 
 type Rows = ReturnType<typeof rowsOf>
-/** Name of a kind of request, as in the protocol's id and in metrics. */
+/** Name of a request kind, as used in the protocol id and in metrics. */
 export type RequestName = keyof Rows
 export type RequestOf<Name extends RequestName> = Parameters<Rows[Name]['encode']>[0]
 export type AnswerOf<Name extends RequestName> = Parameters<Rows[Name]['records']>[0]
@@ -244,7 +247,7 @@ export type RequestKinds = {
   readonly [Name in RequestName]: RequestKind<RequestOf<Name>, AnswerOf<Name>, ReplyOf<Name>>
 }
 
-/** The methods by which a node answers: one for each kind. */
+/** A node's request handlers, one per kind. */
 export type Answers = {
   readonly [Name in RequestName]: (
     request: RequestOf<Name>,
@@ -252,20 +255,19 @@ export type Answers = {
   ) => AnswerOf<Name> | Promise<AnswerOf<Name>>
 }
 
-/** The reply of a peer. A kind with `isAskedFor` has many records, and the peer is read only as fast as the caller
- *  reads. */
+/** A peer's reply. Kinds with `isAskedFor` stream their records, with backpressure from the caller. */
 export type Replied<Name extends RequestName> = Rows[Name] extends { readonly isAskedFor: unknown }
   ? AsyncIterable<ReplyOf<Name>>
   : Promise<ReplyOf<Name>>
 
-/** Asks a peer. The implementation bounds every request in time and size, and rejects on failure. */
+/** Sends a request to a peer. The implementation enforces timeouts and size limits, and rejects on failure. */
 export type Ask<Names extends RequestName = RequestName> = <Name extends Names>(
   peer: PeerId,
   name: Name,
   request: RequestOf<Name>,
 ) => Replied<Name>
 
-/** Functions that reply to this node by themselves, as `Ask` by name. */
+/** Like `Ask`, but as one function per request kind that supplies the reply itself. */
 export type RepliesTo<Names extends RequestName> = {
   readonly [Name in Names]: (request: RequestOf<Name>) => Replied<Name>
 }
@@ -277,19 +279,19 @@ function readFrames(record: Uint8Array, verify: VerifyFrames): Decoded<VerifiedF
   return frames.ok ? { ok: true, value: verify(frames.value) } : frames
 }
 
-/** Drops batches that were not asked for, and copies, before they cost more than a hash. Replies are exempt from rate limits. */
+/** Drops unrequested and duplicate batches at the cost of one hash each. Replies are exempt from rate limits. */
 function onlyWanted(
   frames: readonly Uint8Array[],
   wanted: readonly BatchId[],
   { sha256 }: FrameContext,
 ): Uint8Array[] {
   const missing = new Set<string>(wanted)
-  // A batch's id is the hash of the bytes between its frame's tag and length, and its signature.
+  // A batch id is the hash of its frame without the tag, length and signature.
   const idOf = (frame: Uint8Array) => bytesToHex(sha256(frame.subarray(1 + 4, -signatureBytes)))
   return frames.filter((frame) => frameKindOf(frame) !== 'batch' || missing.delete(idOf(frame)))
 }
 
-/** The first frames that fit one body, which has their number and a length before each. */
+/** The longest prefix of `frames` that fits in one body, allowing for the count and the length prefixes. */
 export function fitting(
   frames: readonly Uint8Array[],
   maxBytes = framesReplyMaxBytes,

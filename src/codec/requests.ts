@@ -4,17 +4,17 @@ import { hashBytes, maxGossipFrameBytes, maxValidators } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
-/** Most views in one summary of a height. Certificates have settled the older ones. */
+/** Maximum views in a height summary. Older views are settled by certificates. */
 export const maxHoldingViews = 32
-/** Most batch ids in one request. */
+/** Maximum batch ids per request. */
 export const maxRequestedBatches = 1024
-/** Most ids of one request that are looked up. Nodes ask for no more at a time. */
+/** Maximum ids looked up per request. Nodes never request more at once. */
 export const maxAnsweredBatches = 64
-/** Most batches pushed with one request. */
+/** Maximum batches pushed with one request. */
 export const maxPushedBatches = 64
-/** Most frames in one request or reply of `view` and `batches`. */
+/** Maximum frames in a `view` or `batches` request or reply. */
 export const maxFramesPerReply = 4096
-/** Most blocks in one request. */
+/** Maximum blocks per request. */
 export const maxRequestedBlocks = 256
 
 /** Summary of a node's proposals, votes and certificates of one view. */
@@ -28,7 +28,7 @@ export interface ViewHolding {
   readonly finalizes: readonly ValidatorIndex[]
 }
 
-/** Summary of a node's data for the height it works on. The reply contains the frames that it lacks. */
+/** Summary of what a node has for its current height. The reply contains the frames that it is missing. */
 export interface Holding {
   readonly height: Height
   readonly view: View
@@ -45,15 +45,15 @@ export interface PeerStatus {
 
 export interface ViewRequest {
   readonly holding: Holding
-  /** A wanted block of which only the id is known. */
+  /** A block that the sender knows only by id. */
   readonly wantedBlock?: BlockId
-  /** Encoded frames that the sender hands over: its own votes and its commitment. */
+  /** Encoded frames that the sender pushes: its own votes and its commitment. */
   readonly pushed: readonly Uint8Array[]
 }
 
 export interface BatchesRequest {
   readonly wanted: readonly BatchId[]
-  /** Encoded batch frames handed over. */
+  /** Encoded batch frames that the sender pushes. */
   readonly pushed: readonly Uint8Array[]
 }
 

@@ -1,21 +1,21 @@
-// The rules that follow from a validator set: powers, thresholds and limits. Every node derives the same.
+// Derives voting powers, quorum thresholds and limits from a validator set, identically on every node.
 import { type Thresholds, thresholdsOf } from '../quorum/index.ts'
 import type { FaultModel, Genesis, ProtocolLimits, ValidatorSet } from '../types/index.ts'
 import { highestLimits } from './genesis.ts'
 import { commitmentEntriesMax } from './limits.ts'
 
 export interface NetworkRules {
-  /** Voting power, by validator index; 0 for those who have left. */
+  /** Voting power by validator index; 0 for former validators. */
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
   readonly limits: ProtocolLimits
-  /** K, the most entries of one pool commitment. */
+  /** K, the maximum entries in a pool commitment. */
   readonly entriesMax: number
-  /** D of the synchronous model, which alone has it. */
+  /** The delay bound D; synchronous model only. */
   readonly deltaMs?: number
 }
 
-/** A validator set with the rules that follow from it. */
+/** A validator set with its derived rules. */
 export interface SetRules extends NetworkRules {
   readonly set: ValidatorSet
 }
@@ -38,9 +38,9 @@ export function rulesOfSet(set: ValidatorSet, faultModel: FaultModel): SetRules 
   return { ...rulesOf({ ...set, faultModel }), set }
 }
 
-/** The limits by which a chain's frames and blocks are decoded. The real ones are those of a height's set, which bytes
- *  alone do not tell, so these are the highest that a set can have. Callers that know the height check the real ones. The sets
- *  of the synchronous model never change. */
+/** The limits used to decode a chain's frames and blocks. The actual limits depend on the height's set, which is
+ *  unknown while decoding, so these are the highest that any set can have. Callers that know the height enforce the
+ *  actual ones. In the synchronous model the set never changes. */
 export function decodingLimits({
   limits,
   faultModel,

@@ -1,4 +1,4 @@
-// The three forms of `data` that sealed messages use (docs/sealed-messages.md). Consensus does not interpret them.
+// Encodes the three `data` formats of sealed messages (docs/sealed-messages.md). They are opaque to consensus.
 import type { BlockId, Message, MessageId, PublicKey, TimeMs, ValidatorIndex } from '../types/index.ts'
 import { highestLimits } from './genesis.ts'
 import { decodeMessage, encodeMessage } from './message.ts'
@@ -20,22 +20,22 @@ export interface SealedData {
   readonly opensAt: TimeMs
   /** The message's one-time key. */
   readonly key: PublicKey
-  /** For each point, from 1 on: its encrypted share and the hash of the plain one, 32 bytes each. */
+  /** For each point, starting at 1: its encrypted share and the hash of the plaintext share, 32 bytes each. */
   readonly points: readonly { readonly share: Uint8Array; readonly check: Uint8Array }[]
   readonly body: Uint8Array
 }
 
-/** A validator's decrypted shares, 32 bytes each, or its signed statement that they were dealt wrongly. */
+/** A validator's decrypted shares, 32 bytes each, or its signed complaint that they were dealt incorrectly. */
 export type SharesOrComplaint = { readonly shares: Uint8Array } | { readonly complaint: Uint8Array }
 
 export type SealedAnswer = SharesOrComplaint & {
   readonly id: MessageId
-  /** The block of the call. */
+  /** The block that contains the call. */
   readonly blockId: BlockId
   readonly validator: ValidatorIndex
 }
 
-/** The form that data claims to have, by its first bytes alone. Unwrap a signed message first. */
+/** The format that the data's prefix indicates. Unwrap a signed message first. */
 export function sealedKindOf(data: Uint8Array): SealedKind | undefined {
   return kinds.find((kind) => tags[kind].every((byte, at) => data[at] === byte))
 }
@@ -64,7 +64,7 @@ export function decodeSealed(
   }))
 }
 
-/** A request to open a sealed message. One without a message only makes an idle chain produce a block. */
+/** A request to open a sealed message. An empty call only makes an idle chain produce a block. */
 export function encodeCall(message?: Message): Uint8Array {
   const writer = new ByteWriter().raw(tags.call)
   return (message === undefined ? writer : writer.raw(encodeMessage(message))).finish()
@@ -84,7 +84,7 @@ export function encodeAnswer(answer: SealedAnswer): Uint8Array {
   return ('shares' in answer ? writer.u8(1).raw(answer.shares) : writer.u8(0).raw(answer.complaint)).finish()
 }
 
-/** Undefined for data of any other form. Anybody can send an answer, so `validator` is only a claim. */
+/** Undefined for data in any other format. Anyone can send an answer, so `validator` is unverified. */
 export function decodeAnswer(data: Uint8Array): SealedAnswer | undefined {
   return decodeKind('answer', data, (reader) => {
     const head = { id: reader.hex<MessageId>(32), blockId: reader.hex<BlockId>(32), validator: reader.u16() }

@@ -1,5 +1,5 @@
-// Requests for another validator set with their signatures (protocol §3.8), and the replies of `sets`, the protocol by
-// which nodes ask each other for all changes since a height.
+// Encodes validator set change requests and their signatures (protocol §3.8), and the `sets` protocol, which fetches
+// all set changes since a height.
 import type {
   BlockId,
   Hash,
@@ -16,13 +16,13 @@ import { type ByteReader, type Decoded, DecodeError, decodeAll, unwrap } from '.
 import { maxSetBytes, maxSetLinks, readPlan, readProtocol } from './sets.ts'
 import { ByteWriter } from './writer.ts'
 
-/** A reply ends with the link that brings it to this size. */
+/** A reply ends with the link that takes it to this size. */
 export const maxSetLinksBytes = 4 * 1024 * 1024
 const maxHeaderBytes = 1024
 /** number, until, protocol, eraBlocks, limits and the count of validators. */
 const requestHeadBytes = 4 + 8 + 2 + 4 + 4 * limitNames.length + 2
 
-/** A request with its signatures, before anybody has decoded it. */
+/** A still-encoded request with its signatures. */
 export type SignedRequest = Omit<SetChange, 'request'>
 const maxFinalizationBytes = 64 + 66 * maxValidators
 
@@ -40,9 +40,9 @@ export function decodeSetRequest(bytes: Uint8Array): Decoded<SetRequest> {
   })
 }
 
-/** The start of a request, before its validators. */
+/** The fixed-size prefix of a request, before its validators. */
 export interface RequestHead extends Pick<SetRequest, 'number' | 'until'> {
-  /** Places of its roll, as it claims. */
+  /** The claimed size of its validator registry. */
   readonly registrySize: number
 }
 
@@ -54,8 +54,8 @@ export function decodeRequestHead(bytes: Uint8Array): Decoded<RequestHead> {
   })
 }
 
-/** The bytes that a validator signs to say that its node is ready (kind `set-ready`).
- *  @param requestHash SHA-256 of the request's bytes. */
+/** The bytes that a validator signs to confirm that its node is ready (kind `set-ready`).
+ *  @param requestHash SHA-256 of the encoded request. */
 export function encodeReadyBody(
   requestHash: Hash,
   { time, height, blockId }: Pick<SetReady, 'time' | 'height' | 'blockId'>,
@@ -73,7 +73,7 @@ export function encodeSetChange({ requestBytes, approvals, ready }: SignedReques
   return writer.finish()
 }
 
-/** Reads the signatures and leaves the request in its bytes: decoding that costs milliseconds, and anybody can write one. */
+/** Decodes the signatures but not the request, which takes milliseconds to decode and may come from anyone. */
 export function decodeSignedRequest(bytes: Uint8Array): Decoded<SignedRequest> {
   return decodeAll(bytes, (reader) => {
     const requestBytes = reader.bytes(maxSetBytes)
@@ -107,7 +107,7 @@ export function decodeSetsRequest(bytes: Uint8Array): Decoded<Height> {
 
 /** Every change of the set since a height, oldest first. */
 export interface SetsReply {
-  /** First height of which the node has the block. */
+  /** The lowest block height that the node has. */
   readonly firstBlock: Height
   readonly links: readonly SetLink[]
 }
@@ -136,7 +136,7 @@ function writePlan(writer: ByteWriter, { protocol, eraBlocks, limits, validators
   writer.raw(encodeValidators(validators))
 }
 
-/** Items that begin with a validator of the roll, strictly ascending. */
+/** Reads items that each start with a registry index, strictly ascending. */
 function readAscending<T>(
   reader: ByteReader,
   registrySize: number,

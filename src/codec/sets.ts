@@ -1,5 +1,5 @@
-// Validator sets (protocol §3.8): their canonical bytes, which headers name by their hash. The set of genesis has the
-// bytes it always had; every later one begins with a label, so no bytes are of both.
+// Canonical encoding of validator sets (protocol §3.8), which headers reference by hash. The genesis set is a plain
+// validator list; every later set starts with a label, so the two encodings cannot collide.
 import type {
   Genesis,
   Hash,
@@ -26,12 +26,12 @@ import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.
 import { ByteWriter } from './writer.ts'
 
 const setLabel = 'diseq/1/set'
-/** Larger than any set: three keys, a power and the longest name for each entry of the roll. */
+/** Upper bound on a set's size: three keys, a power and the longest name for each registry entry. */
 export const maxSetBytes = 256 * 1024
-/** Most changes in one reply or set chain. */
+/** Maximum set changes in one reply or set chain. */
 export const maxSetLinks = 1_000
 
-/** Set 0, which is in force from block 1 on. */
+/** Set 0, in effect from block 1. */
 export function setOfGenesis(genesis: Genesis): ValidatorSet {
   const { limits, validators, validatorsHash, protocol = 1, eraBlocks = 0 } = genesis
   const bytes = encodeValidators(validators)
@@ -58,8 +58,8 @@ export function decodeSet(bytes: Uint8Array, sha256: Sha256): Decoded<ValidatorS
   return { ok: false, reason: newerProtocol(decoded.value.protocol) }
 }
 
-/** As `decodeSet`, also for a set with newer rules, as long as it is written in a known way. The first such set of a chain
- *  always is, because the rules before it decide how. */
+/** Like `decodeSet`, but also accepts a newer protocol version if the encoding is known. That always holds for a
+ *  chain's first such set, because the previous version defines its encoding. */
 export function decodeAnySet(bytes: Uint8Array, sha256: Sha256): Decoded<ValidatorSet> {
   let protocol = 0
   const decoded = decodeAll(bytes, (reader) => {
@@ -84,14 +84,14 @@ export function decodeAnySet(bytes: Uint8Array, sha256: Sha256): Decoded<Validat
   return decoded.ok || protocol <= protocolNumber ? decoded : { ok: false, reason: newerProtocol(protocol) }
 }
 
-/** Number of the rules that a set or request is for. */
+/** Reads the protocol version of a set or request. */
 export function readProtocol(reader: ByteReader): number {
   const protocol = reader.u16()
   if (protocol === 0) throw new DecodeError('protocol 0 does not exist')
   return protocol
 }
 
-/** The parts that sets and requests share, after the protocol's number. */
+/** Reads the fields that sets and requests share, after the protocol version. */
 export function readPlan(reader: ByteReader): Omit<SetPlan, 'protocol'> {
   const eraBlocks = reader.u32()
   const limits: Partial<Record<keyof ProtocolLimits, number>> = {}

@@ -1,10 +1,10 @@
-// The envelope of a signed message (docs/signed-messages.md): a form of `data` that nodes do not interpret.
+// The envelope of a signed message (docs/signed-messages.md): a `data` format that is opaque to nodes.
 import type { Message, PublicKey } from '../types/index.ts'
 import { bytesToHex } from './hex.ts'
 import { encodeMessage, type Sha256 } from './message.ts'
 import { ByteWriter } from './writer.ts'
 
-/** As `text`: its length, then its bytes. */
+/** Encoded like `text`: length, then bytes. */
 const tag = '\x0ediseq/1/signed'
 const senderAt = 15
 const signatureAt = 47
@@ -25,7 +25,7 @@ export function encodeEnvelope({ sender, signature, content }: Envelope): Uint8A
     .finish()
 }
 
-/** Undefined for data of any other form. Checks nothing else, so `sender` is only a claim. */
+/** Undefined for data in any other format. Verifies nothing, so `sender` is only a claim. */
 export function decodeEnvelope(data: Uint8Array): Envelope | undefined {
   if (data.length < contentAt || String.fromCharCode(...data.subarray(0, senderAt)) !== tag) return undefined
   return {

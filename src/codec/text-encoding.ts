@@ -1,11 +1,11 @@
-// Reads all text that people and their programs wrote: files, standard input, request bodies. Windows saves UTF-16, or
-// UTF-8 with a byte-order mark, and both give the same text as plain UTF-8. Bytes in an older encoding could mean
-// several texts, so they are refused by name and never guessed.
+// Character encoding detection and decoding for user input: files, standard input, request bodies. UTF-16 and UTF-8
+// with a byte order mark (BOM), as saved on Windows, decode to the same text as plain UTF-8. Legacy encodings are
+// ambiguous, so they are never guessed: the input is rejected with an error that names them.
 import type { Decoded } from './reader.ts'
 
 export type TextEncoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' | 'UTF-32LE' | 'UTF-32BE'
 
-/** Bytes of the smallest character. */
+/** Code unit size in bytes. */
 export const unitBytesOf: Readonly<Record<TextEncoding, 1 | 2 | 4>> = {
   'UTF-8': 1,
   'UTF-16LE': 2,
@@ -14,7 +14,7 @@ export const unitBytesOf: Readonly<Record<TextEncoding, 1 | 2 | 4>> = {
   'UTF-32BE': 4,
 }
 
-/** UTF-32 first, because its little-endian mark begins with that of UTF-16. */
+/** Byte order marks. UTF-32 comes first, because the UTF-16LE mark is a prefix of the UTF-32LE one. */
 const marks: readonly (readonly [TextEncoding, readonly number[]])[] = [
   ['UTF-32LE', [0xff, 0xfe, 0, 0]],
   ['UTF-32BE', [0, 0, 0xfe, 0xff]],
@@ -23,7 +23,7 @@ const marks: readonly (readonly [TextEncoding, readonly number[]])[] = [
   ['UTF-16BE', [0xfe, 0xff]],
 ]
 
-/** First bytes of file formats that people mistake for text files. */
+/** Magic numbers of file formats that users mistake for text. */
 const otherFormats: readonly (readonly [string, readonly number[]])[] = [
   ['text in GB18030', [0x84, 0x31, 0x95, 0x33]],
   ['a ZIP archive, such as a spreadsheet or document', [0x50, 0x4b, 0x03, 0x04]],
@@ -33,14 +33,13 @@ const otherFormats: readonly (readonly [string, readonly number[]])[] = [
   ['a PDF', [0x25, 0x50, 0x44, 0x46, 0x2d]],
 ]
 
-/** Bytes of a file that are enough to recognise its encoding. */
+/** Sample size for encoding detection. */
 const sampleBytes = 4_096
 
-/** Letters, signs and line ends. UTF-16 in the wrong byte order and binary data contain other characters. */
+/** Matches printable text. Binary data and UTF-16 in the wrong byte order contain other characters. */
 const cleanText = /^[^\p{Cn}\p{Co}\p{Cs}\p{Cc}]*$/u
 
-/** Recognises a text's encoding by its first bytes, and returns the size of its mark. UTF-8 unless another encoding is
- *  evident. */
+/** Detects a text's encoding from its first bytes, and returns it with the BOM's size. Defaults to UTF-8. */
 export function encodingOf(start: Uint8Array): { encoding: TextEncoding; markBytes: number } {
   for (const [encoding, mark] of marks) {
     if (beginsWith(start, mark)) return { encoding, markBytes: mark.length }
@@ -48,14 +47,14 @@ export function encodingOf(start: Uint8Array): { encoding: TextEncoding; markByt
   return { encoding: unmarkedEncodingOf(start.subarray(0, sampleBytes)), markBytes: 0 }
 }
 
-/** Decodes a text and removes its mark. The reason names the encoding or the line, and what to do. */
+/** Decodes text and strips its BOM. On failure, the reason names the encoding or line and suggests a fix. */
 export function decodeText(bytes: Uint8Array): Decoded<string> {
   const { encoding, markBytes } = encodingOf(bytes)
   return decodeAs(bytes.subarray(markBytes), encoding)
 }
 
-/** Decodes bytes in a given encoding, without a mark.
- *  @param firstLine number of their first line, for the reason. */
+/** Decodes bytes without a BOM in the given encoding.
+ *  @param firstLine the number of their first line, for error messages. */
 export function decodeAs(bytes: Uint8Array, encoding: TextEncoding, firstLine = 1): Decoded<string> {
   const text = textIn(bytes, encoding)
   if (text !== undefined) return { ok: true, value: text }
@@ -65,8 +64,8 @@ export function decodeAs(bytes: Uint8Array, encoding: TextEncoding, firstLine = 
   return { ok: false, reason: `starts as ${encoding} but is not valid in that encoding; save it as UTF-8` }
 }
 
-/** Converts a text to UTF-8 without a mark, for readers of bytes. Returns the same bytes if they already are, or if
- *  they are no text, which the reader then refuses. */
+/** Converts text to UTF-8 without a BOM, for byte-oriented parsers. Returns the input unchanged if it is already in
+ *  that form, or is not text, in which case the parser rejects it. */
 export function toUtf8(bytes: Uint8Array): Uint8Array {
   const { encoding, markBytes } = encodingOf(bytes.subarray(0, sampleBytes))
   if (encoding === 'UTF-8') return markBytes === 0 ? bytes : bytes.subarray(markBytes)
@@ -79,8 +78,7 @@ export function withPlainLineEnds(text: string): string {
   return text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text
 }
 
-/** Turns pasted hex into the only form that other code reads: without blanks around it, without `0x`, in lower case.
- *  The caller checks the digits. */
+/** Normalizes pasted hex: trims whitespace, strips `0x` and converts to lower case. The caller validates the digits. */
 export function plainHex(text: string): string {
   return text.trim().replace(/^0x/i, '').toLowerCase()
 }
@@ -89,7 +87,7 @@ function beginsWith(bytes: Uint8Array, first: readonly number[]): boolean {
   return bytes.length >= first.length && first.every((byte, at) => bytes[at] === byte)
 }
 
-/** Text of ASCII letters, blanks or line ends contains zeros in every encoding except UTF-8. */
+/** Detects an encoding without a BOM. ASCII characters produce zero bytes in every encoding except UTF-8. */
 function unmarkedEncodingOf(start: Uint8Array): TextEncoding {
   if (!start.includes(0)) return 'UTF-8'
   for (const encoding of ['UTF-32LE', 'UTF-32BE'] as const) {
@@ -101,7 +99,7 @@ function unmarkedEncodingOf(start: Uint8Array): TextEncoding {
   }) as [Candidate, Candidate]
   const likely = little.ascii > big.ascii ? little : big
   if (likely.ascii === 0) return 'UTF-8'
-  // For mostly ASCII text, and for bytes that are invalid or full of control characters in UTF-8.
+  // Choose UTF-16 if the result is mostly ASCII, or if the bytes are invalid or contain control characters as UTF-8.
   const asUtf8 = textIn(start, 'UTF-8')
   const isPlain = 4 * likely.ascii >= 3 * likely.length
   const isOdd = asUtf8 === undefined || /[^\P{Cc}\0\t\n\f\r]/u.test(asUtf8)
@@ -114,11 +112,11 @@ interface Candidate {
   readonly ascii: number
 }
 
-/** Undefined if it is not text in that encoding, or not text that people write. */
+/** Undefined if the sample is invalid in that encoding or contains unprintable characters. */
 function cleanTextIn(sample: Uint8Array, encoding: TextEncoding): string | undefined {
   const unit = unitBytesOf[encoding]
   const whole = sample.subarray(0, sample.length - (sample.length % unit))
-  // The sample may end within a pair of surrogates.
+  // The sample may end in the middle of a surrogate pair.
   const text = textIn(whole, encoding) ?? (unit === 2 ? textIn(whole.subarray(0, -2), encoding) : undefined)
   return text !== undefined && cleanText.test(text.replace(/[\t\n\f\r]/g, '')) ? text : undefined
 }
@@ -164,7 +162,8 @@ function guessOf(line: Uint8Array): string {
   if (/[^\0-\x7f\ufffd]/.test(rest)) return ` throughout: "${shortened(rest)}"; fix the characters marked �`
   const text = new TextDecoder('windows-1252').decode(line).trim()
   const others = text.match(/[^\0-\x7f]/g)?.length ?? 0
-  // Text with mostly accents is not Western: Cyrillic, Greek, Chinese and others use the same bytes for their letters.
+  // Mostly accented text is not Western: Cyrillic, Greek, Chinese and other encodings use those bytes for their
+  // letters.
   if (!cleanText.test(text) || 2 * others > text.length)
     return ` but in a legacy encoding such as Windows-1251, Shift_JIS or GB18030; ${convert('ENCODING')}`
   return `; it is "${shortened(text)}" if it was saved as Windows-1252 (Latin-1); ${convert('WINDOWS-1252')}`

@@ -1,13 +1,14 @@
-// Reads a point in time as people and programs write it.
+// Parses timestamps from user input.
 import type { TimeMs } from '../types/index.ts'
 import type { Decoded } from './reader.ts'
 
-/** A space may stand for `+`, which a URL's query decodes to one. */
+/** Accepts a space for `+`, because URL query decoding turns `+` into a space. */
 const dateTime =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(Z|UTC|[-+ ]\d\d(?::?\d\d)?)?$/i
 const example = '2030-01-31T12:00:00Z'
 
-/** Accepts RFC 3339 with a time zone, or milliseconds since the Unix epoch. A reason reads on after the name of the input. */
+/** Accepts RFC 3339 with a time zone, or milliseconds since the Unix epoch. Error reasons are worded to follow the
+ *  input's name. */
 export function parseTime(input: string): Decoded<TimeMs> {
   const text = input.trim()
   if (/^\d{10}$/.test(text))
@@ -24,7 +25,7 @@ export function parseTime(input: string): Decoded<TimeMs> {
   const value = Date.parse(
     `${local}${zone.startsWith('-') ? '-' : '+'}${digits.slice(0, 2)}:${digits.slice(2)}`,
   )
-  // Date.parse takes 30 February for 2 March.
+  // Date.parse rolls 30 February over to 2 March.
   if (Number.isNaN(value) || new Date(`${local}Z`).toISOString() !== `${local}Z`)
     return refused('there is no such date or time')
   return { ok: true, value: Math.max(0, value) }

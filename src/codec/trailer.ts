@@ -1,5 +1,6 @@
-// The two messages by which a node declares the order of its batches (protocol O1, O4). Nothing is valid in their reserved
-// namespaces, so every release stores and forwards them with their batch, and every block skips them (B4).
+// Trailers and releases: the two control messages with which a node declares the order of its batches (protocol O1,
+// O4). No message is valid in their reserved namespaces, so every software version stores and forwards them with their
+// batch, and every block skips them (B4).
 import type { Batch, BatchId, Message } from '../types/index.ts'
 import { bytesToHex, hexToBytes } from './hex.ts'
 import { hashBytes, minMessageBytes } from './limits.ts'
@@ -21,14 +22,14 @@ export function trailerBytes(count: number): number {
   return minMessageBytes + 1 + trailerNamespace.length + hashBytes * count
 }
 
-/** The batches that a batch's trailer names. Each costs a database lookup, so a trailer that names more batches than its
- *  batch has messages is ignored, like a malformed one. */
+/** The predecessors listed in a batch's trailer. Each costs a database lookup, so a trailer that lists more of them
+ *  than its batch has messages is ignored, like a malformed one. */
 export function predecessorsOf(batch: Pick<Batch, 'messages'>): readonly BatchId[] {
   return idsIn(batch, { namespace: trailerNamespace, maxCount: batch.messages.length - 1 })
 }
 
-/** The only message of a batch by which an author declares that these batches have no pending predecessor. Names as many of
- *  them as fit a message.
+/** A release: the sole message of a batch, declaring that the author's given batches have no pending predecessor. Lists
+ *  as many as fit in a message.
  *  @param nonce distinguishes it from earlier releases, because gossip drops duplicates. */
 export function releaseOf(
   ids: readonly BatchId[],
@@ -39,7 +40,7 @@ export function releaseOf(
   return { namespace: releaseNamespace, data, timestamp: nonce >>> 0 }
 }
 
-/** The batches that a release names; none for any other batch. */
+/** The batches listed in a release; empty for any other batch. */
 export function releasedBy(batch: Pick<Batch, 'messages'>): readonly BatchId[] {
   return batch.messages.length === 1 ? idsIn(batch, { namespace: releaseNamespace, maxCount: Infinity }) : []
 }

@@ -1,12 +1,12 @@
-// Voucher of a validator for a node (protocol §4): it says that the peer with this id works for the validator, although
-// genesis names another node key.
+// A validator's delegation to a node (protocol §4): certifies that the peer with this id acts for the validator,
+// although genesis lists a different node key.
 import type { PeerId, TimeMs, ValidatorIndex } from '../types/index.ts'
 import { type Decoded, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
 export interface NodeVoucher {
   readonly validator: ValidatorIndex
-  /** Not valid from then on. */
+  /** Expiry time, exclusive. */
   readonly until: TimeMs
   readonly signature: Uint8Array
 }

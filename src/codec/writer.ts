@@ -1,4 +1,4 @@
-// Builds the canonical bytes of a value: big-endian integers of fixed width, and lengths before variable fields.
+// Writer for the canonical encoding: fixed-width big-endian integers and length-prefixed variable fields.
 import { hexToBytes } from './hex.ts'
 
 const utf8 = new TextEncoder()
@@ -8,8 +8,8 @@ interface Scratch {
   readonly view: DataView
 }
 
-/** Buffers that finished writers leave to the next ones, because allocating a buffer takes longer than writing most
- *  values. Writers are nested only a few deep, and larger buffers are not worth keeping. */
+/** A pool of reusable buffers, because allocating one takes longer than writing most values. Writers nest only a few
+ *  levels deep, and large buffers are not worth pooling. */
 const scratches: Scratch[] = []
 const scratchesMax = 8
 const scratchBytes = 4096
@@ -19,7 +19,7 @@ export class ByteWriter {
   #scratch: Scratch
   #size = 0
 
-  /** @param capacityBytes initial size; the buffer grows. The exact size spares copies of large values. */
+  /** @param capacityBytes initial size; the buffer grows as needed. An exact size avoids copying large values. */
   constructor(capacityBytes = 256) {
     const scratch = scratches.pop()
     this.#scratch =
@@ -56,7 +56,7 @@ export class ByteWriter {
     return this
   }
 
-  /** Bytes without their length, for readers that know it. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): this {
     const at = this.#grow(bytes.length)
     this.#scratch.bytes.set(bytes, at)
@@ -80,7 +80,7 @@ export class ByteWriter {
     return this.u8(bytes.length).raw(bytes)
   }
 
-  /** Returns the written bytes as an array of their own. The writer cannot be used afterwards. */
+  /** Returns the written bytes in an array that the caller owns. The writer cannot be used afterwards. */
   finish(): Uint8Array {
     const scratch = this.#scratch
     if (scratch === finished) throw alreadyFinished()
@@ -91,7 +91,8 @@ export class ByteWriter {
     return scratch.bytes.slice(0, this.#size)
   }
 
-  /** Offset of `sizeBytes` free bytes. The call may replace the buffer, so it has to come before any use of it. */
+  /** Reserves `sizeBytes` bytes and returns their offset. May replace the buffer, so call it before accessing the
+   *  buffer. */
   #grow(sizeBytes: number): number {
     const at = this.#size
     this.#size += sizeBytes
@@ -115,7 +116,7 @@ function alreadyFinished(): RangeError {
   return new RangeError('this writer has already been finished')
 }
 
-/** Stands for the buffer of a finished writer. */
+/** Sentinel that replaces a finished writer's buffer. */
 const finished: Scratch = { bytes: new Uint8Array(0), view: new DataView(new ArrayBuffer(0)) }
 
 function checkUnsigned(value: number, max: number): void {

@@ -1,5 +1,5 @@
-// Exact bytes that are signed, proven and hashed for each purpose (protocol §2 and §3.5). A signature for one kind of
-// payload or one chain must be invalid for every other.
+// Domain separation: the exact bytes that are signed, proven and hashed for each purpose (protocol §2 and §3.5). A
+// signature for one kind of payload or one chain must be invalid for every other.
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import type { Hash, SetSignatureKind, SignedKind } from '../types/index.ts'
@@ -8,7 +8,7 @@ import { sha256Hex } from './portable/hash.ts'
 import { fromHex } from './portable/hex.ts'
 import { vrfOutputBytes } from './portable/vrf.ts'
 
-/** All purposes for which the protocol's keys sign. */
+/** All signing domains. */
 export type SigningKind =
   | SignedKind
   | SetSignatureKind
@@ -23,15 +23,15 @@ export type SigningKind =
   | 'ethereum-address'
   | `ethereum-${StatementKind}`
 
-/** Facts that validators sign for contracts on Ethereum: a block is final, all messages of a namespace in some blocks, the
- *  list of those who sign. */
+/** Statements that validators sign for Ethereum contracts: a final block, a namespace's messages in a block range, or
+ *  the attester list. */
 export type StatementKind = 'block' | 'batch' | 'attesters'
 
 const hashBytes = 32
 const utf8 = new TextEncoder()
 
-/** `"diseq/1/" + kind ‖ 0x00 ‖ genesis hash ‖ bytes`: the input of a signature of that kind (protocol §2). The zero
- *  byte ends the kind, so that no kind and bytes can be read as another kind with other bytes.
+/** `"diseq/1/" + kind ‖ 0x00 ‖ genesis hash ‖ bytes`: the signing input for that kind (protocol §2). The zero byte
+ *  terminates the kind, which makes the encoding unambiguous.
  *  @throws RangeError unless the genesis hash is 32 bytes of lower-case hex. */
 export function signingInput({
   kind,
@@ -59,7 +59,7 @@ export function vrfInput({
 }: {
   readonly genesisHash: Hash
   readonly height: number
-  /** Beacon of the block below. */
+  /** The previous block's beacon. */
   readonly beacon: Hash
 }): Uint8Array {
   if (!Number.isSafeInteger(height) || height < 0)
@@ -77,15 +77,15 @@ export function beaconOf(vrfOutput: Uint8Array): Hash {
   return sha256Hex(vrfOutput)
 }
 
-/** Derives the VRF secret of a validator that has only a voting secret (protocol §1): HKDF-SHA-256 without salt, label
- *  `diseq/1/vrf`, 32 bytes. So one secret serves both schemes, and their nonces stay independent.
+/** Derives a validator's VRF secret from its voting secret (protocol §1): HKDF-SHA-256 without salt, label
+ *  `diseq/1/vrf`, 32 bytes. One secret thus serves both schemes while their nonces stay independent.
  *  @throws RangeError unless the seed has 32 bytes. */
 export function vrfSeedFromVotingSeed(seed: Uint8Array): Uint8Array {
   assertSeed(seed)
   return hkdf(sha256, seed, undefined, utf8.encode('diseq/1/vrf'), 32)
 }
 
-// Prefixes of the last used chain, about eleven kinds: a process signs and verifies on one chain.
+// Caches one prefix per kind, for the most recently used chain only: a process signs and verifies on a single chain.
 let prefixesGenesis: Hash | undefined
 let prefixes = new Map<SigningKind, Uint8Array>()
 

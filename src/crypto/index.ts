@@ -1,4 +1,4 @@
-// The portable half and the signing domain. Nodes import native/index.ts: the same names and answers, faster.
+// Portable cryptography and the signing domains. Nodes import native/index.ts, a faster drop-in replacement.
 export * from './domain.ts'
 export * from './portable/ed25519.ts'
 export * from './portable/hash.ts'

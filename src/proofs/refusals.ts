@@ -81,7 +81,7 @@ export interface Refused {
 
 export type Verdict<T> = ({ readonly ok: true } & T) | Refused
 
-/** Thrown and caught inside this room. */
+/** Thrown and caught within this module. */
 export class ProofRefused extends Error {
   readonly reason: Refusal
   readonly detail: string

@@ -72,7 +72,7 @@ export interface Verifier {
 /** A validator's key for contracts on Ethereum. */
 export interface AttestingKey {
   readonly address: Uint8Array
-  /** The voting key's signature of the address (kind `ethereum-address`). */
+  /** The voting key's signature over the address (kind `ethereum-address`). */
   readonly card: Uint8Array
   /** Signs a statement about this chain. Rejects if a signer apart cannot be reached. */
   readonly sign: (kind: StatementKind, bytes: Uint8Array) => Promise<Uint8Array>

@@ -3,7 +3,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 
-/** PKCS #8 for Ed25519 up to the seed (RFC 8410 §7). */
+/** The PKCS #8 prefix that precedes an Ed25519 seed (RFC 8410 §7). */
 const privateKeyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 const publicKeyBytes = 32
 

@@ -121,7 +121,7 @@ export interface Scenario {
   readonly seed: number
   readonly powers: readonly number[]
   readonly faultModel: FaultModel
-  /** D of the synchronous model, which alone has it. */
+  /** The delay bound D; synchronous model only. */
   readonly deltaMs?: number
   /** Frames may take longer than D. Forks are possible then, and have to convict. */
   readonly isOverdue?: boolean

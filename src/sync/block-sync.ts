@@ -4,7 +4,7 @@
 import type { Block, Height, PeerId } from '../types/index.ts'
 import type { ReceivedBlock, SyncPorts } from './ports.ts'
 
-/** Most blocks of one request. */
+/** Maximum blocks per request. */
 const rangeBlocks = 32
 /** Most ranges downloaded at once, each from another peer. */
 const rangesAhead = 3

@@ -1,12 +1,12 @@
-// A bounded memory of recently used values. native/ed25519.ts and portable/ed25519.ts keep decoded keys in it.
+// An LRU cache. native/ed25519.ts and portable/ed25519.ts use it for decoded keys.
 
-/** A map of at most `capacity` entries that forgets the least recently used one. */
+/** A map of at most `capacity` entries that evicts the least recently used. */
 export class RecentMap<Key, Value extends object> {
   readonly #capacity: number
-  /** Ascending by last use: a Map iterates in the order of insertion, and each use inserts the entry again. */
+  /** Least recently used first: a Map iterates in insertion order, and each use re-inserts the entry. */
   readonly #entries = new Map<Key, Value>()
 
-  /** @param capacity an integer from 1 on; anything else throws RangeError. */
+  /** @param capacity a positive integer; anything else throws RangeError. */
   constructor(capacity: number) {
     if (!Number.isSafeInteger(capacity) || capacity < 1)
       throw new RangeError('capacity must be a positive integer')

@@ -1,11 +1,11 @@
-// Ed25519 under the one rule of protocol §2 (spelled out in portable/ed25519.ts), with the same answers, many times
-// faster. libsodium signs and verifies in half of OpenSSL's time; OpenSSL does both if libsodium cannot be loaded.
-// Both check S < L and compare encodings of R, without the cofactor. This file adds the checks that they, or some
-// versions of them, lack:
-// - OpenSSL accepts keys of small order and keys that are not canonical. They are refused here, once for each key.
-// - R of small order: in some releases of Node the equation decides, as the rule says. In others (24.21 is one, 20 is
-// not) and in libsodium such an R is refused first. Nodes of one chain would then differ over a vote whose signer chose
-// the nonce 0, so these few signatures are verified by the equation itself.
+// Native Ed25519 under the validity rule of protocol §2 (spelled out in portable/ed25519.ts): identical results, many
+// times faster. libsodium signs and verifies in half of OpenSSL's time; OpenSSL is the fallback if libsodium cannot be
+// loaded. Both check S < L and compare encodings of R, without the cofactor. This file adds the checks that they, or
+// some versions of them, lack:
+// - OpenSSL accepts small-order and non-canonical keys. They are rejected here, once per key.
+// - Small-order R: some Node releases let the equation decide, as the rule requires. Others (24.21, but not 20) and
+// libsodium reject such an R outright. Nodes could then disagree about a vote signed with nonce 0, so these rare
+// signatures are verified by evaluating the equation directly.
 import {
   createHash,
   createPrivateKey,
@@ -32,24 +32,24 @@ import { type Sodium, sodium } from './sodium.ts'
 export type { SignedBytes, Signer } from '../portable/ed25519.ts'
 export { isValidPublicKey } from '../portable/ed25519.ts'
 
-/** Whether a well-formed signature holds over a message under one key. */
+/** Verifies a well-formed signature over a message under one key. */
 type Equation = (message: Uint8Array, signature: Uint8Array) => boolean
 
-// Making an OpenSSL key object costs 20 µs, a verification 80 µs. Validators and the nodes that send batches are far
-// fewer than this. An attacker's stream of new keys costs 20 µs each and no memory.
+// Key cache size. Creating an OpenSSL key object takes 20 µs, a verification 80 µs. There are far fewer validators and
+// batch authors than this. An attacker's stream of new keys costs 20 µs each and no extra memory.
 const keysMax = 1024
 
-/** Encoding of the neutral element: y = 1. */
+/** Encoding of the identity element: y = 1. */
 const neutral = Uint8Array.of(1, ...new Uint8Array(pointBytes - 1))
 
-/** PKCS #8 for Ed25519 up to the seed (RFC 8410 §7). */
+/** The PKCS #8 prefix that precedes an Ed25519 seed (RFC 8410 §7). */
 const privateKeyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 
-/** Whether the signature was made by this key over exactly this message, under the one rule of protocol §2. Returns
- *  false, and never throws, for keys and signatures of any other form. */
+/** Whether the signature is valid for this key and message under the rule of protocol §2. Returns false for malformed
+ *  keys and signatures; never throws. */
 export const verifySignature = createVerification(sodium === undefined ? bySsl : bySodium(sodium))
 
-/** As `verifySignature`, always by OpenSSL. */
+/** Like `verifySignature`, but always uses OpenSSL. */
 export const verifySignatureBySsl = createVerification(bySsl)
 
 function createVerification(equationOf: (key: Buffer) => Equation): (signed: SignedBytes) => boolean {
@@ -73,8 +73,9 @@ function createVerification(equationOf: (key: Buffer) => Equation): (signed: Sig
   }
 }
 
-/** The rule's equation for an R of small order, which libsodium's own verification refuses. Anybody can write such an R, and
- *  the portable half takes 2 ms and more for it, this a tenth. Undefined if libsodium cannot tell. */
+/** Evaluates the verification equation for a small-order R, which libsodium's own verification rejects. Anyone can
+ *  submit such an R, and the portable code takes 2 ms or more on it; this takes a tenth of that. Undefined if libsodium
+ *  cannot decide. */
 function verifyByGroup({ publicKey, message, signature }: SignedBytes): boolean | undefined {
   const key = bytesOfGoodKey(publicKey)
   if (group === undefined || key === undefined) return undefined
@@ -83,7 +84,7 @@ function verifyByGroup({ publicKey, message, signature }: SignedBytes): boolean 
   const k = group.reduceScalar(challenge)
   const product = k && group.multiply(key, k)
   const s = signature.subarray(pointBytes)
-  // libsodium makes no product that is the neutral element.
+  // libsodium refuses a multiplication that yields the identity element.
   const sum = s.every((byte) => byte === 0) ? neutral : group.multiplyBase(s)
   const expectedR = product && sum && group.subtract(sum, product)
   return expectedR && Buffer.compare(expectedR, encodedR) === 0
@@ -115,7 +116,7 @@ export function sign({
   return signatureOf(message, privateKeyOf(seed))
 }
 
-/** Makes a signer for a 32-byte secret seed. @throws RangeError if the seed has another length. */
+/** Creates a signer from a 32-byte secret seed. @throws RangeError if the seed has another length. */
 export function createSigner(seed: Uint8Array): Signer {
   const key = privateKeyOf(seed)
   const publicKey = publicHalfOf(key)
@@ -132,18 +133,19 @@ function signingBySodium(library: Sodium, seed: Uint8Array): Signer['sign'] {
   }
 }
 
-/** A quick test that nearly every R fails: the second and third byte of all canonical points of small order. */
+/** A fast filter that rules out nearly every R: matches the second and third bytes of the canonical small-order
+ *  points. */
 function mayBeSmallOrder(signature: Uint8Array): boolean {
   const pair = ((signature[1] ?? 0) << 8) | (signature[2] ?? 0)
   return pair === 0x0000 || pair === 0xffff || pair === 0xe895 || pair === 0x176a
 }
 
-/** Bytes of a key that passes all checks of the rule. The library rejects a y that is on no point, because no signature
- *  verifies under it. */
+/** The key's bytes if it passes all of the rule's checks. A y that is not on the curve is left to the library, where no
+ *  signature verifies under it. */
 function bytesOfGoodKey(publicKey: PublicKey): Buffer | undefined {
   if (publicKey.length !== 2 * pointBytes || isSmallOrder(publicKey)) return undefined
   const bytes = Buffer.from(publicKey, 'hex')
-  // Converting back refuses capitals and text that is not hex, so a key has one text form.
+  // The round trip rejects upper case and non-hex text, so each key has one text form.
   return bytes.toString('hex') === publicKey && isCanonicalPoint(bytes) ? bytes : undefined
 }
 

@@ -1,20 +1,20 @@
-// Group operations of edwards25519 by libsodium, which OpenSSL does not offer. If libsodium cannot be loaded there is
-// no group, and callers use the portable half. Every function returns undefined if libsodium refuses its arguments.
-// That proves nothing about them: libsodium multiplies only points of the main subgroup, for example. Callers that need
-// a verdict ask the portable half.
+// edwards25519 group operations from libsodium; OpenSSL offers none. If libsodium cannot be loaded, `group` is
+// undefined and callers use the portable code. Every function returns undefined if libsodium rejects its arguments.
+// That does not mean they are invalid: for example, libsodium multiplies only points in the prime-order subgroup.
+// Callers that need a definite answer fall back to the portable code.
 import { isCanonicalPoint, pointBytes } from '../portable/encoding.ts'
 import { type Sodium, sodium } from './sodium.ts'
 
-/** Points are 32 bytes, canonical; scalars are 32 bytes, little-endian, below the group's order. The time of a product
- *  does not depend on the scalar. */
+/** Points are 32 bytes, canonical; scalars are 32 bytes, little-endian, below the group order. Multiplication is
+ *  constant-time in the scalar. */
 export interface Group {
   /** scalar · base point. */
   multiplyBase(scalar: Uint8Array): Uint8Array | undefined
   multiply(point: Uint8Array, scalar: Uint8Array): Uint8Array | undefined
   subtract(point: Uint8Array, other: Uint8Array): Uint8Array | undefined
-  /** 8 · point, of any order. */
+  /** 8 · point, for a point of any order. */
   clearCofactor(point: Uint8Array): Uint8Array | undefined
-  /** 64 bytes as an integer modulo the group's order. */
+  /** Reduces a 64-byte integer modulo the group order. */
   reduceScalar(wide: Uint8Array): Uint8Array | undefined
 }
 

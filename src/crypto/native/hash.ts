@@ -1,23 +1,23 @@
-// SHA-256 by node:crypto, with the same answers as portable/hash.ts.
+// SHA-256 using node:crypto. Equivalent to portable/hash.ts.
 import { createHash, hash } from 'node:crypto'
 import type { Hash } from '../../types/index.ts'
 
 const digestBytes = 32
-// Above this size joining the parts costs more than OpenSSL's context object (measured).
+// Above this size, concatenating the parts costs more than creating an OpenSSL context (measured).
 const copyMaxBytes = 4096
 
 /** SHA-256, 32 bytes. */
 export function sha256(bytes: Uint8Array): Uint8Array {
-  // Measured at 64 bytes: a Buffer made by `hash` takes 1.1 µs, a string and this loop 0.6 µs.
+  // Measured on 64 bytes: 1.1 µs if `hash` returns a Buffer, 0.6 µs for a string plus the conversion loop.
   return bytesOfBinary(hash('sha256', bytes, 'binary'))
 }
 
-/** SHA-256 in the text form of ids. */
+/** SHA-256 as lower-case hex, the text form of ids. */
 export function sha256Hex(bytes: Uint8Array): Hash {
   return hash('sha256', bytes, 'hex') as Hash
 }
 
-/** SHA-256 of the joined parts. Nothing marks where a part ends, so all but one need a fixed length. */
+/** SHA-256 of the concatenated parts. There are no delimiters, so all parts but one must have a fixed length. */
 export function hashConcat(...parts: readonly Uint8Array[]): Uint8Array {
   let sizeBytes = 0
   for (const part of parts) sizeBytes += part.length

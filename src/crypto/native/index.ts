@@ -1,4 +1,4 @@
-// Same names and answers as ../index.ts, by node:crypto. For code that never runs in a browser.
+// A drop-in replacement for ../index.ts, backed by node:crypto. Not for code that runs in a browser.
 export * from '../domain.ts'
 export * from './ed25519.ts'
 export * from './hash.ts'

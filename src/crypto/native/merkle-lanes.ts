@@ -1,5 +1,5 @@
-// Root of an RFC 9162 tree over leaves of 32 bytes, four hashes at a time (sha256-lanes.ts). Same answer as
-// `merkleRoot` of sequencing/merkle.ts, which is portable and also makes and verifies paths.
+// Computes the RFC 9162 Merkle root of 32-byte leaves, four hashes at a time (sha256-lanes.ts). Equivalent to
+// `merkleRoot` in sequencing/merkle.ts, which is portable and also builds and verifies paths.
 import { sha256 } from './hash.ts'
 import { blocksOf, createSha256Lanes, LANES, padInto, type Sha256Lanes } from './sha256-lanes.ts'
 
@@ -7,8 +7,8 @@ const hashBytes = 32
 const leafTag = 0
 const nodeTag = 1
 
-/** Root over ids of 64 hex digits, in order; 32 bytes. The root of no ids is SHA-256 of nothing. @throws RangeError for
- *  other texts. */
+/** The 32-byte root over ids of 64 hex digits, in order. The root of an empty list is SHA-256 of the empty string.
+ *  @throws RangeError for a malformed id. */
 export function merkleRootOfIds(ids: readonly string[]): Uint8Array {
   if (ids.length === 0) return sha256(new Uint8Array())
   const level = Buffer.allocUnsafeSlow(ids.length * hashBytes)
@@ -32,7 +32,7 @@ export function merkleRootOfIds(ids: readonly string[]): Uint8Array {
 const leaves = lanesFor(leafTag, hashBytes)
 const nodes = lanesFor(nodeTag, 2 * hashBytes)
 
-/** Lanes for a tag and so many bytes. */
+/** Creates lanes for inputs of one tag byte plus `rowBytes` bytes. */
 function lanesFor(tag: number, rowBytes: number): Sha256Lanes {
   const lanes = createSha256Lanes(blocksOf(1 + rowBytes))
   for (const input of lanes.inputs) {
@@ -42,8 +42,7 @@ function lanesFor(tag: number, rowBytes: number): Sha256Lanes {
   return lanes
 }
 
-/** Hashes rows of `bytes` and writes the hashes from the beginning on, which never overwrites a row still to be
- *  hashed. */
+/** Hashes the rows of `bytes` in place. Digests are written from the start, so they never overwrite an unhashed row. */
 function hashRows(
   { inputs, digests, run }: Sha256Lanes,
   bytes: Uint8Array,

@@ -1,15 +1,14 @@
-// SHA-256 of four messages at a time, for many short messages of one length, such as the branches of a trie. One call
-// of Node's hash costs over a microsecond before it hashes anything. This module avoids that price and uses vector
-// instructions for four messages at once. It writes its WebAssembly here, instruction by instruction, from the rounds
-// of FIPS 180-4, so it needs no compiler and no trusted binary. For messages of 350 bytes and more it gains nothing,
-// because Node's hash uses the processor's own SHA instructions.
+// Four-way SIMD SHA-256, for many short messages of equal length, such as trie branches. Each call to Node's hash has
+// over a microsecond of overhead; this module avoids it and hashes four messages at once. The WebAssembly is generated
+// here, instruction by instruction, from the rounds of FIPS 180-4, so no compiler or trusted binary is needed. There
+// is no gain at 350 bytes or more, because Node's hash uses the CPU's SHA instructions.
 
 export const LANES = 4
 const BLOCK_BYTES = 64
 const DIGEST_BYTES = 32
 const VECTOR_BYTES = 16
 
-/** FIPS 180-4, 4.2.2 and 5.3.3: the first 32 bits of the fractions of cube roots, and of square roots, of primes. */
+/** FIPS 180-4, 4.2.2 and 5.3.3: the first 32 fractional bits of the cube roots and square roots of primes. */
 const ROUND_CONSTANTS = primes(64).map((prime) => fractionBits(Math.cbrt(prime), prime, 3))
 const INITIAL_STATE = primes(8).map((prime) => fractionBits(Math.sqrt(prime), prime, 2))
 
@@ -22,7 +21,7 @@ interface WebAssemblyApi {
 
 /** Hashes four messages of the same number of blocks, padded by the caller (`padInto`). */
 export interface Sha256Lanes {
-  /** Input of message `lane` (0 to 3): `blocks` times 64 bytes. A call leaves it unchanged. */
+  /** Input buffer of each lane (0 to 3): `blocks` × 64 bytes. Hashing leaves it unchanged. */
   readonly inputs: readonly Uint8Array[]
   /** Digests after `run`: 32 bytes for each lane, one after another. */
   readonly digests: Uint8Array
@@ -32,7 +31,7 @@ export interface Sha256Lanes {
 /** Compiled modules by number of blocks, shared by all callers. */
 const modules = new Map<number, object>()
 
-/** @param blocks 64-byte blocks of each message, 1 to 64. */
+/** @param blocks number of 64-byte blocks per message, 1 to 64. */
 export function createSha256Lanes(blocks: number): Sha256Lanes {
   if (!Number.isInteger(blocks) || blocks < 1 || blocks > 64) {
     throw new RangeError(`a message has 1 to 64 blocks here, not ${blocks}`)
@@ -62,7 +61,7 @@ export function createSha256Lanes(blocks: number): Sha256Lanes {
   }
 }
 
-/** Number of blocks of a message of so many bytes, with its padding. */
+/** Number of blocks in a message of `messageBytes` bytes, including padding. */
 export function blocksOf(messageBytes: number): number {
   return Math.ceil((messageBytes + 9) / BLOCK_BYTES)
 }
@@ -82,7 +81,7 @@ function primes(count: number): number[] {
   return found
 }
 
-/** First 32 bits of the fraction of a prime's root, corrected with integers from the floating-point root. */
+/** The first 32 fractional bits of a prime's root: a floating-point estimate, corrected with integer arithmetic. */
 function fractionBits(root: number, prime: number, degree: number): number {
   const scaled = BigInt(prime) << BigInt(32 * degree)
   let exact = BigInt(Math.floor(root * 2 ** 32))
@@ -91,7 +90,7 @@ function fractionBits(root: number, prime: number, degree: number): number {
   return Number(exact & 0xffffffffn)
 }
 
-// Memory layout of the module. Instructions have their names of the WebAssembly specification.
+// Memory layout of the module. Instruction names follow the WebAssembly specification.
 
 interface Layout {
   readonly inputsAt: number
@@ -207,7 +206,7 @@ function moduleBytes(layout: Layout): Uint8Array<ArrayBuffer> {
 /** Reverses the bytes of each word, because the words of a message are big-endian. */
 const SWAPPED = [3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12]
 
-/** Loads the sixteen words of a block, turning four vectors of one lane into four vectors of one word. */
+/** Loads a block's sixteen words, transposing from one vector per lane to one vector per word. */
 function loadWords(body: Code, { inputsAt, laneBytes }: Layout, block: number): void {
   for (let quarter = 0; quarter < 4; quarter += 1) {
     for (let lane = 0; lane < LANES; lane += 1) {
@@ -222,7 +221,7 @@ function loadWords(body: Code, { inputsAt, laneBytes }: Layout, block: number): 
   }
 }
 
-/** Turns the rows of a square of words, in the first four scratch locals, into its columns. */
+/** Transposes the 4×4 word matrix in the first four scratch locals. */
 function transpose(body: Code, columns: readonly number[]): void {
   const words = (...indices: readonly number[]) =>
     indices.flatMap((index) => [0, 1, 2, 3].map((byte) => 4 * index + byte))
@@ -239,7 +238,7 @@ function transpose(body: Code, columns: readonly number[]): void {
   }
 }
 
-/** FIPS 180-4, 6.2.2. The letters move between locals by renumbering, without copies. */
+/** FIPS 180-4, 6.2.2. The working variables rotate by renumbering locals, without copies. */
 function addRound(body: Code, round: number): void {
   const letter = (index: number) => STATE + ((index - round + 64) & 7)
   const [a, b, c, d] = [letter(0), letter(1), letter(2), letter(3)]

@@ -1,8 +1,8 @@
-// Loads libsodium, if the platform has it.
+// Loads libsodium if it is available on this platform.
 import { createRequire } from 'node:module'
 
-/** The functions of sodium-native that are used here; the package has no types. They throw when libsodium returns an
- *  error, except the verification, which returns whether the signature holds. */
+/** The sodium-native functions used here; the package ships no types. They throw when libsodium returns an error,
+ *  except verification, which returns whether the signature is valid. */
 export interface Sodium {
   crypto_core_ed25519_add(out: Uint8Array, p: Uint8Array, q: Uint8Array): void
   crypto_core_ed25519_sub(out: Uint8Array, p: Uint8Array, q: Uint8Array): void
@@ -18,8 +18,7 @@ export interface Sodium {
 /** Undefined if libsodium cannot be loaded. */
 export const sodium = loadSodium()
 
-/** Returns undefined on a platform without a binary in the package. The portable code then does the work, only
- *  slower. */
+/** Returns undefined if the package has no binary for this platform. Callers then fall back to slower code. */
 function loadSodium(): Sodium | undefined {
   try {
     return createRequire(import.meta.url)('sodium-native') as Sodium

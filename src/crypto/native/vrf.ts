@@ -1,6 +1,6 @@
-// The VRF with libsodium's group operations, which check a proof in a fifth of the portable half's time. libsodium
-// takes the points of every honest proof. Any proof that it does not take goes to the portable half, so the answers are
-// the same. Without libsodium all proofs go there.
+// The VRF on libsodium's group operations, which verify a proof five times faster than the portable code. libsodium
+// accepts the points of every honest proof. Any proof that it rejects falls back to the portable code, so the results
+// are identical. Without libsodium, all proofs take that path.
 
 import { isCanonicalPoint, isCanonicalScalar, isSmallOrder, pointBytes } from '../portable/encoding.ts'
 import { groupOrder, integerOf, keyBytesOf, scalarBytesOf } from '../portable/points.ts'
@@ -101,12 +101,12 @@ function proveWith(
   return proof
 }
 
-/** Undefined if libsodium rejects a point that may be valid: then the portable half decides. */
+/** Undefined if libsodium rejects a point that may be valid, in which case the portable code decides. */
 function encodeToCurve(curve: Group, keyBytes: Uint8Array, alpha: Uint8Array): Uint8Array | undefined {
   for (let counter = 0; counter < 256; counter++) {
     const point = curve.clearCofactor(tryCurvePoint(keyBytes, alpha, counter))
-    // Half of all attempts give no point. A point of small order becomes neutral when its cofactor is cleared, so it
-    // counts as none.
+    // Half of all attempts yield no point. A small-order point becomes the identity when its cofactor is cleared, so
+    // it is skipped too.
     if (point !== undefined && !isSmallOrder(toHex(point))) return point
   }
   return undefined

@@ -1,4 +1,4 @@
-// X25519 (RFC 7748) by libsodium, or by the slower portable code if libsodium cannot be loaded.
+// X25519 (RFC 7748) using libsodium, with a slower portable fallback.
 import { x25519 as portable } from '@noble/curves/ed25519.js'
 import { sodium } from './sodium.ts'
 

@@ -1,12 +1,11 @@
-// Ed25519 under the one rule of protocol §2, for browsers and as the reference for native/ed25519.ts:
+// Ed25519 under the validity rule of protocol §2, for browsers and as the reference for native/ed25519.ts:
 // - The public key A and R are canonical encodings, and S < L.
-// - A is not of small order. R may be: its maker holds the secret key as for any other signature, so the equation alone
-// decides.
-// - The equation has no cofactor: R = S·B − k·A, compared by encoding, with k = SHA-512(R ‖ A ‖ message) reduced modulo
-// L first. A torsion part of A or R passes exactly if the equation holds with it. For an A with a torsion part an
-// unreduced k gives other verdicts, so the reduction is part of the rule.
-// noble's own `verify` multiplies by the cofactor and so accepts signatures that OpenSSL refuses. Two nodes that differ
-// over one vote can differ over a certificate, so this file spells the equation out.
+// - A is not of small order. R may be: the signer still needs the secret key, so the equation alone decides.
+// - The equation is cofactorless: R = S·B − k·A, compared by encoding, with k = SHA-512(R ‖ A ‖ message) first reduced
+// modulo L. A torsion component in A or R passes if and only if the equation holds with it. If A has one, an unreduced
+// k gives different results, so the reduction is part of the rule.
+// noble's own `verify` multiplies by the cofactor and so accepts signatures that OpenSSL rejects. Nodes that disagree
+// about a vote can disagree about a certificate, so this file implements the equation explicitly.
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha512 } from '@noble/hashes/sha2.js'
 import type { PublicKey } from '../../types/index.ts'
@@ -16,7 +15,7 @@ import { toHex } from './hex.ts'
 import { decodePublicKey, groupOrder, integerOf, keyBytesOf, Point, sumOfProducts } from './points.ts'
 
 export interface SignedBytes {
-  /** 32 bytes in lower-case hex. Any other key verifies nothing. */
+  /** 32 bytes in lower-case hex. Verification fails for any other form. */
   readonly publicKey: PublicKey
   /** The signed bytes with their domain (`signingInput`). */
   readonly message: Uint8Array
@@ -27,29 +26,30 @@ export interface SignedBytes {
 /** Signs with one secret key. */
 export interface Signer {
   readonly publicKey: PublicKey
-  /** 64 bytes, the same each time (RFC 8032). */
+  /** Returns a deterministic 64-byte signature (RFC 8032). */
   sign(message: Uint8Array): Uint8Array
 }
 
-/** A decoded key, and the number of its good signatures, which decides about a table of multiples. */
+/** A decoded key and its count of valid signatures, which determines when to precompute a table of multiples. */
 interface KnownKey {
   readonly bytes: Uint8Array
   /** −A, as the equation uses it. */
   readonly negated: Point
-  /** Good signatures so far, until the table is made. Bad ones do not count, so they cannot cause a table. */
+  /** Valid signatures so far, until the table is built. Invalid ones do not count, so they cannot trigger
+   *  precomputation. */
   verifiedCount: number
 }
 
-// Keys of a large validator set. A table takes about 135 KiB (measured), all together below 18 MiB. With more
-// validators verification is only slower.
+// Key cache size, enough for a large validator set. A table takes about 135 KiB (measured), under 18 MiB in total.
+// With more validators, verification just gets slower.
 const knownKeysMax = 128
 // Measured: a table takes 4 ms to build and saves 0.7 ms of each later verification.
 const verifiedBeforeTable = 8
 const tableWindowBits = 4
 const knownKeys = new RecentMap<PublicKey, KnownKey>(knownKeysMax)
 
-/** Whether the signature was made by this key over exactly this message, under the rule at the top of this file.
- *  Returns false, and never throws, for keys and signatures of any other form. */
+/** Whether the signature is valid for this key and message under the rule at the top of this file. Returns false for
+ *  malformed keys and signatures; never throws. */
 export function verifySignature({ publicKey, message, signature }: SignedBytes): boolean {
   if (signature.length !== signatureBytes || !isCanonicalScalar(signature, pointBytes)) return false
   const key = knownKeyOf(publicKey)
@@ -65,8 +65,8 @@ export function verifySignature({ publicKey, message, signature }: SignedBytes):
   return isValid
 }
 
-/** Whether a key can verify anything: 32 bytes (lower-case hex if text), canonical, on the curve, not of small order. A
- *  torsion part is allowed (protocol §2). */
+/** Whether a public key is valid: 32 bytes (lower-case hex if text), canonical, on the curve, not of small order. A
+ *  torsion component is allowed (protocol §2). */
 export function isValidPublicKey(key: string): key is PublicKey
 export function isValidPublicKey(key: Uint8Array): boolean
 export function isValidPublicKey(key: string | Uint8Array): boolean {
@@ -91,7 +91,7 @@ export function sign({
   return ed25519.sign(message, seed)
 }
 
-/** Makes a signer for a 32-byte secret seed, which it copies. @throws RangeError if the seed has another length. */
+/** Creates a signer from a copy of a 32-byte secret seed. @throws RangeError if the seed has another length. */
 export function createSigner(seed: Uint8Array): Signer {
   const publicKey = publicKeyOf(seed)
   const ownSeed = Uint8Array.from(seed)
@@ -115,14 +115,14 @@ function multiplyKey({ negated, verifiedCount }: KnownKey, k: bigint): Point {
   return verifiedCount < verifiedBeforeTable ? sumOfProducts([negated], [k]) : negated.multiplyUnsafe(k)
 }
 
-/** noble makes the table at the next multiplication and drops it with the point. */
+/** noble builds the table on the next multiplication and frees it with the point. */
 function countVerified(key: KnownKey): void {
   if (key.verifiedCount >= verifiedBeforeTable) return
   key.verifiedCount += 1
   if (key.verifiedCount === verifiedBeforeTable) key.negated.precompute(tableWindowBits)
 }
 
-/** Compares public bytes of equal length and stops at the first difference, so its time depends on them. */
+/** Compares byte arrays of equal length. Not constant-time, so use it only on public data. */
 function areEqual(left: Uint8Array, right: Uint8Array): boolean {
   return left.every((byte, index) => byte === right[index])
 }

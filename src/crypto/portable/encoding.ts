@@ -1,12 +1,13 @@
-// Canonical encodings of points and scalars: the byte-level half of the one rule for Ed25519 keys, signatures and VRF
-// proofs (protocol §2). Needs no curve arithmetic. native/ uses it too, because OpenSSL accepts any encoding of a key.
+// Canonical encodings of points and scalars: the byte-level part of the validity rule for Ed25519 keys, signatures and
+// VRF proofs (protocol §2). Needs no curve arithmetic. native/ uses it too, because OpenSSL accepts any encoding of a
+// key.
 
 export const seedBytes = 32
 export const pointBytes = 32
 export const signatureBytes = 64
 
-/** All points of order 1, 2, 4 and 8, in their canonical encodings. Under such a key signatures verify that nobody
- *  made. Encodings that are not canonical are refused before this list is used. */
+/** Canonical encodings of all points of order 1, 2, 4 and 8. Anyone can forge signatures under such a key.
+ *  Non-canonical encodings are rejected before this list is consulted. */
 const smallOrderPoints: ReadonlySet<string> = new Set([
   '0100000000000000000000000000000000000000000000000000000000000000',
   'ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f',
@@ -29,8 +30,8 @@ export function isSmallOrder(hex: string): boolean {
   return smallOrderPoints.has(hex)
 }
 
-/** Whether 32 bytes are the encoding that RFC 8032 §5.1.2 gives a point with this y and sign, if there is one: y < p,
- *  and no negative sign for x = 0. Whether y is on the curve takes a square root, which callers compute. */
+/** Whether 32 bytes are canonical per RFC 8032 §5.1.2: y < p, and the sign bit is clear if x = 0. Does not check that y
+ *  is on the curve, which takes a square root and is left to callers. */
 export function isCanonicalPoint(bytes: Uint8Array): boolean {
   if (bytes.length !== pointBytes) return false
   const last = bytes[31] ?? 0
@@ -58,7 +59,7 @@ export function isCanonicalScalar(bytes: Uint8Array, offset: number): boolean {
   return false
 }
 
-/** @throws RangeError, because a seed comes from the node's own key file, whose length was checked. */
+/** @throws RangeError on a wrong length. That is a bug, because seeds come from the node's own, validated key file. */
 export function assertSeed(seed: Uint8Array): void {
   if (seed.length !== seedBytes) throw new RangeError(`a secret seed has ${seedBytes} bytes`)
 }

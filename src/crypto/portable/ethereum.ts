@@ -1,5 +1,6 @@
-// Signatures that contracts on Ethereum can check (docs/ethereum.md). A validator's key for them follows from its voting
-// seed, so no operator handles another one. `diseq/verify` has to stay small, so index.ts does not pass this file on.
+// secp256k1 signatures that Ethereum contracts can verify (docs/ethereum.md). A validator's key is derived from its
+// voting seed, so operators have no extra key to manage. index.ts does not re-export this file, to keep `diseq/verify`
+// small.
 import { secp256k1 } from '@noble/curves/secp256k1.js'
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
@@ -16,7 +17,7 @@ const compactSignatureBytes = 64
 
 export interface EthereumSigner {
   readonly address: Uint8Array
-  /** Signs the hash of a statement. The same hash always gives the same signature. */
+  /** Signs a statement hash deterministically. */
   readonly sign: (statement: Uint8Array) => Uint8Array
 }
 
@@ -43,7 +44,7 @@ export function createEthereumSigner(votingSeed: Uint8Array): EthereumSigner {
   }
 }
 
-/** The address whose key signed a statement; undefined if the signature is none, or not in its one canonical form. */
+/** Recovers the address that signed a statement; undefined if the signature is invalid or non-canonical. */
 export function ethereumSignerOf(statement: Uint8Array, signature: Uint8Array): Uint8Array | undefined {
   if (signature.length !== compactSignatureBytes) return undefined
   const recovered = new Uint8Array(1 + compactSignatureBytes)
@@ -59,7 +60,7 @@ export function ethereumSignerOf(statement: Uint8Array, signature: Uint8Array): 
   }
 }
 
-/** Hash of a statement about one chain: the input of a signature of kind `ethereum-…` (protocol §2), through keccak. */
+/** Hash of a statement about one chain: keccak of the signing input for kind `ethereum-…` (protocol §2). */
 export function statementHash(kind: StatementKind, genesisHash: Hash, bytes: Uint8Array): Uint8Array {
   return keccak_256(signingInput({ kind: `ethereum-${kind}`, genesisHash, bytes }))
 }

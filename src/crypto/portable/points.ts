@@ -1,4 +1,4 @@
-// Points of edwards25519 on noble, for ed25519.ts and vrf.ts: strict decoding, little-endian integers.
+// edwards25519 points based on noble, for ed25519.ts and vrf.ts: strict decoding and little-endian integers.
 import { mulAddUnsafe } from '@noble/curves/abstract/curve.js'
 import { type EdwardsPoint, edwards } from '@noble/curves/abstract/edwards.js'
 import { invert, mod, pow } from '@noble/curves/abstract/modular.js'
@@ -50,17 +50,17 @@ export function keyBytesOf(hex: string): Uint8Array | undefined {
   return /^[0-9a-f]{64}$/.test(hex) ? fromHex(hex) : undefined
 }
 
-/** Σ scalarᵢ · pointᵢ. Its time depends on all values, so they must be public. */
+/** Σ scalarᵢ · pointᵢ. Not constant-time, so all inputs must be public. */
 export function sumOfProducts(points: Point[], scalars: bigint[]): Point {
   return mulAddUnsafe(Point, points, scalars)
 }
 
-/** The integer of little-endian bytes. */
+/** Decodes a little-endian integer. */
 export function integerOf(bytes: Uint8Array): bigint {
   return BigInt(`0x${toHex(bytes.toReversed())}`)
 }
 
-/** As 32 little-endian bytes. @param scalar from 0 to below the group order. */
+/** Encodes a scalar as 32 little-endian bytes. @param scalar non-negative and below the group order. */
 export function scalarBytesOf(scalar: bigint): Uint8Array {
   return Point.Fn.toBytes(scalar)
 }

@@ -1,10 +1,10 @@
-// ECVRF-EDWARDS25519-SHA512-TAI of RFC 9381: the leader's one possible random output for a height (protocol §3.5).
-// Section numbers below are those of the RFC. Both halves of the room use this file, because OpenSSL offers no group
-// operations.
+// The verifiable random function (VRF), ECVRF-EDWARDS25519-SHA512-TAI from RFC 9381. It gives a leader exactly one
+// random output per height (protocol §3.5). Section numbers below refer to the RFC. The native code also uses this
+// file, because OpenSSL offers no group operations.
 //
-// Secret scalars meet points only in noble's `multiply`, whose sequence of operations does not depend on them.
-// JavaScript's integers are not constant-time underneath, so an attacker who can time single proofs on the prover's
-// machine is outside this defence.
+// Points are multiplied by secret scalars only in noble's `multiply`, whose sequence of operations does not depend on
+// them. JavaScript's integers are not constant-time, however, so this does not defend against an attacker who can time
+// individual proofs on the prover's machine.
 import { sha512 } from '@noble/hashes/sha2.js'
 import type { VrfPublicKey } from '../../types/index.ts'
 import { assertSeed, isCanonicalScalar, pointBytes } from './encoding.ts'
@@ -42,12 +42,12 @@ export interface VrfProof {
 /** Proves with one secret key. */
 export interface VrfProver {
   readonly publicKey: VrfPublicKey
-  /** 80 bytes, the same each time. */
+  /** Returns a deterministic 80-byte proof. */
   prove(alpha: Uint8Array): Uint8Array
 }
 
-/** Returns the proof's 64-byte output (beta) if the proof is right for this key and input, otherwise undefined (§5.3,
- *  with validate_key). Refuses keys of small order, encodings that are not canonical, and s ≥ q. */
+/** Returns the proof's 64-byte output (beta) if the proof is valid for this key and input, otherwise undefined (§5.3,
+ *  with validate_key). Rejects small-order keys, non-canonical encodings and s ≥ q. */
 export function verifyVrf({ publicKey, alpha, proof }: VrfProof): Uint8Array | undefined {
   const key = decodePublicKey(publicKey)
   const keyBytes = keyBytesOf(publicKey)
@@ -62,8 +62,8 @@ export function verifyVrf({ publicKey, alpha, proof }: VrfProof): Uint8Array | u
   return expected === c ? outputOf(gamma) : undefined
 }
 
-/** Returns a proof's output without verifying it, for a proof that `verifyVrf` accepted or `proveVrf` made (§5.2).
- *  Undefined if the bytes do not have the form of a proof. */
+/** Returns a proof's output without verifying it (§5.2). Only for proofs that `verifyVrf` accepted or `proveVrf`
+ *  produced. Undefined if the proof is malformed. */
 export function vrfOutputOf(proof: Uint8Array): Uint8Array | undefined {
   const decoded = decodeProof(proof)
   return decoded && outputOf(decoded.gamma)
@@ -82,7 +82,7 @@ export function vrfPublicKeyOf(seed: Uint8Array): VrfPublicKey {
   return toHex(expandSeed(seed).keyBytes) as VrfPublicKey
 }
 
-/** Makes the 80-byte proof for an input (§5.1). To prove often, `createVrfProver` saves a tenth of the time.
+/** Computes the 80-byte proof for an input (§5.1). For repeated use, `createVrfProver` saves a tenth of the time.
  *  @throws RangeError unless the seed has 32 bytes. */
 export function proveVrf(secretSeed: Uint8Array, alpha: Uint8Array): Uint8Array {
   return createVrfProver(secretSeed).prove(alpha)
@@ -97,7 +97,7 @@ export function createVrfProver(secretSeed: Uint8Array): VrfProver {
 export interface ExpandedSecret {
   /** x. */
   readonly scalar: bigint
-  /** Second half of the hashed seed, from which nonces are made. */
+  /** Second half of the hashed seed, from which nonces are derived. */
   readonly noncePrefix: Uint8Array
   readonly keyBytes: Uint8Array
 }
@@ -136,7 +136,8 @@ function prove({ scalar, noncePrefix, keyBytes }: ExpandedSecret, alpha: Uint8Ar
   return proof
 }
 
-/** §5.4.2.2, 64 bytes: secret and input determine the nonce, so a bad random source cannot repeat one. */
+/** §5.4.2.2, 64 bytes. The nonce is derived from the secret and the input, so a bad random source cannot cause nonce
+ *  reuse. */
 export function nonceHash(noncePrefix: Uint8Array, hBytes: Uint8Array): Uint8Array {
   return sha512.create().update(noncePrefix).update(hBytes).digest()
 }
@@ -162,7 +163,7 @@ function encodeToCurve(keyBytes: Uint8Array, alpha: Uint8Array): Point {
   throw new Error('256 hashes in a row encode no point')
 }
 
-/** 32 bytes that encode a point for about every second counter (§5.4.1.1). */
+/** A 32-byte candidate, which encodes a point for about half of all counters (§5.4.1.1). */
 export function tryCurvePoint(keyBytes: Uint8Array, alpha: Uint8Array, counter: number): Uint8Array {
   const hasher = sha512.create().update(Uint8Array.of(suite, encodeToCurveTag)).update(keyBytes).update(alpha)
   return hasher.update(Uint8Array.of(counter, endTag)).digest().subarray(0, pointBytes)
@@ -175,7 +176,7 @@ export function challengeOf(points: readonly Uint8Array[]): Uint8Array {
   return hasher.update(Uint8Array.of(endTag)).digest().subarray(0, challengeBytes)
 }
 
-/** §5.2. The cofactor removes a torsion part of Γ, the only thing that its maker could vary. */
+/** §5.2. Clearing the cofactor removes Γ's torsion component, the only part that the prover could vary. */
 function outputOf(gamma: Point): Uint8Array {
   return outputOfCleared(gamma.clearCofactor().toBytes())
 }
