@@ -1,11 +1,11 @@
-// Index of live messages: those in pooled batches that the next block could take. A batch stays in the pool as long as
-// it has one. A message dies for good when it is in the chain, expired or invalid, and does so in all batches at once. In a
-// chain with eras each batch may give it another last height, and the latest counts. Bound: the batches that hold the
-// entries pay for them (`Shares`).
+// Index of live messages: those in pooled batches that the next block could include. A batch stays in the pool as long
+// as it has one. A message becomes dead, permanently and in all batches at once, when it is in the chain, expired or
+// invalid. On a chain with eras, batches may give it different last heights, and the latest applies. Memory is bounded
+// because entries are charged to their batches (`Shares`).
 import { isTrailer } from '../codec/index.ts'
 import type { Batch, Height, Message, MessageId } from '../types/index.ts'
 
-/** A pooled batch, with the index's own count in it. */
+/** A pooled batch, with a counter that the index maintains. */
 export interface Holder {
   readonly batch: Batch
   /** Number of its distinct live messages. Only this index writes it. */
@@ -15,7 +15,7 @@ export interface Holder {
 const NO_HOLDERS: readonly never[] = []
 
 export class LiveMessages<H extends Holder> {
-  /** Nearly every message is in one batch, which then stands here without a set. */
+  /** Nearly every message is in a single batch, which is then stored directly rather than in a set. */
   readonly #holders = new Map<MessageId, H | Set<H>>()
   readonly #expiresAt = new Map<MessageId, Height>()
   /** Live messages by their `expiresAt`. */
@@ -24,7 +24,7 @@ export class LiveMessages<H extends Holder> {
   #nextHeight: Height
 
   /** @param nextHeight height of the next block.
-   *  @param lastHeightOf last height whose block may include a message; undefined for any. */
+   *  @param lastHeightOf last height whose block may include a message; undefined if it never expires. */
   constructor(nextHeight: Height, lastHeightOf: (message: Message) => Height | undefined) {
     this.#nextHeight = nextHeight
     this.#lastHeightOf = lastHeightOf
@@ -77,7 +77,7 @@ export class LiveMessages<H extends Holder> {
     }
   }
 
-  /** Call with all batches of the index when `lastHeightOf` gives other answers than before. */
+  /** Recomputes all expiries. Call with all indexed batches when the results of `lastHeightOf` change. */
   redate(batches: Iterable<Batch>): void {
     this.#expiresAt.clear()
     this.#expiring.clear()
@@ -101,7 +101,7 @@ export class LiveMessages<H extends Holder> {
     holder.liveCount = 0
   }
 
-  /** Kills a message and returns its holders, whose counts each fall by one. */
+  /** Marks a message dead, decrements its holders' counts, and returns the holders. */
   kill(id: MessageId): Iterable<H> {
     if (!this.#holders.has(id)) return NO_HOLDERS
     const holders = this.holdersOf(id)
@@ -110,8 +110,8 @@ export class LiveMessages<H extends Holder> {
     return holders
   }
 
-  /** Live messages that no block from `nextHeight` on may include. Looks either at the heights since the last call or
-   *  at all heights that messages name, whichever are fewer. */
+  /** Live messages that no block from `nextHeight` on may include. Scans either the heights since the last call or all
+   *  distinct expiry heights, whichever are fewer. */
   expiredBy(nextHeight: Height): MessageId[] {
     const passed = nextHeight - this.#nextHeight
     const heights =
@@ -121,7 +121,7 @@ export class LiveMessages<H extends Holder> {
     return heights.flatMap((height) => [...(this.#expiring.get(height) ?? [])])
   }
 
-  /** Call when the chain has grown, after the messages that `expiredBy` names for this height were killed. */
+  /** Call when the chain has grown, after killing the messages that `expiredBy` returns for this height. */
   advanceTo(nextHeight: Height): void {
     this.#nextHeight = nextHeight
   }

@@ -1,8 +1,8 @@
-// The pool: batches that this node holds and that are not final (protocol §2, §3.1). A batch is in the pool while the
-// next block could take at least one of its messages, or while a predecessor is: a gap in a chain would hide the order of
-// the batches around it. The pool owns its state and reads no clock; storage follows its results. Quotas apply only to new
-// batches (`Shares`). An admitted batch stays until the chain has it or cannot use it, so a batch answered 202 survives
-// a full pool.
+// The mempool: this node's batches that are not yet final (protocol §2, §3.1). A batch stays while the next block
+// could include one of its messages, or while a predecessor remains, because a gap in the links would lose the order
+// of the batches around it. The pool owns its state and reads no clock; storage mirrors its results. Quotas apply only
+// on admission (`Shares`). There is no eviction: a batch stays until it is in the chain or unusable, so one
+// acknowledged with 202 survives a full pool.
 import { isReserved, isTrailer, predecessorsOf } from '../codec/index.ts'
 import type { Batch, BatchId, Height, Message, MessageId, PublicKey, TimeMs } from '../types/index.ts'
 import { type Holder, LiveMessages } from './live-messages.ts'
@@ -17,17 +17,17 @@ import {
 } from './shares.ts'
 
 interface MempoolOptions {
-  /** Bound for all batches' charges (`chargeOf`), which approximate their memory. A quarter is reserved for blocks
-   *  under vote: from 4 times the charge of the largest block on, every block can be voted for. A stranger's batch may
-   *  take a fifth of three sixteenths: below 27 times the charge of the largest batch, the largest ones of strangers do
-   *  not get in. */
+  /** Limit on the total charge of all batches (`chargeOf`), which approximates their memory. A quarter is reserved for
+   *  proposed blocks, so voting on any block is guaranteed if this is at least 4 times the largest block's charge. A
+   *  non-validator's batch may use a fifth of three sixteenths, so its largest batches are admitted only if this is at
+   *  least 27 times their charge. */
   readonly maxBytes: number
   readonly maxBatches: number
   /** As for `reserveFor`. */
   readonly reservedAuthors: ReservedAuthors
   /** Height of the next block. */
   readonly nextHeight: Height
-  /** Last height whose block may include a message; undefined for any. By default its `expiresAt`. */
+  /** Last height whose block may include a message; undefined if it never expires. Defaults to its `expiresAt`. */
   readonly lastHeightOf?: (message: Message) => Height | undefined
 }
 
@@ -48,8 +48,7 @@ export interface Settlement {
 }
 
 interface Settled {
-  /** Batches that left because the chain has them or no block could take a message of theirs. Storage may delete
-   *  them. */
+  /** Batches removed because they are in the chain or have no usable message. Storage may delete them. */
   readonly removed: readonly BatchId[]
   /** Messages that expired while they were pending. */
   readonly expired: readonly MessageId[]
@@ -62,19 +61,19 @@ interface PooledBatch {
   readonly isPinned: boolean
   /** Its predecessors that are still in the pool. They were all received earlier. */
   readonly after: readonly BatchId[]
-  /** Whether it is an own batch that no other node may see yet, because it follows a batch that its trailer does not name. */
+  /** Whether this is an own batch that must not be published yet, because its trailer omits a pending predecessor. */
   readonly isWithheld: boolean
 }
 
 interface MempoolStats {
   readonly batches: number
   readonly pinnedBatches: number
-  /** Number of distinct messages that the next block could take. */
+  /** Number of distinct messages that the next block could include. */
   readonly messages: number
   /** Bytes as charged. */
   readonly bytes: number
   readonly parts: Readonly<Record<PartName, PartUse>>
-  /** Batches refused since the start, by reason. */
+  /** Batches rejected since startup, by reason. */
   readonly refused: Readonly<Record<RefusalReason, number>>
 }
 
@@ -84,7 +83,7 @@ interface Entry extends Holder {
   isPinned: boolean
   /** Its predecessors that were in the pool when it entered. */
   readonly after: readonly BatchId[]
-  /** Those of them that its trailer does not name. */
+  /** The subset of `after` that its trailer omits. */
   readonly undeclared: readonly BatchId[]
   /** Its namespaces, once it is pinned. */
   namespaces: readonly Namespace[]
@@ -92,14 +91,14 @@ interface Entry extends Holder {
 
 type Namespace = Message['namespace']
 
-/** Memory beside the encoded bytes, measured on Node 24 with ids as flat strings and rounded up: id, decoded object and
- *  index entry of a message (250 to 400 bytes), and those of a batch (1,700). Without them batches of 10,000 empty
- *  messages would take fifteen times the memory they are charged for. */
+/** Memory overhead beyond the encoded bytes, measured on Node 24 with ids as flat strings and rounded up: the id,
+ *  decoded object and index entry of a message (250 to 400 bytes) and of a batch (1,700). Without it, a batch of 10,000
+ *  empty messages would use fifteen times the memory that it is charged for. */
 const messageOverheadBytes = 400
 const batchOverheadBytes = 1_800
 const noMessages: ReadonlySet<MessageId> = new Set()
 
-/** Bytes that a batch uses up of the pool's bound. */
+/** Bytes that a batch counts against the pool's limit. */
 export function chargeOf(batch: Pick<Batch, 'bytes' | 'messages'>): number {
   return batchOverheadBytes + batch.bytes.length + messageOverheadBytes * batch.messages.length
 }
@@ -117,7 +116,7 @@ function isGroup({ messages, messageIds }: Batch, ids: readonly MessageId[]): bo
 
 export class Mempool {
   readonly #entries = new Map<BatchId, Entry>()
-  /** Times of reception of `#entries`, ascending if `#isHeldInOrder`. */
+  /** Receive times of `#entries`, ascending if `#isHeldInOrder`. */
   readonly #held = new Map<BatchId, TimeMs>()
   readonly #live: LiveMessages<Entry>
   readonly #shares: Shares
@@ -149,23 +148,24 @@ export class Mempool {
     this.#shares = new Shares({ max: { bytes: maxBytes, batches: maxBatches }, reservedAuthors })
   }
 
-  /** Gives each of these validators parts of its own from now on, as author and as lister. Nothing leaves the pool. */
+  /** Reserves partitions for each of these validators, as author and as lister. Nothing is evicted. */
   reserveFor(authors: ReservedAuthors): void {
     this.#shares.reserveFor(authors)
   }
 
-  /** Call when `lastHeightOf` gives other answers than before. */
+  /** Recomputes all expiries. Call when the results of `lastHeightOf` change. */
   redate(): void {
     this.#live.redate([...this.#entries.values()].map(({ batch }) => batch))
   }
 
-  /** Adds a valid batch that is not in the chain, or says why not. A known batch stays as it is, but `isPinned` pins
-   *  it.
-   *  @param receivedAt time at which this node first had it. The pool raises it above those of the batch's predecessors.
-   *  @param deadMessages its messages that are in the chain or invalid in their reserved namespace. The pool itself
-   *  knows which are expired. A message of the chain that is missing here would never leave the pool.
-   *  @param isPinned whether this node promised to keep it: true with the 202, and for such a batch at the next
-   *  start. */
+  /** Adds a valid batch that is not in the chain, or returns why it is rejected. A known batch is left unchanged,
+   *  except that `isPinned` pins it.
+   *  @param receivedAt when this node first received it. The pool raises it above the times of the batch's
+   *  predecessors.
+   *  @param deadMessages its messages that are in the chain or invalid in their reserved namespace; the pool detects
+   *  expiry itself. A final message that is missing here would never leave the pool.
+   *  @param isPinned whether this node has promised to keep it: true for a batch acknowledged with 202, also after a
+   *  restart. */
   add({
     batch,
     receivedAt,
@@ -230,13 +230,13 @@ export class Mempool {
     return admission.kind === 'admitted'
   }
 
-  /** Removes a batch that its author replaces. */
+  /** Removes a batch that its author is replacing. */
   remove(batchId: BatchId): void {
     const entry = this.#entries.get(batchId)
     if (entry !== undefined) this.#remove(entry)
   }
 
-  /** Pins a batch from now on. Returns false if the pool does not have it. */
+  /** Pins a batch. Returns false if it is not in the pool. */
   pin(batchId: BatchId): boolean {
     const entry = this.#entries.get(batchId)
     if (entry === undefined) return false
@@ -248,9 +248,9 @@ export class Mempool {
     return true
   }
 
-  /** Applies a final block. Its batches leave; its messages, the expired and the invalid ones die; and batches without
-   *  a live message leave. The cost depends on the block and the expired messages, not on the size of the pool.
-   *  @throws RangeError if the height would go back. */
+  /** Applies a final block: removes its batches, marks its messages and the expired and invalid ones dead, and removes
+   *  batches left with no live message. The cost depends on the block and the expired messages, not on the pool size.
+   *  @throws RangeError if the height would decrease. */
   settle({ batchIds, messageIds, nextHeight, invalid = [] }: Settlement): Settled {
     if (nextHeight < this.#live.nextHeight) throw new RangeError('the chain does not go back')
     const removed: BatchId[] = []
@@ -270,7 +270,7 @@ export class Mempool {
     }
     kill(messageIds)
     kill(invalid)
-    // Only now, because a message that the block took at the last possible height has not expired.
+    // This must come last: a message included at its last valid height has not expired.
     const expired = this.#live.expiredBy(nextHeight)
     kill(expired)
     for (const entry of this.#freeOf(this.#spent, new Set())) leave(entry)
@@ -278,7 +278,7 @@ export class Mempool {
     return { removed, expired }
   }
 
-  /** Batches that would leave with such a block. The pool does not change. */
+  /** Dry run of `settle`: the batches that it would remove. */
   leavingWith(settlement: Settlement): Set<BatchId> {
     const { batchIds, messageIds, nextHeight, invalid = [] } = settlement
     const leaving = new Set(batchIds.filter((batchId) => this.#entries.has(batchId)))
@@ -311,7 +311,7 @@ export class Mempool {
     )
   }
 
-  /** Pending messages that no later block could take after such a block. The pool does not change. */
+  /** Dry run of `settle`: the pending messages that would expire. */
   expiredWith({ messageIds, nextHeight, invalid = [] }: Settlement): MessageId[] {
     const expired = this.#live.expiredBy(nextHeight)
     if (expired.length === 0) return expired
@@ -319,7 +319,7 @@ export class Mempool {
     return expired.filter((id) => !others.has(id))
   }
 
-  /** The pool's batches and their times of reception. This is a live view: read it before the next change. */
+  /** The pool's batches and their receive times. This is a live view: read it before the next change. */
   held(): ReadonlyMap<BatchId, TimeMs> {
     return this.#held
   }
@@ -338,12 +338,12 @@ export class Mempool {
     return this.#entries.get(batchId)?.undeclared.some((id) => this.#entries.has(id)) ?? false
   }
 
-  /** Whether a batch of the pool has the message and the next block could take it. */
+  /** Whether a pooled batch has the message and the next block could include it. */
   hasMessage(id: MessageId): boolean {
     return this.#live.has(id)
   }
 
-  /** As `hasMessage`, for pinned batches only. */
+  /** Like `hasMessage`, for pinned batches only. */
   pinnedHasMessage(id: MessageId): boolean {
     for (const entry of this.#live.holdersOf(id)) if (entry.isPinned) return true
     return false
@@ -365,7 +365,7 @@ export class Mempool {
     return [...new Set(ids.flatMap((id) => [...this.#live.holdersOf(id)]))]
   }
 
-  /** At most `count` batches, those received first; ties in no particular order. */
+  /** The `count` oldest batches at most; ties are in no particular order. */
   oldest(count: number): PooledBatch[] {
     const batches: PooledBatch[] = []
     for (const batch of count > 0 ? this.inOrder() : []) {
@@ -375,7 +375,7 @@ export class Mempool {
     return batches
   }
 
-  /** All batches, those received first. Stop reading when the pool changes. */
+  /** All batches, oldest first. Any change to the pool invalidates the iterator. */
   *inOrder(): Generator<PooledBatch, void> {
     if (!this.#isHeldInOrder) this.#putInOrder()
     for (const batchId of this.#held.keys()) {
@@ -387,12 +387,12 @@ export class Mempool {
     }
   }
 
-  /** Charges of all pinned batches in the pool. */
+  /** Total charge of the pinned batches in the pool. */
   get pinnedBytes(): number {
     return this.#pinnedBytes
   }
 
-  /** Charges of all pinned batches that have left with a block, since the start. */
+  /** Total charge of the pinned batches that blocks have removed since startup. */
   get pinnedGoneBytes(): number {
     return this.#pinnedGoneBytes
   }
@@ -440,7 +440,7 @@ export class Mempool {
     this.#pinnedBytes += sign * charge.bytes
   }
 
-  /** Times get out of order when one is raised or the clock is set back. They are sorted only when a caller needs it. */
+  /** Times get out of order when one is raised or the clock is set back. They are sorted lazily. */
   #putInOrder(): void {
     const inOrder = [...this.#held].sort(([, a], [, b]) => a - b)
     this.#held.clear()

@@ -1,39 +1,42 @@
-// Admission to the pool: shares that keep one spammer from starving others, and memory bounded. Admission refuses and
-// never evicts. A refused batch is not lost to the network, because its author keeps it and sends it again.
+// Mempool quotas, which bound memory and keep one spammer from starving others. Admission rejects and never evicts. A
+// rejected batch is not lost to the network, because its author keeps it and retransmits it.
 //
-// An author key is free, so a share for each author alone bounds nobody. A peer costs one of few connections, but an
-// honest peer brings everybody's batches, a spammer's among them. Only the validators and this node itself are known
-// beforehand. So the pool is divided into parts, fixed fractions of the whole, and no part can use up another:
+// Author keys are free, so a per-author quota alone limits no one. A peer costs one of a few connections, but an
+// honest peer relays everyone's batches, including a spammer's. Only the validators and this node are known in
+// advance. So the pool is divided into partitions, each a fixed fraction of the whole, none of which can exhaust
+// another:
 //
-// - local: batches of this node's clients. Gossip cannot crowd them out.
-// - author of each validator: batches signed by a validator's node, no matter which peer brings them. Nobody else can
-// make such batches, so spam through the same peers cannot keep them out.
-// - lister of each validator: batches fetched because this validator's commitment lists them. An honest validator has
-// admitted them, so an honest batch that was refused among spam gets in this way. A liar that lists a spammer's batches
-// fills only its own part.
-// - block: batches of a block under vote that this node lacks. Power > f lists them, so an honest validator admitted
-// them. Without them this node could not vote for the block.
-// - shared: the rest, for everybody. A peer (or a lister beyond its part) may hold at most half of what it leaves free,
-// and an author at most a quarter, counting all that it holds here. So one spamming peer is stopped at a third of this
-// part and one author at a fifth. A second peer finds two thirds free, and so on: there is room for newcomers without a
-// fixed number of them. Strangers with ever new identities can crowd out other strangers, but not the parts above.
+// - local: batches from this node's clients. Gossip cannot crowd them out.
+// - author, per validator: batches signed by the validator's node, whichever peer relays them. No one else can create
+//   such batches, so spam through the same peers cannot keep them out.
+// - lister, per validator: batches fetched because the validator's commitment lists them. An honest validator has
+//   admitted them, so an honest batch that was rejected amid spam gets in this way. A Byzantine validator that lists a
+//   spammer's batches fills only its own partition.
+// - block: missing batches of a proposed block, without which this node could not vote for it. Power > f lists them,
+//   so an honest validator has admitted them.
+// - shared: the rest, open to all. A peer (or a lister beyond its partition) may hold at most half as much as remains
+//   free, and an author at most a quarter, counting all that it holds here. So one spamming peer is capped at a third
+//   of this partition and one author at a fifth. A second peer finds two thirds free, and so on, which leaves room for
+//   new peers without fixing their number. Sybil identities can crowd out other untrusted peers, but not the
+//   partitions above.
 //
-// If a reserved part is full, the batch goes to the shared part, under its rules.
+// If a reserved partition is full, the batch overflows into the shared one, under that partition's rules.
 import type { PeerId, PublicKey, ValidatorIndex } from '../types/index.ts'
 
-/** The way in which a batch reached this node. */
+/** How a batch reached this node. */
 export type Origin =
   /** Submitted to this node by a client. */
   | { readonly kind: 'local' }
-  /** Brought by gossip, or handed over by a peer. */
+  /** Received by gossip, or handed over by a peer. */
   | { readonly kind: 'peer'; readonly peer: PeerId }
-  /** Brought by its author. Only the author's share applies, so a follower that relays spam still gets its own batches in. */
+  /** Received directly from its author. Only the author's quota applies, so a follower that relays spam still gets its
+   *  own batches in. */
   | { readonly kind: 'author' }
   /** Fetched because this validator's pool commitment lists it. */
   | { readonly kind: 'lister'; readonly validator: ValidatorIndex }
-  /** Fetched because a block under vote holds it: attached commitments of power > f list it. */
+  /** Fetched because a proposed block includes it: attached commitments of power > f list it. */
   | { readonly kind: 'block' }
-  /** Loaded from this node's own disk at the start. Never refused, because it was admitted before it was stored. */
+  /** Loaded from disk at startup. Never rejected, because it was admitted before it was stored. */
   | { readonly kind: 'restored' }
 
 export type RefusalReason = 'author-quota' | 'peer-quota' | 'full' | 'no-new-message'
@@ -43,7 +46,7 @@ export interface Size {
   readonly batches: number
 }
 
-/** Used and largest size of a part of the pool. */
+/** Usage and capacity of a partition. */
 export interface PartUse {
   readonly used: Size
   readonly max: Size
@@ -51,15 +54,15 @@ export interface PartUse {
 
 export type PartName = 'local' | 'authors' | 'listers' | 'block' | 'shared'
 
-/** Sixteenths of the whole. The shared part is the remainder: three, or more if there are no validators. `authors` and
- *  `listers` are split evenly among validators. The block part must take a block of the smallest messages, whose charge
- *  is 45 times their bytes. */
+/** Partition sizes, in sixteenths of the pool. The shared partition gets the remainder: three, or more if there are no
+ *  validators. `authors` and `listers` are split evenly among validators. The block partition must fit a block of the
+ *  smallest messages, whose charge is 45 times their size. */
 const sixteenths = { local: 4, authors: 3, listers: 2, block: 4 } as const
-/** A peer's batches in the shared part, times this number, may not exceed the free rest of it. */
+/** A peer's usage of the shared partition, times this number, may not exceed its free space. */
 const peerDivisor = 2
 const authorDivisor = 4
 
-/** Accounts that an admitted batch uses, to be released when it leaves. */
+/** The accounts that an admitted batch is charged to, released when it leaves. */
 export interface Charge {
   readonly bytes: number
   readonly accounts: readonly Account[]
@@ -79,13 +82,13 @@ interface Arrival {
 /** Node keys of the validators, by index; undefined for those without power. */
 export type ReservedAuthors = readonly (PublicKey | undefined)[]
 
-/** A sum of batches, with or without its own bound. */
+/** Tracks the total size of a set of batches, optionally against a limit of its own. */
 class Account {
   readonly key: string
   max: Size
   #bytes = 0
   #batches = 0
-  /** Also counts what this account has. */
+  /** The account that inherited this one's usage when it was closed. */
   #heir: Account | undefined
 
   constructor(key: string, max: Size) {
@@ -127,10 +130,10 @@ export class Shares {
   readonly #max: Size
   #authors: ReadonlyMap<PublicKey, Account> = new Map()
   #listers: ReadonlyMap<ValidatorIndex, Account> = new Map()
-  /** Users of the shared part, authors and bringers, as long as they have something in it. */
+  /** Accounts of the authors and peers that currently use the shared partition. */
   readonly #users = new Map<string, Account>()
 
-  /** @param max bounds of the whole pool: bytes as charged, and number of batches. */
+  /** @param max limits of the whole pool: bytes as charged, and number of batches. */
   constructor({ max, reservedAuthors }: { readonly max: Size; readonly reservedAuthors: ReservedAuthors }) {
     this.#max = max
     this.#local = new Account('local', portion(max, sixteenths.local))
@@ -139,8 +142,8 @@ export class Shares {
     this.reserveFor(reservedAuthors)
   }
 
-  /** Divides the pool among these validators. Those that stay keep their batches in the resized part. Batches of the others
-   *  count in the shared part. */
+  /** Repartitions the pool for these validators. Remaining validators keep their batches in their resized partitions;
+   *  the batches of removed ones count against the shared partition. */
   reserveFor(reservedAuthors: ReservedAuthors): void {
     const members = [...reservedAuthors.entries()].flatMap(([index, key]) =>
       key === undefined ? [] : [{ index, key }],
@@ -170,7 +173,7 @@ export class Shares {
     }
   }
 
-  /** Admits and charges a batch, or says why not. */
+  /** Admits and charges a batch, or returns why it is rejected. */
   admit(arrival: Arrival): Admission {
     const { from, bytes } = arrival
     if (from.kind === 'restored') return charge(bytes, [arrival.isPinned ? this.#local : this.#shared])
@@ -179,7 +182,6 @@ export class Shares {
     return this.#admitToShared(arrival)
   }
 
-  /** Releases a batch's charge. */
   release({ bytes, accounts }: Charge): void {
     for (const account of accounts) {
       account.remove(bytes)
@@ -197,7 +199,7 @@ export class Shares {
     }
   }
 
-  /** Reserved parts that a batch may use, the most specific first. */
+  /** Reserved partitions that a batch may use, most specific first. */
   #reservedFor({ author, from }: Arrival): Account[] {
     if (from.kind === 'local') return [this.#local]
     const accounts: Account[] = []
@@ -225,7 +227,7 @@ export class Shares {
     return charge(bytes, [this.#shared, ...users])
   }
 
-  /** Whether a user's holding, times `divisor`, would be at most the free rest. */
+  /** Whether the user's usage with this batch, times `divisor`, is at most the space that would remain free. */
   #isWithinShare(user: Account, bytes: number, divisor: number): boolean {
     const { used, max } = this.#shared
     const freeBytes = max.bytes - used.bytes - bytes
@@ -245,8 +247,8 @@ function charge(bytes: number, accounts: readonly Account[]): Admission {
   return { kind: 'admitted', charge: { bytes, accounts } }
 }
 
-/** Key of the account of a batch's bringer in the shared part. Batches that come from their author have none: only
- *  the author is charged. */
+/** Account key, in the shared partition, of the peer that delivered a batch. Undefined if it came directly from its
+ *  author, in which case only the author is charged. */
 function bringerOf(from: Origin): string | undefined {
   if (from.kind === 'peer') return `peer ${from.peer}`
   return from.kind === 'lister' ? `lister ${from.validator}` : undefined

@@ -1,4 +1,4 @@
-// One node without sockets: the process of a node and the simulator both run it.
+// The replica: a node's logic without sockets. Both the node process and the simulator run it.
 export { ChainHead, type FinalEvent } from './blocks/chain-head.ts'
 export { BlockExecution, type Executed } from './blocks/execution.ts'
 export { openStateTrie, openTrie, prepareTrie } from './blocks/open-trie.ts'

@@ -1,4 +1,4 @@
-// Everything that a replica needs to run: its settings, and its disk, keys, network and clock.
+// A replica's settings and dependencies: disk, keys, network and clock.
 import type { ChainStore } from '../storage/index.ts'
 import type { StateTrie, TrieSettings } from '../trie/index.ts'
 import type { SyncPorts } from '../sync/index.ts'
@@ -26,11 +26,11 @@ export interface ReplicaOptions {
   readonly genesis: Genesis
   /** Validator sets of the chain in `store`. The replica keeps them up to date. */
   readonly sets: ValidatorSets
-  /** Block that the operator trusts from elsewhere; `sets` has its validators. */
+  /** The operator's trusted block; `sets` includes its validators. */
   readonly checkpoint?: Checkpoint | undefined
   readonly settings: ReplicaSettings
   readonly store: ChainStore
-  /** Only the simulator sets them: small ones, so that short runs have checkpoints too. */
+  /** Only the simulator sets these, to small values, so that short runs reach checkpoints too. */
   readonly trieSettings?: TrieSettings
   /** By default the trie runs in this thread. */
   readonly openTrie?: (
@@ -38,31 +38,31 @@ export interface ReplicaOptions {
     onMissing?: () => void,
   ) => Promise<StateTrie>
   readonly keys: Keys
-  /** Undefined if the node only follows and signs nothing. */
+  /** Undefined on a follower, which signs nothing. */
   readonly signing: AnySigning | undefined
   /** Undefined if the node does not sign for contracts on Ethereum. */
   readonly attestingKey?: AttestingKey | undefined
-  /** By default the lists of attesters are forgotten with the process. */
+  /** By default, attester lists are kept in memory only. */
   readonly attesterStore?: AttesterStore
   readonly transport: Transport
   readonly verifier: Verifier
-  /** By default the native schemes. */
+  /** Defaults to the native schemes. */
   readonly schemes?: Schemes
   /** Blocks of a damaged database that is being repaired. */
   readonly oldBlocks?: OldBlocks | undefined
-  /** Verifies parts of a block of block sync ahead. Without it nothing is verified ahead. */
+  /** Pre-verifies parts of a block during block sync. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead']
   /** Minimum era length; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
   readonly clock: Clock
   readonly log: Log
-  /** Called after a broken invariant or a failed disk. The process has to stop. */
+  /** Called on an invariant violation or a disk failure. The process must stop. */
   readonly onFatal: (error: unknown) => void
   /** Called after each step of the core, for metrics. */
   readonly observe?: StepObserver
-  /** Only for the synchronous model: forks on disk. By default they are forgotten with the process. */
+  /** Synchronous model only: persists forks. By default they are kept in memory only. */
   readonly forks?: ForkStore
-  /** Only for the synchronous model: whether this validator reaches a quorum's power in time. By default those that it
-   *  is connected to count. */
+  /** Synchronous model only: whether this validator can reach a quorum in time. Defaults to counting the connected
+   *  validators. */
   readonly reachesQuorum?: () => boolean
 }

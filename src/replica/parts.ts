@@ -1,5 +1,5 @@
-// Builds all parts of a replica in the order of a message's life. Each part uses only those above it. The callbacks of
-// `Arrivals` lead back: replica.ts answers them.
+// Composition root of the replica: wires up its components in the order in which a message passes through them. Each
+// depends only on those above it; calls in the other direction go through `Arrivals`, which replica.ts implements.
 import type { VerifiedFrame } from '../codec/index.ts'
 import { createState } from '../consensus/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
@@ -53,7 +53,7 @@ export interface Arrivals {
   readonly onBatch: (batch: Batch, from: ConnectedPeer) => void
   readonly onFinal: (event: FinalEvent) => void
   readonly onFork: () => void
-  /** Called when this validator may sign again, and when it no longer may. */
+  /** Called whenever this validator gains or loses permission to sign. */
   readonly onSigningChange: () => void
 }
 
@@ -64,7 +64,7 @@ interface Loaded {
   readonly state: ChainHead['state']
 }
 
-/** Parts that many others use: the core's state and inputs, the times, and the batches that this node holds. */
+/** Widely shared components: the core's state and inputs, the timers, and the batches that this node holds. */
 function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   const { genesis, settings, clock, keys, sets, schemes = nativeSchemes } = options
   const signingGate = new SigningGate(options)
@@ -95,7 +95,7 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   }
 }
 
-/** A client's message becomes part of a batch, and the batch enters the pool and the disk. */
+/** A client's message is batched, and the batch is added to the pool and persisted. */
 function createPoolParts(shared: ReturnType<typeof commonPartsOf>) {
   const { settings, core, mempool, head } = shared
   const pendingWrites = new PendingWrites(shared)
@@ -131,7 +131,7 @@ export function partsOf(
   const pool = createPoolParts(shared)
   const { evidence } = pool
 
-  // Other nodes fetch the batch if gossip lost it, and make a block of the batches that a quorum lists.
+  // Other nodes fetch the batch if gossip lost it, and build a block from the batches that a quorum lists.
   const fetcher = new BatchFetcher({ ...shared, onBatch })
   const handover = new Handover(shared)
   const missing = new MissingBatches({ ...shared, fetcher })

@@ -1,6 +1,6 @@
-// Functions that a replica needs from outside: time, other nodes, keys. A node implements them in node/clock.ts,
-// node/network-ports.ts, node/signing/own-keys.ts and network/frames/verify.ts; the simulator has its own. Storage comes as a
-// ChainStore and a SigningRecord, which have small ports of their own.
+// The replica's ports: interfaces for the clock, the network and keys. A node implements them in node/clock.ts,
+// node/network-ports.ts, node/signing/own-keys.ts and network/frames/verify.ts; the simulator has its own. Storage is
+// passed as a ChainStore and a SigningRecord, which have small ports of their own.
 import type { Ask, CardsAndLists, FinalBlock, Frame, RequestName, SetRules } from '../codec/index.ts'
 import type { Input } from '../consensus/index.ts'
 import type { StatementKind } from '../crypto/domain.ts'
@@ -16,9 +16,9 @@ import type {
 } from '../types/index.ts'
 
 export interface Clock {
-  /** Wall time, which may jump. Use it only for times that people and other nodes see, or that outlive the process. */
+  /** Wall-clock time, which may jump. Use it only for times that users or peers see, or that outlive the process. */
   nowMs(): TimeMs
-  /** Monotonic time since any moment, with fractions. Every wait is measured by it. */
+  /** Monotonic time in fractional milliseconds from an arbitrary origin. All timeouts use it. */
   elapsedMs(): number
   /** Runs `action` once after `delayMs`. The returned function cancels it. */
   schedule(delayMs: number, action: () => void): () => void
@@ -29,7 +29,7 @@ export interface Inputs {
   add(...inputs: Input[]): void
 }
 
-/** Recent time between blocks. Waits for something that a block may bring scale with it. */
+/** The recent block interval. Timeouts that wait for a block scale with it. */
 export interface BlockInterval {
   readonly intervalMs: number
 }
@@ -39,30 +39,30 @@ export interface ConnectedPeer {
   readonly validator: ValidatorIndex | null
 }
 
-/** The other nodes. `Names` are the kinds of requests that somebody sends. */
+/** The network. `Names` are the request kinds that the user of this interface sends. */
 export interface Transport<Names extends RequestName = RequestName> {
-  /** Sends a frame to everybody. It may arrive late or be lost.
-   *  @param withinMs longest time that it may wait for the next frame, to leave in one packet with it. */
+  /** Broadcasts a frame, best effort: it may be delayed or lost.
+   *  @param withinMs how long it may wait to share a packet with the next frame. */
   publish(frame: Frame, withinMs?: number): void
   peers(): readonly ConnectedPeer[]
-  /** Asks a peer. Frames of its reply are verified, and invalid ones were counted against it; everything else is only
-   *  decoded. */
+  /** Sends a request to a peer. Frames in the reply are verified, and the peer is penalized for invalid ones;
+   *  everything else is only decoded. */
   readonly ask: Ask<Names>
   /** Reports a peer that sent something invalid. */
   reportPeer(peer: PeerId, reason: string): void
 }
 
-/** Verifies data that does not come by gossip: from disk, and from block sync. */
+/** Verifies data that does not arrive by gossip: from disk and from block sync. */
 export interface Verifier {
   verifyFrame(frame: Frame): { readonly ok: boolean }
-  /** Checks a certificate by given validators, whatever its height. */
+  /** Verifies a certificate against the given validators, regardless of its height. */
   verifyCertificateBy(
     certificate: Certificate,
     rules: SetRules,
   ): { readonly ok: true } | { readonly ok: false; readonly detail: string }
-  /** Checks the finalization by power, the signatures of maker and commitments, and every batch's.
-   *  @param rules the validators of its height, where the verifier may not know them: far above the last block, and long
-   *  before it. */
+  /** Verifies the finalization's quorum and the signatures of the leader, the commitments and every batch.
+   *  @param rules the validators of the block's height, for heights at which the verifier may not know them: far above
+   *  or below the tip. */
   verifyFinalBlock(
     final: FinalBlock,
     rules?: SetRules,
@@ -74,28 +74,28 @@ export interface AttestingKey {
   readonly address: Uint8Array
   /** The voting key's signature over the address (kind `ethereum-address`). */
   readonly card: Uint8Array
-  /** Signs a statement about this chain. Rejects if a signer apart cannot be reached. */
+  /** Signs a statement about this chain. Rejects if a remote signer is unreachable. */
   readonly sign: (kind: StatementKind, bytes: Uint8Array) => Promise<Uint8Array>
 }
 
-/** Cards and signed lists of attesters on disk. */
+/** Persists address bindings and signed attester lists. */
 export interface AttesterStore {
-  /** Content at the start. */
+  /** Content at startup. */
   readonly known: CardsAndLists
   save(kept: CardsAndLists): Promise<void>
 }
 
 export interface Keys {
-  /** Names this node in validator sets, if it is in any. */
+  /** Identifies this node in validator sets. */
   readonly votingKey: PublicKey
   readonly nodeKey: Batch['author']
   /** Signs a batch's bytes as its author (kind `batch`). */
   signBatch(bytes: Uint8Array): Uint8Array
-  /** Makes an ECVRF proof of 80 bytes. Only called on validators. Rejects if a signer apart cannot be reached. */
+  /** Creates an 80-byte ECVRF proof. Called only on validators. Rejects if a remote signer is unreachable. */
   proveVrf(alpha: Uint8Array): Uint8Array | Promise<Uint8Array>
 }
 
-/** The log methods that a replica calls, in pino's form. */
+/** The subset of pino's logger that a replica uses. */
 export interface Log {
   debug(fields: object, text: string): void
   info(fields: object, text: string): void
@@ -105,15 +105,15 @@ export interface Log {
 
 export type Verdict = { readonly kind: 'valid' } | { readonly kind: 'invalid'; readonly reason: string }
 
-/** Marks a value that was verified before it was stored, or made here from verified values. */
+/** Marks a value as verified: it was verified before it was stored, or built locally from verified values. */
 export function trusted<T extends object>(value: T): Verified<T> {
   return value as Verified<T>
 }
 
-/** The same for the content of a frame. */
+/** Like `trusted`, for the content of a frame. */
 export function trustedFrame<T extends { readonly kind: string }>(frame: T): WithVerified<T> {
   return frame as WithVerified<T>
 }
 
-/** The reason why a signer signs nothing for this node, or serves another one first. */
+/** Why a signer does not sign for this node, or gives priority to another one. */
 export type SignerStateCode = 'signer-away' | 'record-older' | 'stands-by' | undefined

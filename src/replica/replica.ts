@@ -1,6 +1,6 @@
-// One node of the network without its sockets: pool, core, chain and disk put together. The node gives it real peers, a
-// clock and a disk; the simulator gives it imagined ones. Everything here runs on one thread, in order. Only the trie may
-// run on another one (threads/trie-thread.ts). parts.ts builds the parts.
+// The replica: a complete node except for sockets, combining the mempool, consensus core, chain and storage. The node
+// process supplies real peers, a clock and a disk; the simulator supplies simulated ones. Everything runs sequentially
+// on one thread, except that the trie may run on a worker (threads/trie-thread.ts). parts.ts wires up the components.
 import { heightOf, type PeerStatus, peerIdOf, type VerifiedFrame } from '../codec/index.ts'
 import type { CoreState, RestoredHeight } from '../consensus/index.ts'
 import type { Mempool, Origin } from '../mempool/index.ts'
@@ -31,7 +31,7 @@ export class Replica {
   readonly #options: ReplicaOptions
   readonly #parts: Parts
   readonly #listeners = new Set<(event: FinalEvent) => void>()
-  /** Saved frames at the start. A repaired database has them for a height that its blocks have yet to reach. */
+  /** Frames loaded at startup. A repaired database has them for a height that its chain has not reached yet. */
   #savedFrames: readonly HeightFrame[] = []
 
   /** Loads the chain's state from the store. Nothing runs before `start`. */
@@ -77,8 +77,8 @@ export class Replica {
     return this.#options.sets
   }
 
-  /** This node's index at the next height; undefined if it is no validator there. Its record may still keep it from
-   *  signing. */
+  /** This node's index at the next height; undefined if it is not a validator there. Its signing record may still
+   *  prevent it from signing. */
   get validator(): ValidatorIndex | undefined {
     return this.sets.voterAt(this.head.state.height + 1, this.#options.keys.votingKey)
   }
@@ -88,13 +88,13 @@ export class Replica {
     return this.sets.next.thresholds
   }
 
-  /** Whether a validator that left the set may be switched off. Undefined for all other nodes. */
+  /** Whether this outgoing validator can be shut down. Undefined for all other nodes. */
   get leaving(): Leaving | undefined {
     const { heights, mempool } = this.#parts
     return leavingOf({ ...this.#options, head: this.head, heights, mempool })
   }
 
-  /** Answers to requests of peers. */
+  /** Handlers for peer requests. */
   get answers(): PeerAnswers {
     return this.#parts.answers
   }
@@ -104,12 +104,12 @@ export class Replica {
     return this.#parts.attesting
   }
 
-  /** The core's state, for reading only. */
+  /** The core's state; read-only. */
   get core(): CoreState {
     return this.#parts.core
   }
 
-  /** One piece of evidence for each validator that contradicted itself. */
+  /** One piece of evidence for each validator that double-signed. */
   get evidence(): readonly Evidence[] {
     return this.#parts.evidence.evidence
   }
@@ -124,24 +124,25 @@ export class Replica {
     return this.#parts.heights.claimed
   }
 
-  /** Parts that only the synchronous model has. */
+  /** Components specific to the synchronous model. */
   get synchrony(): Synchrony | undefined {
     return this.#parts.synchrony
   }
 
-  /** Why this validator waits before it signs: the others that it asks, and whether only an operator can decide. */
+  /** Why this validator is not signing yet: the validators that it is waiting for, and whether an operator must
+   *  decide. */
   get recovery():
     | { readonly awaited: readonly ValidatorIndex[]; readonly needsDecision: boolean }
     | undefined {
     return this.#parts.recovery
   }
 
-  /** Whether this validator holds its commitment back, because it has lost batches that it lists (protocol D11). */
+  /** Whether this validator is withholding its commitment because it has lost batches that it lists (protocol D11). */
   get lacksOwnBatches(): boolean {
     return this.#parts.lost?.isHeldBack === true
   }
 
-  /** The height from which another validator will sign again, while it waits for that (protocol D7). */
+  /** The height at which another validator will resume signing, if it is waiting for one (protocol D7). */
   firstHeightOf(validator: ValidatorIndex): Height | undefined {
     return this.#parts.awaited.firstHeightOf(validator)
   }
@@ -156,7 +157,7 @@ export class Replica {
     return { ...windowOf(this.core, this.head.state.height), ...timedWindowOf(this.core) }
   }
 
-  /** Figures for metrics. */
+  /** Values for metrics. */
   counters(): Record<string, number> {
     const { fetcher, admission } = this.#parts
     return {
@@ -166,7 +167,7 @@ export class Replica {
     }
   }
 
-  /** Restores the pool and the height of the last run (protocol D2), then runs. */
+  /** Restores the pool and the current height from the last run (protocol D2), then starts. */
   async start(): Promise<void> {
     const { store, log, oldBlocks } = this.#options
     const { evidence, poolWork, driver, gossipRepair, own, handover, recovery, sync, synchrony } = this.#parts
@@ -188,7 +189,7 @@ export class Replica {
     this.attesting.lists.start()
   }
 
-  /** Resolves when running writes are done. Nothing new begins afterwards. */
+  /** Resolves when writes in progress have finished. No new work starts afterwards. */
   async stop(): Promise<void> {
     const {
       gossipRepair,
@@ -212,12 +213,12 @@ export class Replica {
     await this.trie.close()
   }
 
-  /** Fetches no more blocks. Call it when the chain comes in another way, and this replica goes. */
+  /** Stops block sync. Call when state sync takes over and this replica is about to be replaced. */
   stopSync(): void {
     this.#parts.sync.stop()
   }
 
-  /** Expected wait of a message that arrives now; undefined if the next block or two take all messages. */
+  /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
   get expectedWaitMs(): number | undefined {
     return this.#parts.submissions.expectedWaitMs
   }
@@ -236,13 +237,13 @@ export class Replica {
       : submissions.submit(messages, 'client', client)
   }
 
-  /** Calls `listener` for every final block from now on, when it is durable. The returned function ends that. */
+  /** Calls `listener` for every subsequent final block, once it is durable. Returns a function that unsubscribes. */
   onFinal(listener: (event: FinalEvent) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Calls `listener` with the batches that enter the pool from now on. A `FinalEvent` names those that leave it. */
+  /** Calls `listener` with batches as they enter the pool. A `FinalEvent` lists those that leave it. */
   onPooled(listener: (ids: readonly BatchId[]) => void): void {
     this.#parts.admission.onAdded(listener)
   }
@@ -256,17 +257,17 @@ export class Replica {
     this.#parts.heights.noteHeartbeat(peer, finalHeight)
   }
 
-  /** Call when a validator works on a height beyond those that gossip accepts. Asks how far others are. */
+  /** Call when a validator is at a height beyond those that gossip accepts. Triggers a poll of the peers' heights. */
   onAhead(): void {
     this.#parts.gossipRepair.soon()
   }
 
-  /** Takes a verified frame from gossip, a direct stream, a request or a reply. */
+  /** Handles a verified frame from gossip, a direct stream, a request or a reply. */
   onFrame(frame: VerifiedFrame, from: ConnectedPeer): void {
     const { core, evidence, missing, unbacked, inputs, synchrony } = this.#parts
     this.#options.signing?.notice(frame)
     if (synchrony?.isOfLeft(frame) === true) return
-    // Only the synchronous model takes frames of heights beyond the next.
+    // Only the synchronous model accepts frames for heights beyond the next.
     const isDistant = synchrony !== undefined && (heightOf(frame) ?? 0) > core.context.height + 1
     if (isDistant) this.onAhead()
     switch (frame.kind) {
@@ -277,15 +278,15 @@ export class Replica {
         evidence.add(frame.evidence)
         return
       case 'pool-commitment':
-        // Only validators need batches before a block has them.
+        // Only validators need batches before they are in a block.
         if (core.context.voters.self !== undefined && !isDistant) missing.onCommitment(frame.commitment)
         if (unbacked.has(frame.commitment)) return
     }
     inputs.add(frame)
   }
 
-  /** Takes a verified batch. Quotas do not apply to a batch that a block under vote needs.
-   *  @param from.validator the lister that sent the batch on request; null for any other batch. */
+  /** Handles a verified batch. Quotas do not apply to a batch that a proposed block needs.
+   *  @param from.validator the validator that listed the batch and sent it on request; null for any other batch. */
   #onBatch(batch: Batch, { peerId, validator }: ConnectedPeer): void {
     const { batches, fetcher, work, admission } = this.#parts
     const unlisted: Origin =
@@ -297,8 +298,8 @@ export class Replica {
     void admission.offer({ batch, from, isPinned: false })
   }
 
-  /** Stops to follow the chain until its operator has chosen between two final blocks (X1) or installed a newer release
-   *  (U4). Requests are still answered. */
+  /** Stops following the chain until the operator has resolved a fork (X1) or upgraded the node (U4). Requests are
+   *  still served. */
   #halt(): void {
     const { gossipRepair, sync, handover, own, driver, synchrony, attesting } = this.#parts
     for (const part of [gossipRepair, sync, handover, own, synchrony]) part?.stop()
@@ -306,17 +307,17 @@ export class Replica {
     driver.stop().catch(this.#options.onFatal)
   }
 
-  /** Begins the present height again, with what the record has of it. */
+  /** Restarts the current height from the signing record. */
   async #beginAgain(): Promise<void> {
     const { height } = this.head.state
     const { restored } = await loadHeight(this.#options, height + 1)
-    // The next height has begun with the right of now.
+    // The next height has already started, with the current permission to sign.
     if (height !== this.head.state.height) return
     this.#parts.commitments.beginAgain()
     this.#parts.driver.beginAgain(this.#sendable(restored))
   }
 
-  /** Leaves out own commitments whose batches are lost. */
+  /** Omits own commitments whose batches are lost. */
   #sendable(restored: RestoredHeight): RestoredHeight {
     return this.#parts.lost?.leaveOut(restored) ?? restored
   }
@@ -329,7 +330,7 @@ export class Replica {
     return restored && this.#sendable(restored)
   }
 
-  /** Brings every part to the next height. */
+  /** Advances every component to the next height. */
   #onFinal(appended: FinalEvent): void {
     const { signing, clock } = this.#options
     const { renewal, admission, own, handover } = this.#parts

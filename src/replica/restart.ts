@@ -1,5 +1,5 @@
-// Restores a node's state at its start (protocol D2): the chain's state from the last blocks, the current height from
-// its saved frames and the signing record, and the pool.
+// Crash recovery (protocol D2). At startup, restores the chain state from the last blocks, the current height from its
+// saved frames and the signing record, and the pool.
 import {
   type ChainState,
   genesisState,
@@ -40,7 +40,7 @@ import { statementOf } from './signing/own-statements.ts'
 import type { AnySigning } from './signing/signing.ts'
 import type { PendingWrites } from './voting/pending-writes.ts'
 
-/** Restores the state after the last final block from the last blocks, and brings the trie to that block. */
+/** Rebuilds the chain state at the tip from the most recent blocks, and replays the trie up to the tip. */
 export async function loadChain(options: {
   genesis: Genesis
   store: ChainStore
@@ -79,8 +79,8 @@ export async function loadChain(options: {
   })
 }
 
-/** Inserts the messages of blocks since the checkpoint into the trie, and compares each root with its header. A
- *  difference means a damaged database: LevelDB silently drops damaged records of its log, also from its middle. */
+/** Replays the blocks since the trie's checkpoint and compares each root with its header. A mismatch means that the
+ *  database is corrupt: LevelDB silently drops damaged records, even from the middle of its write-ahead log. */
 async function catchUpTrie(genesis: Genesis, store: ChainStore, trie: StateTrie): Promise<void> {
   const { tip } = store
   if (trie.height > tip.height)
@@ -113,8 +113,8 @@ interface SavedHeight {
   readonly listed: readonly PoolCommitment[]
 }
 
-/** Loads the saved data of a height: its frames, its signatures, the commitment made ahead for the next height, and own
- *  commitments whose batches others may still request. */
+/** Loads a height's saved state: its frames, its signatures, the commitment made ahead for the next height, and own
+ *  commitments whose batches peers may still request. */
 export async function loadHeight(
   options: HeightSources & { readonly store: ChainStore },
   height: Height,
@@ -122,7 +122,7 @@ export async function loadHeight(
   return heightFrom(options, height, await options.store.loadFrames(height))
 }
 
-/** As `loadHeight`, from frames that were read before. */
+/** Like `loadHeight`, from frames that are already loaded. */
 export function heightFrom(
   options: HeightSources,
   height: Height,
@@ -167,8 +167,8 @@ export function heightFrom(
   }
 }
 
-/** Restores the saved pool, and the batches that own commitments list. Batches that no block can use any more are
- *  deleted from the disk. */
+/** Restores the saved pool and the batches listed in own commitments. Deletes batches that no block can use any
+ *  more. */
 export async function restorePool(options: {
   readonly pooled: readonly PoolBatch[]
   /** Own commitments from `loadHeight` whose batches others may still request. */
@@ -177,7 +177,7 @@ export async function restorePool(options: {
   readonly admission: Pick<PoolAdmission, 'offer'>
   readonly renewal: Pick<Renewal, 'restore'>
   readonly store: Pick<ChainStore, 'saveStep'>
-  /** Notes which batches are on disk. */
+  /** Tracks which batches are on disk. */
   readonly pendingWrites: Pick<PendingWrites, 'markStored'>
 }): Promise<void> {
   const { commitments, batches, admission, renewal, store, pendingWrites } = options
@@ -197,14 +197,14 @@ export async function restorePool(options: {
     (_, at) => results[at]?.kind === 'refused' || results[at]?.kind === 'in-chain',
   )
   const useless = refused.map(({ batch }) => batch.id).filter((id) => !batches.isListed(id))
-  // Counts only batches that stay on disk. A vote for a block with another one has to write it again (D1).
+  // Mark only the batches that stay on disk. A vote for a block with any other batch must write it again (D1).
   const gone = new Set(useless)
   for (const { batch } of pooled) if (!gone.has(batch.id)) pendingWrites.markStored(batch.id)
   if (useless.length > 0) await store.saveStep({ removedPoolBatches: useless })
 }
 
-/** Keeps the given order, except that a batch follows those that its trailer names. The times of saved batches do not show that
- *  if one was saved for a block before it entered the pool. */
+/** Stable topological sort: a batch follows the predecessors in its trailer. Receive times do not reflect that order if
+ *  a batch was saved for a block before it entered the pool. */
 function predecessorsFirst(pooled: readonly PoolBatch[]): PoolBatch[] {
   const left = new Map(pooled.map((saved) => [saved.batch.id, saved]))
   const ordered: PoolBatch[] = []
@@ -220,8 +220,8 @@ function predecessorsFirst(pooled: readonly PoolBatch[]): PoolBatch[] {
   return ordered
 }
 
-/** Own signatures of a height that the core could not know of: its database was lost, or its record had a gap (protocol
- *  D2). Undefined if there are none. */
+/** Own signatures at a height that are unknown to the core, because the database was lost or the signing record had a
+ *  gap (protocol D2). Undefined if there are none. */
 export function signedEarlier(
   options: Parameters<typeof statementsOf>[0] & { readonly signing: AnySigning | undefined },
   height: Height,
@@ -266,7 +266,7 @@ function statementsOf(
   return own
 }
 
-/** An own block was saved before it was signed, so its signature is only in the record. */
+/** A validator saves its own block before signing it, so the signature exists only in the signing record. */
 function withOwnSignature(block: Block, proposals: readonly Proposal[]): Block {
   const own = proposals.find(({ blockId, view }) => blockId === block.id && view === block.header.view)
   return own === undefined ? block : { ...block, signature: own.signature.slice() }

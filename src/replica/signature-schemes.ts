@@ -1,5 +1,5 @@
-// Port for the signature scheme and the VRF of a replica. Nodes use the native half of the crypto room. The simulator
-// uses keyed hashes at a hundredth of the cost, and everything else stays the same.
+// Port for the replica's signature scheme and VRF. Nodes use the crypto module's native implementation. The simulator
+// substitutes keyed hashes at a hundredth of the cost, and leaves everything else unchanged.
 import {
   type SignedBytes,
   signingInput,
@@ -12,12 +12,11 @@ import type { VerifySigned } from '../sequencing/index.ts'
 import type { Genesis } from '../types/index.ts'
 
 export interface Schemes {
-  /** Returns false, and never throws, for signatures and keys of any form. */
+  /** Never throws: returns false for malformed signatures and keys. */
   verifySignature(signed: SignedBytes): boolean
   /** The 64-byte output of a valid proof; undefined for an invalid one. */
   verifyVrf(proof: VrfProof): Uint8Array | undefined
-  /** The output that a proof claims, for a proof that was verified before or made here; undefined if it is
-   *  malformed. */
+  /** Extracts the output from a proof that was already verified or created locally; undefined if it is malformed. */
   vrfOutputOf(proof: Uint8Array): Uint8Array | undefined
 }
 

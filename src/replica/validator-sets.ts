@@ -1,6 +1,6 @@
-// The validator sets that this node knows, by height (protocol §3.8). Other parts look up validators and
-// their power here. Blocks tell the sets of the two heights above the last one. Links that peers bring may prove a
-// later one, so that a node that is far behind knows whose word counts today.
+// The validator sets that this node knows, by height (protocol §3.8). Other components look up validators and voting
+// power here. The chain determines the sets for two heights above its tip. Links from peers may prove a later set, so
+// that a node that is far behind knows whose claims currently count.
 import { protocolNumber, rulesOfSet, type SetRules, setOfGenesis } from '../codec/index.ts'
 import type { ChainStore, StoredSet } from '../storage/index.ts'
 import type {
@@ -15,37 +15,37 @@ import type {
   ValidatorSet,
 } from '../types/index.ts'
 
-/** A set, in force from this height on until the next one is. */
+/** A set and the height from which it is in force, until the next one. */
 interface Period {
   readonly from: Height
   readonly rules: SetRules
 }
 
-/** Whether the blocks of such a chain take requests for another validator set. Nobody has shown yet that the synchronous
- *  model stays safe where its validators change. */
+/** Whether a chain with this fault model accepts change requests. The synchronous model has not been proven safe under
+ *  validator set changes. */
 export function takesRequests(faultModel: FaultModel): boolean {
   return faultModel !== 'synchronous'
 }
 
-/** For so many heights a validator that left still finds room at this node. */
+/** Number of heights for which an outgoing validator's connections are still always accepted. */
 const rememberedHeights = 64
-/** Most nodes of one validator besides that of its own node key. */
+/** Maximum number of delegated nodes per validator, in addition to the one with its own node key. */
 const vouchedMax = 4
 
-/** Rules that this release does not know, from the height at which they are in force. */
+/** A protocol version that this release does not support, and the height at which it takes effect. */
 export interface NewerRules {
   readonly from: Height
   readonly protocol: number
-  /** Those that it knows. */
+  /** The newest version that this release supports. */
   readonly known: number
 }
 
 export class ValidatorSets {
   readonly #genesis: Pick<Genesis, 'faultModel'>
   readonly #knownProtocol: number
-  /** Ascending, from blocks alone. The last one is in force at the second height above the last block. */
+  /** Sorted by height and derived from blocks only. The last one is in force two heights above the tip. */
   #periods: readonly [Period, ...Period[]]
-  /** The newest set of a link, if it is later than all of these. */
+  /** The newest set proven by a link, if it is later than all of `#periods`. */
   #proven: Period | undefined
   #final: Height
   #provenFrom: Height = 0
@@ -53,23 +53,23 @@ export class ValidatorSets {
   #welcome: ReadonlySet<PeerId> = new Set()
   #newestPeers: ReadonlySet<PeerId> = new Set()
   #nextPeers: ReadonlySet<PeerId> = new Set()
-  /** At most one for each validator of the roll. */
+  /** At most one entry per validator in the registry. */
   readonly #lastBlockTimes = new Map<PeerId, TimeMs>()
-  /** Place of each voting key in the roll. Every frame is searched for this node's own. */
+  /** Registry index of each voting key. This node's own is looked up for every frame. */
   #places: ReadonlyMap<PublicKey, ValidatorIndex> = new Map()
-  /** First height without power of each validator that left. */
+  /** For each former validator, its first height without voting power. */
   readonly #leftAt = new Map<ValidatorIndex, Height>()
   readonly #listeners = new Set<() => void>()
-  /** Peers that work for a validator with a node key of their own. */
+  /** Delegated peers: nodes that act for a validator under their own node key. */
   readonly #vouched = new Map<
     PeerId,
     { readonly validator: ValidatorIndex; readonly until: TimeMs; readonly isGone?: boolean }
   >()
 
   /** @param final height of the last final block.
-   *  @param stored sets of requests in the blocks up to it, oldest first.
-   *  @param checkpoint believed as it is: its block is final, and its set is in force after it.
-   *  @param knownProtocol the newest rules that this node knows; by default those of its release. */
+   *  @param stored the sets from change requests up to that block, oldest first.
+   *  @param checkpoint trusted without verification: its block is final, and its set is in force after it.
+   *  @param knownProtocol the newest protocol version that this node supports; defaults to that of the release. */
   constructor(
     genesis: Genesis,
     {
@@ -97,7 +97,8 @@ export class ValidatorSets {
     this.#provenFrom = checkpoint.height + 1
   }
 
-  /** Those of a stored chain. @throws StorageError `corrupted`. */
+  /** Loads the sets of a stored chain.
+   *  @throws StorageError `corrupted`. */
   static async of(
     genesis: Genesis,
     store: Pick<ChainStore, 'tip' | 'readSets'>,
@@ -108,7 +109,8 @@ export class ValidatorSets {
     return new ValidatorSets(genesis, { final: store.tip.height, stored, checkpoint, knownProtocol })
   }
 
-  /** The set in force at a height; undefined if blocks do not tell it yet, or it was long ago. */
+  /** The set in force at a height; undefined if the chain does not determine it yet, or it is too old to be
+   *  retained. */
   at(height: Height): SetRules | undefined {
     if (height > this.#final + 2) return undefined
     return this.#periods.findLast(({ from }) => from <= height)?.rules
@@ -119,7 +121,7 @@ export class ValidatorSets {
     return this.at(this.#final + 1) ?? this.newest
   }
 
-  /** The newest known set. Its roll has everybody of all earlier ones, at the same places. */
+  /** The newest known set. Its registry includes the validators of all earlier sets, at the same indexes. */
   get newest(): SetRules {
     return this.#newestPeriod.rules
   }
@@ -129,12 +131,12 @@ export class ValidatorSets {
     return this.#newestPeriod.from
   }
 
-  /** All blocks below this height are final, as links of peers have proven or a checkpoint says. */
+  /** All blocks below this height are final, as proven by set links or a checkpoint. */
   get provenFrom(): Height {
     return this.#provenFrom
   }
 
-  /** Rules of the newest known set, if they are newer than this node knows (protocol U4). Undefined otherwise. */
+  /** Defined if a known set requires a newer protocol version than this node supports (protocol U4). */
   get newerRules(): NewerRules | undefined {
     const known = this.#knownProtocol
     const all = this.#proven === undefined ? this.#periods : [...this.#periods, this.#proven]
@@ -142,12 +144,12 @@ export class ValidatorSets {
     return first === undefined ? undefined : { from: first.from, protocol: first.rules.set.protocol, known }
   }
 
-  /** Whether this node knows the rules of a height, as far as it can tell. */
+  /** Whether this node supports the protocol version at a height, as far as is known. */
   knowsRulesOf(height: Height): boolean {
     return height < (this.newerRules?.from ?? Number.POSITIVE_INFINITY)
   }
 
-  /** Whether the next height has newer rules than this node knows. */
+  /** Whether the next height requires a newer protocol version than this node supports. */
   get isOutdated(): boolean {
     return !this.knowsRulesOf(this.#final + 1)
   }
@@ -157,7 +159,7 @@ export class ValidatorSets {
     return this.#members
   }
 
-  /** The nodes that the sets themselves name, by which a permissioned node admits peers. */
+  /** The peers named in the sets themselves, which a permissioned node uses for admission. */
   get validatorPeers(): {
     readonly newest: ReadonlySet<PeerId>
     readonly next: ReadonlySet<PeerId>
@@ -172,13 +174,13 @@ export class ValidatorSets {
     }
   }
 
-  /** Whether a peer always finds room here: it is one of `members`, or was a little while ago. */
+  /** Whether a peer's connection is always accepted: it is in `members`, or was recently. */
   isWelcome(peer: PeerId): boolean {
     return this.#welcome.has(peer)
   }
 
-  /** Counts a peer as a node of a validator from now on, after its voucher was checked. Replaces the oldest of too many,
-   *  and forgets those whose time is over. */
+  /** Registers a peer as a validator's node, once its delegation is verified. Evicts the validator's oldest delegation
+   *  if it has too many, and drops expired ones. */
   vouch(peer: PeerId, voucher: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void {
     this.#vouched.delete(peer)
     const others = [...this.#vouched].filter(([, { validator }]) => validator === voucher.validator)
@@ -189,8 +191,8 @@ export class ValidatorSets {
     this.#notePeers()
   }
 
-  /** Ends what a voucher gives, but for the room: a node that stood by and was switched off would otherwise be missed for a
-   *  day. */
+  /** Stops counting a delegated peer as a member, but still accepts its connections. Otherwise a standby that was shut
+   *  down would be considered missing for a day. */
   noteGone(peer: PeerId): void {
     const voucher = this.#vouched.get(peer)
     if (voucher === undefined || voucher.isGone) return
@@ -198,7 +200,7 @@ export class ValidatorSets {
     this.#notePeers()
   }
 
-  /** Place of a voting key in the roll, with power or without. */
+  /** Registry index of a voting key, whether or not it has voting power. */
   indexOf(votingKey: PublicKey): ValidatorIndex | undefined {
     return this.#places.get(votingKey)
   }
@@ -209,7 +211,7 @@ export class ValidatorSets {
     return index !== undefined && (this.at(height)?.powers[index] ?? 0) > 0 ? index : undefined
   }
 
-  /** First height at which a former validator has no power; undefined for everybody else. */
+  /** First height at which a former validator has no voting power; undefined for any other key. */
   leftAt(votingKey: PublicKey): Height | undefined {
     const index = this.indexOf(votingKey)
     return index === undefined ? undefined : this.#leftAt.get(index)
@@ -222,7 +224,9 @@ export class ValidatorSets {
     )
   }
 
-  /** Call when a block is final. @param nextSet of the second height after it. @param time of the block. */
+  /** Call when a block is final.
+   *  @param nextSet the set in force two heights after it.
+   *  @param time the block's time. */
   advance(final: Height, nextSet: ValidatorSet, time?: TimeMs): void {
     const last = this.#periods.at(-1)
     this.#final = final
@@ -238,8 +242,9 @@ export class ValidatorSets {
     this.#notePeers()
   }
 
-  /** Takes the set that follows `newest`, by a link whose proof was checked. @param from height after its block.
-   *  @param time of that block; a checkpoint has none. */
+  /** Adds the successor of `newest`, from a verified link.
+   *  @param from height after the link's block.
+   *  @param time that block's time; a checkpoint has none. */
   prove(from: Height, set: ValidatorSet, time?: TimeMs): void {
     this.#provenFrom = Math.max(this.#provenFrom, from)
     if (from <= this.#final + 2 || from <= this.newestFrom) return
@@ -300,7 +305,7 @@ export class ValidatorSets {
   }
 }
 
-/** Reads all sets of a stored chain once, and tells the one of any of its heights. `ValidatorSets` forgets those of long ago.
+/** Reads all sets of a stored chain once and returns a lookup for any height. `ValidatorSets` retains only recent ones.
  *  @throws StorageError `corrupted`. */
 export async function storedRules(
   genesis: Genesis,

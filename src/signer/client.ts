@@ -1,5 +1,5 @@
-// A node's connection to its signer. It comes back by itself, however the signer or the way to it fails: requests that
-// were not answered are asked again, because the signer answers the same bytes with the same signature.
+// The remote signer client. It reconnects automatically after any failure of the signer or the network, and retries
+// unanswered requests. Signing is idempotent: the signer returns the same signature for the same bytes.
 import type { Duplex } from 'node:stream'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
 import type { Hash, SignedPayload } from '../types/index.ts'
@@ -21,24 +21,24 @@ export interface SignerClientOptions {
 
 interface Waiting {
   readonly question: Question
-  /** Not asked again when this height is final. */
+  /** The request is not retried once this height is final. */
   readonly height: number
   readonly resolve: (answer: unknown) => void
   readonly reject: (error: Error) => void
 }
 
 const defaultTimes = {
-  /** Time between two questions for the state, which also keep the connection alive. */
+  /** Interval between state requests, which also serve as keepalives. */
   beatMs: 1_000,
-  /** A signer that leaves so many of them in a row unanswered is frozen, or the connection is dead. They are counted,
-   *  because after a pause of this process its timers end before its sockets are read. */
+  /** After this many consecutive unanswered keepalives, the signer is hung or the connection is dead. They are counted
+   *  rather than timed, because after a pause of this process its timers fire before its sockets are read. */
   unansweredMax: 3,
   retryMs: 250,
-  /** Time between two warnings about a signer that cannot be reached. */
+  /** Minimum interval between warnings about an unreachable signer. */
   warnEveryMs: 30_000,
 }
 
-/** Most requests that wait for an answer. A node asks for a few at each height. */
+/** Limit on outstanding requests. A node makes a few per height. */
 const askedMax = 4_096
 
 export class SignerClient {
@@ -59,34 +59,36 @@ export class SignerClient {
   constructor(options: SignerClientOptions) {
     this.#options = options
     this.#times = { ...defaultTimes, ...options.times }
-    // Nobody may wait for it when the client is closed.
+    // Avoid an unhandled rejection if nothing is awaiting it when the client closes.
     this.#met.promise.catch(() => undefined)
     this.#connect()
   }
 
-  /** Resolves when the signer was reached for the first time, with its keys and signatures. */
+  /** Resolves on the first successful connection, with the signer's keys and signatures. */
   get met(): Promise<Introduction> {
     return this.#met.promise
   }
 
-  /** The signer's last state. @throws Error before it was reached. */
+  /** The signer's last reported state.
+   *  @throws Error before the first connection. */
   get state(): SignerState {
     if (this.#state === undefined) throw new Error('the signer is not connected yet')
     return this.#state
   }
 
-  /** Why the signer cannot be asked now; undefined while it answers. */
+  /** Why the signer is unreachable; undefined while it responds. */
   get awayReason(): string | undefined {
     return this.#awayReason
   }
 
-  /** Resolves with an answer for each request, which may take as long as their height. Empty if the height is over. */
+  /** Resolves to one result per request, which may take as long as their height. Empty if the height has ended. */
   sign(requests: readonly SigningRequest[]): Promise<readonly SignerAnswer[]> {
     const height = Math.max(0, ...requests.map((request) => subjectOf(request)?.height ?? 0))
     return this.ask('sign', { requests }, height)
   }
 
-  /** Tells of signatures of the validator's key that came from the network. Lost with the connection: there are more. */
+  /** Reports signatures by the validator's key that were seen on the network. Best effort: if the connection drops,
+   *  more will follow. */
   tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     this.#send(++this.#lastId, { ask: 'seen', signed, isEvidence })
   }
@@ -99,7 +101,7 @@ export class SignerClient {
     await this.ask('strike', { signature })
   }
 
-  /** Call when a block is final: requests of its height are not asked again. */
+  /** Call when a block is final. Cancels the signing requests up to its height. */
   settle(height: number): void {
     for (const [id, asked] of this.#asked) {
       if (asked.question.ask !== 'sign' || asked.height > height) continue
@@ -186,7 +188,8 @@ export class SignerClient {
     this.#timer = setTimeout(() => this.#connect(), this.#times.retryMs)
   }
 
-  /** Asks a question of questions.ts, again after each lost connection. @param height not after it is final. */
+  /** Calls a method from methods.ts, retrying after each reconnect.
+   *  @param height stop retrying once this height is final. */
   ask<Q extends Ask>(ask: Q, fields: Asked<Q>, height = 0): Promise<Answer<Q>> {
     const question = { ask, ...fields } as Question
     if (this.#isClosed) return Promise.reject(new Error('the connection to the signer is closed'))
@@ -203,7 +206,7 @@ export class SignerClient {
     })
   }
 
-  /** Checked for each connection, because the signer may have been downgraded since the question was first asked. */
+  /** Support is checked on each connection, because the signer may have been downgraded since the first attempt. */
   #put(id: number, { question, reject }: Waiting): void {
     if (question.ask !== 'open' || this.#introduction?.canOpen === true) {
       this.#send(id, question)

@@ -1,6 +1,7 @@
-// Answers the nodes of one validator. The signing record decides what is signed (protocol D3), for any node: it sees all
-// requests in one order, so two nodes together are as safe as one. A node that asks for something else than what is
-// signed gets the earlier signature with the refusal. So it can send it if the node that asked first is gone.
+// The remote signer's request handlers, shared by all nodes of one validator. The signing record provides double-sign
+// protection for all of them (protocol D3): it sees all requests in one order, so two nodes are as safe as one. A node
+// whose request conflicts with an earlier signature gets that signature with the refusal, so that it can send it if
+// the node that requested it is gone.
 import {
   type RecoveryEnd,
   type RecordedSignature,
@@ -25,7 +26,7 @@ export interface SignerDeskOptions extends Omit<Introduction, 'entries' | 'canOp
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
   readonly vouch: (peer: PeerId) => SignedVoucher
-  /** The validator's key for contracts on Ethereum. Without it questions about that are refused. */
+  /** The validator's key for Ethereum contracts. Without it, attestation requests are refused. */
   readonly attestingKey?: Answer<'card'> & {
     readonly sign: (kind: Asked<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>
   }
@@ -35,11 +36,11 @@ export interface SignerDeskOptions extends Omit<Introduction, 'entries' | 'canOp
   readonly isOwn: (signed: SignedPayload) => boolean
   readonly log: SignerLog
   readonly turns?: Turns<object>
-  /** Milliseconds of a monotonic clock; by default the process's own. */
+  /** A monotonic clock in milliseconds; defaults to the process's own. */
   readonly elapsedMs?: () => number
 }
 
-/** The minute of protocol D11. The signer measures it itself, because a node may be faulty. */
+/** The one-minute wait of protocol D11. The signer enforces it itself, because a node may be faulty. */
 const strikeAfterMs = 60_000
 
 /** A connected node. */
@@ -52,7 +53,7 @@ export class SignerDesk {
   readonly #options: SignerDeskOptions
   readonly #turns: Turns<object>
   readonly #elapsedMs: () => number
-  /** Since when this process has known each pool commitment of the record, by its number there. */
+  /** When this process first saw each pool commitment in the record, keyed by signature number. */
   #knownSinceMs = new Map<number, number>()
   #isRecordOld = false
   #lastServed = ''
@@ -64,23 +65,24 @@ export class SignerDesk {
     this.#noteCommitments()
   }
 
-  /** Call when a node was greeted. */
+  /** Call when a node has completed the handshake. */
   arrive(client: Client): void {
     this.#turns.arrive(client)
   }
 
-  /** Call when a node's connection ended. */
+  /** Call when a node disconnects. */
   leave(client: Client): void {
     this.#turns.leave(client)
   }
 
-  /** @throws StorageError after a failed write to the record: the process has to stop. Other errors are for the node. */
+  /** @throws StorageError if a write to the record fails: the process must stop. Other errors are returned to the
+   *  node. */
   answer<Q extends Ask>(question: Question<Q>, client: Client): Promise<Answer<Q>> {
     const answer = this.#answers[question.ask] as (asked: Question<Q>, client: Client) => Promise<Answer<Q>>
     return answer(question, client)
   }
 
-  /** One function for each row of questions.ts. */
+  /** One handler for each method in methods.ts. */
   readonly #answers: { readonly [Q in Ask]: (asked: Asked<Q>, client: Client) => Promise<Answer<Q>> } = {
     hello: (asked, client) => this.#greet(asked, client),
     sign: ({ requests }, client) => this.#sign(requests, client),
@@ -132,14 +134,14 @@ export class SignerDesk {
     return { votingKey, vrfKey, entries: record.entries().map(payloadOf), canOpen: true }
   }
 
-  /** Several nodes may find out how the gap ends. The first one's answer counts. */
+  /** Several nodes may try to close the gap. The first one wins. */
   async #finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<void> {
     const own = held?.filter((each) => this.#options.isOwn(each))
     await this.#options.record.finishRecovery({ name, from, again, ...(own && { held: own }) })
     this.#noteCommitments()
   }
 
-  /** D11, the only way to a second signature for one subject. */
+  /** D11: the only way to obtain a second signature for the same subject. */
   async #strike(signature: Uint8Array, client: Client): Promise<void> {
     const { record, log } = this.#options
     const entry = record.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
@@ -202,7 +204,7 @@ export class SignerDesk {
     return entry === undefined ? { refused: code } : { refused: code, signed: payloadOf(entry) }
   }
 
-  /** D4, for all nodes together: a signature that the record lacks was made elsewhere. */
+  /** D4, across all nodes: a signature that is not in the record was made by another process. */
   async #judgeSeen({ signed, isEvidence }: Asked<'seen'>): Promise<void> {
     const { record, isOwn, log } = this.#options
     if (record.halted !== undefined) return

@@ -1,4 +1,4 @@
-// A validator's signer in a process apart: its server, and the node's connection to it.
+// The remote signer, which holds a validator's keys in a separate process: its server and the node's client.
 export { SignerClient, type SignerClientOptions } from './client.ts'
 export { type Client, SignerDesk } from './desk.ts'
 export type { Introduction, SignerAnswer } from './questions.ts'

@@ -1,19 +1,19 @@
-// The questions that a node asks the keys of its validator: one row for each, with its fields and its answer. desk.ts has a
-// function of the same name that answers it.
+// The remote signer's RPC methods: one row each, with its request fields and result type. service.ts has a handler of
+// the same name for each.
 import type { SharesOrComplaint } from '../codec/index.ts'
 import type { RecoveryEnd, RefusalCode, SigningRequest } from '../storage/index.ts'
 import type { Hash, PeerId, PublicKey, SignedKind, SignedPayload, TimeMs } from '../types/index.ts'
 
-/** The signature of one request, or the reason why there is none. */
+/** The signature for one request, or why it was refused. */
 export type SignerAnswer =
   | { readonly signature: Uint8Array }
   | {
       readonly refused: RefusalCode | 'record-older'
-      /** The earlier signature that forbids it. It belongs to this validator, so any of its nodes may send it. */
+      /** The earlier, conflicting signature. It belongs to this validator, so any of its nodes may send it. */
       readonly signed?: SignedPayload
     }
 
-/** Voucher for a node (protocol §4), without the index of its validator. */
+/** A delegation to a node (protocol §4), without the validator's index. */
 export interface SignedVoucher {
   readonly until: TimeMs
   readonly signature: Uint8Array
@@ -24,16 +24,16 @@ export interface Introduction {
   readonly vrfKey: string
   /** All signatures of the current heights. */
   readonly entries: readonly SignedPayload[]
-  /** Absent in signers of earlier releases, which close the connection at the question `open`. */
+  /** Absent in signers of earlier releases, which close the connection on an `open` request. */
   readonly canOpen?: boolean
 }
 
 type Fields = Readonly<Record<string, unknown>>
 
 interface Row<Asked, Answer> {
-  /** Whether a line of the other end has these fields. */
+  /** Validates the fields of an incoming request. */
   readonly isValid: (fields: Fields) => boolean
-  /** For the compiler alone. */
+  /** Type-level only; never set at runtime. */
   readonly types?: { readonly asked: Asked; readonly answer: Answer }
 }
 
@@ -53,7 +53,7 @@ export const questions = {
     isListOf(requests, isRequest),
   ),
   prove: row<{ readonly alpha: Uint8Array }, Uint8Array>(({ alpha }) => alpha instanceof Uint8Array),
-  /** Signatures of the own key that came from the network. Evidence has two that contradict each other. */
+  /** Reports signatures by this key that were seen on the network. Evidence consists of two conflicting ones. */
   seen: row<{ readonly signed: readonly SignedPayload[]; readonly isEvidence: boolean }, null>(
     ({ signed, isEvidence }) => isListOf(signed, isPayload) && typeof isEvidence === 'boolean',
   ),
@@ -61,15 +61,16 @@ export const questions = {
     ({ name, from, held = [], again = [] }) =>
       typeof name === 'string' && isCount(from) && isListOf(held, isPayload) && isListOf(again, isRequest),
   ),
-  /** Nobody has the batches of the pool commitment with this signature. Refused within a minute of signing it. */
+  /** Discards the pool commitment with this signature because no one has its batches. Refused within a minute of
+   *  signing it. */
   strike: row<{ readonly signature: Uint8Array }, null>(({ signature }) => signature instanceof Uint8Array),
-  /** Wants a voucher for the node with this peer id, which lets other validators know it as one of theirs. */
+  /** Requests a delegation for this peer id, with which other validators recognize the node as this validator's. */
   vouch: row<{ readonly peer: PeerId }, SignedVoucher>(
     ({ peer }) => typeof peer === 'string' && peer.length < 256,
   ),
   /** The validator's address on Ethereum, and the voting key's signature of it. */
   card: row<object, { readonly address: Uint8Array; readonly card: Uint8Array }>(() => true),
-  /** A statement for contracts on Ethereum. The signer has no blocks, so it takes the node's word for it. */
+  /** Signs a statement for Ethereum contracts. The signer has no blocks, so it trusts the node. */
   attest: row<{ readonly kind: (typeof statementKinds)[number]; readonly bytes: Uint8Array }, Uint8Array>(
     ({ kind, bytes }) => statementKinds.some((each) => each === kind) && bytes instanceof Uint8Array,
   ),
@@ -84,7 +85,7 @@ export const questions = {
     },
     readonly (SharesOrComplaint | null)[]
   >(({ requests }) => isListOf(requests, isOpenRequest) && (requests as unknown[]).length <= 16),
-  /** The state comes with every answer. */
+  /** A no-op: every reply includes the state. */
   state: row<object, null>(() => true),
 } as const
 

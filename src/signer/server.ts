@@ -1,15 +1,16 @@
-// Serves the nodes of one validator on streams. desk.ts answers them.
+// The remote signer's server: handles the connections from one validator's nodes and dispatches to service.ts.
 import type { Duplex } from 'node:stream'
 import { SigningRefused, StorageError } from '../storage/index.ts'
 import { type Client, SignerDesk, type SignerDeskOptions } from './desk.ts'
 import { readLines, readQuestion, writeLine } from './wire.ts'
 
 export interface SignerServerOptions extends SignerDeskOptions {
-  /** Called after a failed write to the record. The process has to stop. */
+  /** Called when a write to the record fails. The process must stop. */
   readonly onFatal: (error: unknown) => void
 }
 
-/** A node asks for the state every second. One that is silent in so many looks in a row is gone, whatever TCP believes. */
+/** Idle timeout. A node polls the state every second, so one that is silent for this many consecutive checks is dead,
+ *  whatever the TCP state. */
 const lookEveryMs = 2_000
 const silentLooksMax = 5
 
@@ -51,7 +52,7 @@ export class SignerServer {
         },
         (error: unknown) => {
           if (isOfDisk(error)) {
-            // Without an answer the node asks again, when the signer is back.
+            // Send no reply, so that the node retries when the signer is back.
             this.#options.onFatal(error)
             return
           }
@@ -61,7 +62,7 @@ export class SignerServer {
     })
   }
 
-  /** Tells a node why it is not served, and ends the stream. */
+  /** Tells a node why it is rejected, and ends the stream. */
   refuse(stream: Duplex, reason: string): void {
     stream.on('error', () => undefined)
     writeLine(stream, { id: 0, error: reason })
@@ -69,7 +70,7 @@ export class SignerServer {
   }
 }
 
-/** Whether the record could not be written, by this request or by one before. */
+/** Whether a write to the record failed, in this request or an earlier one. */
 function isOfDisk(error: unknown): boolean {
   return error instanceof StorageError || (error instanceof SigningRefused && error.code === 'record-failed')
 }

@@ -1,5 +1,6 @@
-// Encrypted connections between a node and its signer. Both show a certificate that only carries their Ed25519 key, and
-// each compares the other's key with the one that its operator gave it. Nobody else vouches for them.
+// Mutual TLS with key pinning between a node and its remote signer. Each side presents a self-signed certificate that
+// carries only its Ed25519 key, and compares the other's key with the configured one. No certificate authority is
+// involved.
 import { createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 
@@ -7,11 +8,11 @@ import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 const privateKeyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 const publicKeyBytes = 32
 
-/** Algorithm identifier of Ed25519, which also says how the certificate is signed. */
+/** Algorithm identifier of Ed25519, also used as the certificate's signature algorithm. */
 const ed25519 = sequence(Buffer.from('06032b6570', 'hex'))
 const noName = sequence()
 
-/** A key for TLS, and a certificate that it signed itself. */
+/** A TLS key and its self-signed certificate. */
 export interface TlsIdentity {
   /** Hex. */
   readonly publicKey: string
@@ -35,7 +36,7 @@ export function tlsIdentityOf(seed: Uint8Array): TlsIdentity {
   }
 }
 
-/** Connects to the signer with this key. The stream fails if another one answers. */
+/** Connects to the signer. The stream fails if the server's key is not `signerKey`. */
 export function connectTls(options: {
   readonly host: string
   readonly port: number
@@ -44,7 +45,7 @@ export function connectTls(options: {
 }): TLSSocket {
   const { host, port, signerKey, identity } = options
   const { key, cert } = identity
-  // Nobody signed the certificate but its own key. The comparison below is what counts.
+  // The certificate is self-signed. The key comparison below authenticates the server.
   const socket = connect({ host, port, key, cert, minVersion: 'TLSv1.3', rejectUnauthorized: false })
   socket.setNoDelay()
   socket.on('secureConnect', () => {
@@ -59,13 +60,13 @@ export function connectTls(options: {
   return socket
 }
 
-/** Serves nodes with these keys.
+/** Creates a TLS server for the nodes with the allowed keys.
  *  @param onNode called with the stream and the key of an allowed node. */
 export function serveTls(options: {
   readonly identity: TlsIdentity
   readonly allowed: ReadonlySet<string>
   readonly onNode: (socket: TLSSocket, key: string) => void
-  /** Called with the stream and key of another one. It has to end the stream. */
+  /** Called with the stream and key of any other client. It must end the stream. */
   readonly onStranger: (socket: TLSSocket, key: string | undefined) => void
 }): Server {
   const { identity, allowed, onNode, onStranger } = options
@@ -88,7 +89,7 @@ export function serveTls(options: {
   )
 }
 
-/** TLS 1.3 has proven by then that the peer holds the secret half. */
+/** By this point, the TLS 1.3 handshake has proven that the peer holds the private key. */
 function keyOfPeer(socket: TLSSocket): string | undefined {
   const key = socket.getPeerX509Certificate()?.publicKey
   return key?.asymmetricKeyType === 'ed25519' ? hexOf(key) : undefined
@@ -99,7 +100,7 @@ function hexOf(key: KeyObject): string {
   return spki.toString('hex', spki.length - publicKeyBytes)
 }
 
-/** The smallest certificate (RFC 5280 §4.1): serial 1, no names, valid from 2000 to 2049. */
+/** A minimal certificate (RFC 5280 §4.1): serial 1, no names, valid from 2000 to 2049. */
 function certificateOf(key: KeyObject, publicKey: KeyObject): Buffer {
   const validity = sequence(utcTime('000101000000Z'), utcTime('491231235959Z'))
   const spki = publicKey.export({ format: 'der', type: 'spki' })
@@ -117,7 +118,7 @@ function sequence(...parts: readonly Buffer[]): Buffer {
   return element(0x30, Buffer.concat(parts))
 }
 
-/** DER. No part here has more than 255 bytes. */
+/** Encodes a DER element. No content here exceeds 255 bytes. */
 function element(tag: number, content: Buffer): Buffer {
   const length = content.length < 0x80 ? [content.length] : [0x81, content.length]
   return Buffer.concat([Buffer.from([tag, ...length]), content])

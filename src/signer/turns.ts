@@ -1,10 +1,10 @@
-// Decides which of several nodes is served first. The signing record alone decides what may be signed. But if two nodes
-// of one validator took turns at random, the validator's commitments would come now from one pool and now from the other.
-// So one node is first. The requests of others wait a moment: usually the first one asks for the same meanwhile, and
-// everybody gets that signature. If the first node does not ask, the other takes its place.
+// Active/standby failover among a validator's nodes. Safety comes from the signing record alone, but if two nodes
+// alternated at random, the validator's commitments would switch between their pools. So one node is active, and a
+// standby's requests wait briefly: the active node usually requests the same statement in the meantime, and both get
+// that signature. If it does not, the standby becomes active.
 
-/** Longest wait of a request behind a first node that is connected and does not ask. Longer than the first view of a
- *  height: otherwise a node that stands by would give up views that a busy first one is about to finish. */
+/** Failover timeout: how long a standby's request waits for an active node that is connected but silent. Longer than a
+ *  height's first view; otherwise a standby would abandon views that a busy active node is about to finish. */
 export const patienceMs = 3_000
 
 export class Turns<Node extends object> {
@@ -12,11 +12,11 @@ export class Turns<Node extends object> {
   readonly #schedule: (delayMs: number, action: () => void) => () => void
   #first: Node | undefined
   readonly #waiting = new Set<() => void>()
-  /** In the order in which they came. */
+  /** In connection order. */
   readonly #connected = new Set<Node>()
   readonly #gone = new WeakSet<Node>()
 
-  /** @param options.schedule runs an action later, and returns what cancels it. By default the process's own timers. */
+  /** @param options.schedule runs an action later and returns a cancel function. Defaults to `setTimeout`. */
   constructor(
     options: {
       readonly patienceMs?: number
@@ -31,13 +31,13 @@ export class Turns<Node extends object> {
     return this.#first === node
   }
 
-  /** Whether another node is first. While none is, the one that came first stands for it. */
+  /** Whether another node is active. If none is, the longest-connected node counts as active. */
   isBehindAnother(node: Node): boolean {
     const [oldest = node] = this.#connected
     return (this.#first ?? oldest) !== node
   }
 
-  /** Call when a node has connected. It stands behind those that were there, also on a chain where nothing is to be signed. */
+  /** Call when a node has connected. It ranks behind those already connected, even on an idle chain. */
   arrive(node: Node): void {
     if (this.#gone.has(node)) return
     this.#connected.add(node)
@@ -45,10 +45,10 @@ export class Turns<Node extends object> {
     this.#first ??= oldest
   }
 
-  /** Resolves when the request may be tried: at once for the first node, and for answers that are known already.
+  /** Resolves when the request may proceed: immediately for the active node, or if the result is already known.
    *  @param isOpen whether the record has neither signed nor refused it yet.
-   *  @returns false if the node disconnected while it waited. Its request is then not signed, because perhaps no other
-   *  node has the data. */
+   *  @returns false if the node disconnected while waiting. Its request is then not signed, because no other node may
+   *  have the data. */
   async turnOf(node: Node, isOpen: () => boolean): Promise<boolean> {
     if (this.#first !== undefined && this.#first !== node && isOpen()) await this.#wait(node, isOpen)
     if (this.#gone.has(node)) return false
@@ -59,12 +59,12 @@ export class Turns<Node extends object> {
     return true
   }
 
-  /** Call when something was signed: others may have waited for the same. */
+  /** Call after signing: other nodes may be waiting for the same signature. */
   settle(): void {
     for (const look of [...this.#waiting]) look()
   }
 
-  /** Call when a node's connection ended. The next one that asks is first. */
+  /** Call when a node disconnects. If it was active, the next node to make a request takes over. */
   leave(node: Node): void {
     this.#gone.add(node)
     this.#connected.delete(node)

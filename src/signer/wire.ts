@@ -1,26 +1,26 @@
-// Messages between nodes and their signer: JSON objects, one a line, bytes in base64. Both ends belong to one operator,
-// so a wrong line means a wrong program at the other end, and the connection is closed.
+// The remote signer's wire format: newline-delimited JSON, with bytes in base64. Both ends belong to one operator, so
+// a malformed line means that the wrong program is at the other end, and the connection is closed.
 import type { Duplex } from 'node:stream'
 import type { Gap, SigningHalt } from '../storage/index.ts'
 import { type Ask, type Question, questions } from './questions.ts'
 
 export const signerProtocol = 2
 
-/** Most characters of a line. The largest signed bytes, a pool commitment's, take 60 KB. */
+/** Maximum line length. The largest signed payload, a pool commitment, takes 60 KB. */
 const lineMaxChars = 4 * 1024 * 1024
 
-/** State of the signing record, sent with every answer. */
+/** State of the signing record, sent with every reply. */
 export interface SignerState {
   readonly number: number
   readonly gap: Gap | undefined
   readonly halted: SigningHalt | undefined
   /** Nothing is signed at lower heights. */
   readonly firstHeight: number
-  /** Highest height of a vote or proposal, whichever node asked. Absent in signers of earlier releases. */
+  /** Highest height of a vote or proposal, whichever node requested it. Absent in signers of earlier releases. */
   readonly votedHeight?: number
-  /** Another node is served first, and this one stands by. */
+  /** Another node is active, and this one is a standby. */
   readonly isBehindAnother: boolean
-  /** The record is older than the signatures that a node's database knows of. */
+  /** The record is stale: a node's database knows of later signatures. */
   readonly isRecordOld: boolean
 }
 
@@ -28,7 +28,7 @@ export interface Reply {
   readonly id: number
   readonly state?: SignerState
   readonly answer?: unknown
-  /** Sentence for the operator of the node. */
+  /** A message for the node's operator. */
   readonly error?: string
 }
 
@@ -37,8 +37,8 @@ export function writeLine(stream: Duplex, value: unknown): void {
   if (stream.writable) stream.write(`${JSON.stringify(value, encodeBytes)}\n`)
 }
 
-/** Calls `onValue` with each line's value. Closes the stream at the first line that is not JSON or too long, or that
- *  `onValue` throws for. */
+/** Calls `onValue` with each parsed line. Closes the stream if a line is too long or not JSON, or if `onValue`
+ *  throws. */
 export function readLines(stream: Duplex, onValue: (value: unknown) => void): void {
   let rest = ''
   stream.setEncoding('utf8')
@@ -55,7 +55,8 @@ export function readLines(stream: Duplex, onValue: (value: unknown) => void): vo
   })
 }
 
-/** Reads a question of a node. @throws TypeError if it is none. */
+/** Parses a node's request.
+ *  @throws TypeError if it is malformed. */
 export function readQuestion(value: unknown): { readonly id: number; readonly question: Question } {
   const fields = value as Record<string, unknown> | null
   if (typeof fields !== 'object' || fields === null || !Number.isSafeInteger(fields.id))
@@ -66,7 +67,8 @@ export function readQuestion(value: unknown): { readonly id: number; readonly qu
   return { id: Number(fields.id), question: fields as unknown as Question }
 }
 
-/** Reads a signer's reply. @throws TypeError if it is none. */
+/** Parses a signer's reply.
+ *  @throws TypeError if it is malformed. */
 export function readReply(value: unknown): Reply {
   const fields = value as Partial<Reply> | null
   if (typeof fields !== 'object' || fields === null || !Number.isSafeInteger(fields.id))
@@ -78,7 +80,7 @@ function wrong(name: string): TypeError {
   return new TypeError(`the other end sent something that is not ${name} in this protocol`)
 }
 
-/** A Buffer has turned itself into an object by then, so this looks at the original. */
+/** `Buffer.toJSON` has already converted `value`, so inspect the original. */
 function encodeBytes(this: unknown, key: string, value: unknown): unknown {
   const original = (this as Record<string, unknown>)[key]
   return original instanceof Uint8Array ? { base64: Buffer.from(original).toString('base64') } : value

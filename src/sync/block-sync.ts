@@ -1,36 +1,37 @@
-// Fetches final blocks from peers and applies them in order (protocol §4). It downloads from several peers at once and
-// verifies every block before it is stored, so a lying peer costs a request and never a wrong chain. It runs beside
-// voting and resumes at the tip.
+// Block sync: fetches final blocks from peers and applies them in order (protocol §4). It downloads from several peers
+// in parallel and verifies every block before storing it, so a Byzantine peer can waste a request but never corrupt
+// the chain. It runs alongside consensus and resumes from the tip.
 import type { Block, Height, PeerId } from '../types/index.ts'
 import type { ReceivedBlock, SyncPorts } from './ports.ts'
 
 /** Maximum blocks per request. */
 const rangeBlocks = 32
-/** Most ranges downloaded at once, each from another peer. */
+/** Maximum number of parallel range downloads, each from a different peer. */
 const rangesAhead = 3
-/** Bound for the blocks that wait to be applied, in bytes as `sizeOf` estimates them. Beyond it the next blocks are
- *  read from their peer only as fast as blocks are applied, and later ones are requested again. Each running download
- *  may add one more block. */
+/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOf`. Above it, backpressure applies: the next
+ *  blocks are read from their peer only as fast as blocks are applied, and later ones are requested again. Each
+ *  download in progress may exceed the limit by one block. */
 export const waitingMaxBytes = 32 * 1024 * 1024
-/** Memory of decoded objects beside their bytes, measured and rounded up: of a message, a batch and a signature. */
+/** Memory overhead of a decoded message, batch and signature, measured and rounded up. */
 const messageBytes = 300
 const batchBytes = 1_000
 const signatureBytes = 150
-/** Most blocks verified ahead at a time. So few that the next block to apply never waits for many, and that little work
- *  is lost when blocks are dropped. */
+/** Maximum number of blocks being pre-verified. Kept small, so that the next block to apply never queues behind many,
+ *  and little work is lost when blocks are dropped. */
 const aheadMax = 4
-/** A peer that failed gets no request for this long. */
+/** Backoff for a peer whose download failed. */
 const penaltyMs = 2_000
-/** The penalty for a block that cannot be final. */
+/** Backoff for a peer that sent an invalid block. */
 const penaltyMaxMs = 10 * penaltyMs
-/** A download that takes longer is cut off. Its blocks are used, and another peer gets the rest of the range. */
+/** Download timeout. The blocks received so far are used, and another peer gets the rest of the range. */
 const rangeMaxMs = 30_000
-/** When this node has waited so long for the next blocks to apply, it requests them from another free peer that has
- *  brought blocks before. New identities are free, and each could otherwise delay all later blocks for the time of a
- *  range. The wait doubles each time, because the next peer may be as slow, and both downloads share this node's link. */
+/** Stall timeout: after waiting this long for the next blocks to apply, the node requests them from another idle peer
+ *  that has delivered before. Identities are free, and each could otherwise delay all later blocks for a full download
+ *  timeout. The timeout doubles each time, because the next peer may be just as slow and both downloads share this
+ *  node's link. */
 const frontPatienceMs = 2_000
 const frontPatienceMaxMs = 300_000
-/** After this wait any free peer is asked, because a request lasts as long as its peer drips data. */
+/** After this long, any idle peer is tried, because a peer can keep a request open by trickling data. */
 const anyPeerAfterMs = 20_000
 
 interface Source {
@@ -38,15 +39,15 @@ interface Source {
   finalHeight: Height
   isBusy: boolean
   notBeforeMs: number
-  /** The peer has brought blocks, and none that was refused. */
+  /** The peer has delivered blocks, and none was rejected. */
   isProven: boolean
 }
 
 interface WaitingBlock {
   readonly received: ReceivedBlock
-  /** The block before, if it came in the same range. */
+  /** The previous block, if it came in the same range. */
   readonly previous: Block | undefined
-  /** Resolves when everything that can be verified ahead is; undefined until that begins. */
+  /** Resolves when pre-verification has finished; undefined until it starts. */
   verified: Promise<void> | undefined
 }
 
@@ -61,11 +62,11 @@ interface Range {
   last: Block | undefined
   state: 'waiting' | 'downloading' | 'downloaded'
   peer: PeerId | undefined
-  /** Time during which this first range delayed all others, because its next block was missing. */
+  /** Total time for which this range, while first, has stalled the others because its next block was missing. */
   heldUpMs: number
-  /** Start of the present delay, if there is one. */
+  /** Start of the current stall, if any. */
   heldUpSinceMs: number | undefined
-  /** Longest allowed delay. */
+  /** Stall timeout. */
   patienceMs: number
 }
 
@@ -76,7 +77,8 @@ export class BlockSync {
   #waitingBytes = 0
   /** Called when waiting blocks were applied or dropped. */
   readonly #onRoom = new Set<() => void>()
-  /** Least patience of every range. It grows when asking a second peer was in vain, because this node's own link is slow. */
+  /** Minimum stall timeout for every range. It grows when switching peers did not help, which means that this node's
+   *  own link is slow. */
   #patienceMs = frontPatienceMs
   #aheadCount = 0
   #isApplying = false
@@ -91,7 +93,7 @@ export class BlockSync {
     return Math.max(0, ...[...this.#sources.values()].map(({ finalHeight }) => finalHeight))
   }
 
-  /** Call for every status of a peer. Notes its final height, and starts or continues the synchronisation. */
+  /** Call for every peer status. Records the peer's final height, and starts or continues syncing. */
   onPeerHeight(peer: PeerId, finalHeight: Height): void {
     const source = this.#sources.get(peer)
     if (source === undefined) {
@@ -130,13 +132,13 @@ export class BlockSync {
     }
     this.#verifyAhead()
     if (!this.#isApplying && (this.#ranges[0]?.waiting.length ?? 0) > 0) {
-      // If this node itself fails to apply a block, `applyBlock` has the node stopped.
+      // On a local failure, `applyBlock` has already told the node to stop.
       this.#applyReady().catch(() => this.stop())
     }
   }
 
-  /** Measures the time for which the first range delays all others. If its peer is too slow, the rest goes to a peer
-   *  that has brought blocks before. */
+  /** Measures how long the first range has stalled the others. If its peer is too slow, reassigns the rest to a peer
+   *  that has delivered before. */
   #noteFront(): void {
     const [front] = this.#ranges
     if (front === undefined) return
@@ -153,8 +155,8 @@ export class BlockSync {
     this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * patienceMs, frontPatienceMaxMs))
   }
 
-  /** Gives the first range back to a replaced peer whose block arrives first after all. Otherwise peers on a slow link could
-   *  replace each other for ever. Returns undefined if the block is no longer needed. */
+  /** Returns the first range to a replaced peer if its block arrives first after all. Otherwise peers on a slow link
+   *  could replace each other forever. Returns undefined if the block is no longer needed. */
   #reclaim(peer: PeerId, height: Height, tookMs: number): Range | undefined {
     const [front] = this.#ranges
     if (front?.from !== height || front.waiting.length > 0) return undefined
@@ -163,7 +165,7 @@ export class BlockSync {
     return this.#ranges[0]
   }
 
-  /** Drops peers that left: identities are free and must not fill the memory. */
+  /** Drops disconnected peers: identities are free and must not exhaust memory. */
   #forgetThoseGone(): void {
     const connected = new Set(this.#ports.connectedPeers())
     for (const peer of this.#sources.keys()) if (!connected.has(peer)) this.#sources.delete(peer)
@@ -195,8 +197,8 @@ export class BlockSync {
     this.#onRoom.clear()
   }
 
-  /** Chooses the free peer that has the start of the range and failed least recently. It need not have the whole range:
-   *  ranges follow the highest claim, and a liar's claim would leave only the liar. */
+  /** Selects the idle peer that has the start of the range and failed least recently. It need not have the whole range:
+   *  ranges follow the highest claim, so a false claim would otherwise leave only the peer that made it. */
   #sourceFor(range: Range): Source | undefined {
     const nowMs = this.#ports.elapsedMs()
     const isFront = range === this.#ranges[0]
@@ -234,7 +236,7 @@ export class BlockSync {
         this.#arrived(source, range, received)
         const arrivedMs = this.#ports.elapsedMs()
         isCrowded = next < end && !(await this.#roomFor(range))
-        // This node used that time, not the peer.
+        // Time spent on local backpressure does not count against the peer.
         startedMs += this.#ports.elapsedMs() - arrivedMs
         if (isCrowded || this.#ports.elapsedMs() - startedMs > rangeMaxMs) break
       }
@@ -258,11 +260,11 @@ export class BlockSync {
     this.#advance()
   }
 
-  /** Has waiting blocks verified ahead, in order of height, if this node is far behind. Dropped blocks are skipped. */
+  /** Pre-verifies waiting blocks in height order if this node is far behind. Dropped blocks are skipped. */
   #verifyAhead(): void {
     if (this.#ports.verifyAhead === undefined) return
     if (this.bestHeight - this.#ports.tipHeight() <= rangeBlocks) return
-    // The first block is being applied or will be at once, which verifies it.
+    // Skip the first block: it is being applied or is about to be, which verifies it.
     for (const block of this.#ranges.flatMap(({ waiting }) => waiting).slice(1)) {
       if (this.#aheadCount >= aheadMax) return
       if (block.verified !== undefined) continue
@@ -276,8 +278,8 @@ export class BlockSync {
     }
   }
 
-  /** Waits until the range may take its next block. Returns false for a range that is not next in line while too many
-   *  blocks wait. */
+  /** Waits until the range may receive its next block. Returns false if the buffer is full and the range is not next in
+   *  line. */
   async #roomFor(range: Range): Promise<boolean> {
     while (this.#isNextToCome(range) && !this.#hasRoomFor(range))
       await new Promise<void>((resolve) => this.#onRoom.add(resolve))
@@ -288,9 +290,9 @@ export class BlockSync {
     return range === this.#ranges.find(({ state }) => state !== 'downloaded')
   }
 
-  /** Whether one more block of the range may arrive before waiting ones are applied. Always true if nothing can be
+  /** Whether the range may receive another block before the waiting ones are applied. Always true if nothing can be
    *  applied without it.
-   *  @param part share of the bound. Less than 1 for a new download, which may have to be cut off. */
+   *  @param part fraction of the limit. Less than 1 for a new download, which may have to be cut off. */
   #hasRoomFor(range: Range, part = 1): boolean {
     if (range === this.#ranges[0] && range.waiting.length === 0) return true
     return this.#waitingBytes < waitingMaxBytes * part
@@ -329,11 +331,11 @@ export class BlockSync {
     } finally {
       this.#isApplying = false
     }
-    // Peers that failed are tried again when any peer sends its next status.
+    // Failed peers are retried when the next status arrives from any peer.
     this.#advance()
   }
 
-  /** The first block of the range is in the chain. */
+  /** Call when the range's first block has been appended. */
   #applied(range: Range): void {
     // The range may be gone, because the tip has passed it.
     if (!this.#ranges.includes(range)) return
@@ -343,7 +345,7 @@ export class BlockSync {
     this.#tellOfRoom()
   }
 
-  /** Drops everything that this peer sent. The range starts again at the tip, from another peer. */
+  /** Drops all downloaded blocks and penalizes the peer. Sync restarts at the tip, from another peer. */
   #refuse(peer: PeerId | undefined, reason: string): void {
     this.#keepRanges([])
     if (peer === undefined) return
@@ -360,7 +362,7 @@ function rangeOf(from: Height, end: Height, patienceMs = frontPatienceMs): Range
   return { from, end, waiting: [], last: undefined, state: 'waiting', peer: undefined, ...heldUp }
 }
 
-/** Approximate memory of a block. Small messages and signatures take far more than their bytes. */
+/** Approximate memory use of a block. Small messages and signatures take far more than their encoded size. */
 function sizeOf({ block, finalization, batches }: ReceivedBlock): number {
   let size = finalization.signatures.length * signatureBytes
   for (const { bytes, entries } of block.commitments) size += bytes.length + entries.length * signatureBytes

@@ -1,4 +1,4 @@
-// Functions that block sync needs from the node.
+// Block sync's ports: the functions that it needs from the node.
 import type { Batch, Block, Finalization, Height, PeerId } from '../types/index.ts'
 
 /** A final block as a peer sent it. */
@@ -9,18 +9,18 @@ export interface ReceivedBlock {
 }
 
 export interface SyncPorts {
-  /** Height of the last final block here. */
+  /** Height of this node's last final block. */
   tipHeight(): Height
   /** Blocks of a range in ascending order, fewer if the peer has or sends fewer. Bounded in time and size. Rejects on
    *  failure. */
   downloadBlocks(peer: PeerId, range: { from: Height; count: number }): AsyncIterable<ReceivedBlock>
-  /** Called for a waiting block when this node is far behind: verifies parts of it ahead, beside other work. The block is applied
-   *  afterwards, whatever the result. Without this function nothing is verified ahead.
-   *  @param previous the block before, if the same peer just brought it. */
+  /** Pre-verifies parts of a waiting block in the background, when this node is far behind. The block is applied
+   *  afterwards regardless of the result. If omitted, nothing is pre-verified.
+   *  @param previous the previous block, if the same peer has just delivered it. */
   verifyAhead?(received: ReceivedBlock, previous: Block | undefined): Promise<void>
-  /** Verifies the finalization and everything else of a block, recomputes it and stores it. `stale`: this height was
-   *  already final here. `refused`: the block is not the one that the chain allows, and nothing was stored. Rejects if
-   *  this node itself fails (its disk), after reporting the failure to stop the node; sync then ends. */
+  /** Fully verifies a block, including its finalization, then re-executes and stores it. `stale`: the height was
+   *  already final here. `refused`: the block is invalid, and nothing was stored. Rejects on a local failure (disk),
+   *  after reporting it so that the node stops; sync then ends. */
   applyBlock(received: ReceivedBlock): Promise<'applied' | 'stale' | { readonly refused: string }>
   /** Peers that can be asked now. */
   connectedPeers(): readonly PeerId[]

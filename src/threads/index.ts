@@ -1,4 +1,4 @@
-// Threads beside the main one: for the trie, and for verifying the blocks of block sync.
+// Worker threads: one for the trie, and one for pre-verifying blocks during block sync.
 export { openTrieThread, wantsTrieThread } from './trie-thread.ts'
 export { VerifyAhead } from './verify-ahead.ts'
 export { type Claims, VerifyingThread } from './verifying-thread.ts'

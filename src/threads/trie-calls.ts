@@ -1,4 +1,4 @@
-// Calls and answers between the main thread (trie-thread.ts) and the trie's thread (trie-worker.ts).
+// The message protocol between the main thread (trie-thread.ts) and the trie worker (trie-worker.ts).
 import type { StorageCode } from '../storage/errors.ts'
 import type {
   ExecutedTrie,
@@ -12,25 +12,25 @@ import type {
   TrieTop,
 } from '../trie/index.ts'
 
-/** Data that the thread starts with, taken from the store after `prepareTrie` prepared it. */
+/** The worker's initial data, read from the store after `prepareTrie`. */
 export interface TrieThreadData extends TrieSettings {
   readonly role: typeof trieThreadRole
-  /** Directory of the files of pages. */
+  /** Directory of the page files. */
   readonly directory: string
   readonly checkpoint: Uint8Array | undefined
   readonly pastMax: number
 }
 
-/** Marks a thread that runs trie-worker.ts, so that the file knows its role. */
+/** Passed in `workerData`, so that trie-worker.ts knows that it is running as the worker. */
 export const trieThreadRole = 'diseq-trie'
 
-/** First message of the thread, when it has opened the trie. */
+/** The worker's first message, sent once it has opened the trie. */
 export interface Opened {
   readonly height: number
   readonly top: TrieTop
 }
 
-/** Answer of `append`. The pages follow piece by piece. */
+/** Result of `append`. The pages follow in pieces. */
 export interface Appended {
   readonly top: TrieTop
   readonly checkpoint: NewCheckpoint | undefined
@@ -59,16 +59,16 @@ export type Answer =
   | { readonly id: number; readonly value: ReturnType<TrieCalls[CallName]> }
   | { readonly id: number; readonly failure: Failure }
 
-/** An error in a form that keeps its class and code between threads. */
+/** A serializable error that preserves its class and code across threads. */
 export type Failure =
   | { readonly kind: 'trie'; readonly failure: TrieFailure }
   | { readonly kind: 'storage'; readonly code: StorageCode; readonly message: string }
   | { readonly kind: 'other'; readonly message: string; readonly stack: string | undefined }
 
-/** Data of many messages in one buffer, which is moved to the other thread without a copy. */
+/** The data of many messages in one buffer, which is transferred to the other thread without copying. */
 interface PackedData {
   readonly bytes: Uint8Array<ArrayBuffer>
-  /** End of each message's data. */
+  /** End offset of each message's data. */
   readonly ends: Uint32Array<ArrayBuffer>
 }
 

@@ -1,7 +1,6 @@
-// Main thread's side of the trie that runs on a thread of its own (trie-worker.ts). The trie costs more processor time
-// than any other part of a message. The worker sends back its new pages, and this side writes them together with their
-// block, so the disk holds the same data in the same order with and without the thread. If the thread fails, the node
-// has to stop, as after a failed disk.
+// Main-thread proxy for a trie that runs on a worker thread (trie-worker.ts). The trie is the largest CPU cost per
+// message. The worker returns its new pages and this side writes them together with their block, so the disk holds the
+// same data in the same order with or without the worker. A worker failure is fatal, like a disk failure.
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Transferable, Worker } from 'node:worker_threads'
@@ -33,29 +32,29 @@ import {
   trieThreadRole,
 } from './trie-calls.ts'
 
-/** Young objects get the same space as in the node's own main thread (cli/node-process.ts): three halves of 8 MiB. */
+/** The same young generation size as the main thread (cli/node-process.ts): three semi-spaces of 8 MiB. */
 const resourceLimits = { maxYoungGenerationSizeMb: 24 }
 
 export interface TrieThreadOptions extends TrieSettings {
   readonly store: ChainStore
-  /** Directory of the files of pages. */
+  /** Directory of the page files. */
   readonly directory: string
   /** Called once if the thread fails after it was opened. */
   readonly onFailed: (error: Error) => void
-  /** File that the thread runs; only tests set it. */
+  /** The worker's entry file; only tests set it. */
   readonly file?: URL
 }
 
-/** With fewer cores the threads only take turns: each block would wait for one thread to wake the other, and four nodes
- *  on two cores were no faster. */
+/** With fewer cores the threads merely alternate, and every block waits for one to wake the other. Four nodes on two
+ *  cores gain nothing. */
 const coresMin = 4
 
-/** Resolves the option `trieThread` for a machine with so many cores. */
+/** Resolves the `trieThread` option for a machine with the given number of cores. */
 export function wantsTrieThread(trieThread: 'auto' | 'always' | 'never', cores: number): boolean {
   return trieThread === 'auto' ? cores >= coresMin : trieThread === 'always'
 }
 
-/** Opens the trie on a thread of its own, or in this thread if none can be started. `onMissing` is that of
+/** Opens the trie on a worker thread, or on this thread if none can be started. `onMissing` is passed to
  *  `prepareTrie`. */
 export async function openTrieThread(
   { log, ...options }: TrieThreadOptions & { readonly log: Pick<Log, 'warn'> },
@@ -71,7 +70,7 @@ export async function openTrieThread(
   }
 }
 
-/** Most proofs that the thread works on at a time, so that requests of strangers do not delay blocks. */
+/** Limit on proof requests in flight to the worker, so that untrusted clients cannot delay blocks. */
 const pathsMax = 8
 
 interface Waiting {
@@ -83,13 +82,13 @@ export class TrieThread implements StateTrie {
   readonly #worker: Worker
   readonly #waiting = new Map<number, Waiting>()
   readonly #onFailed: (error: Error) => void
-  /** Proofs that wait for their turn, in order. */
+  /** Queued proof requests, in order. */
   readonly #pathsWaiting: (() => void)[] = []
   #pathsUnderWay = 0
   #nextId = 0
   #height: number
   #top: TrieTop
-  /** Reason why the thread no longer answers. */
+  /** Why the worker no longer responds. */
   #end: Error | undefined
 
   private constructor(worker: Worker, { height, top }: Opened, onFailed: (error: Error) => void) {
@@ -103,9 +102,9 @@ export class TrieThread implements StateTrie {
     worker.on('exit', () => this.#fail(new Error('it exited')))
   }
 
-  /** Opens the trie of a store whose pages are files in `directory`, as `prepareTrie` leaves it.
-   *  @param onMissing as there.
-   *  Rejects if no thread can be started, and with the errors of `prepareTrie`. */
+  /** Runs `prepareTrie`, then opens the trie from the page files in `directory`. Rejects if no thread can be started,
+   *  or with the errors of `prepareTrie`.
+   *  @param onMissing passed to `prepareTrie`. */
   static async open(
     {
       store,
@@ -130,7 +129,7 @@ export class TrieThread implements StateTrie {
       fullTrieLeaves,
     }
     const worker = new Worker(file, { name: 'trie', workerData: data, resourceLimits })
-    // The thread keeps the process alive until `close`: during a start or a stop nothing else may.
+    // The worker keeps the process alive until `close`: during startup or shutdown there may be no other open handle.
     return new TrieThread(worker, await firstMessageOf(worker), onFailed)
   }
 

@@ -1,5 +1,5 @@
-// The trie's thread: answers the calls of trie-thread.ts in order. It reads the log of pages and writes nothing. It
-// loads only the parts of the node that it needs.
+// The trie worker: handles the calls from trie-thread.ts in order. It reads the page log and writes nothing. It
+// imports only the modules that it needs.
 import { type MessagePort, parentPort, type Transferable, workerData } from 'node:worker_threads'
 import { sha256 } from '../crypto/native/hash.ts'
 import { StorageError } from '../storage/errors.ts'
@@ -27,12 +27,12 @@ function serve(port: MessagePort, data: TrieThreadData): void {
     const { done, value } = pieces.next()
     return done === true ? undefined : value
   }
-  // No call waits for anything, so each is finished before the next arrives.
+  // No call waits for I/O, so each finishes before the next arrives.
   const calls: { [K in CallName]: (...args: Parameters<TrieCalls[K]>) => Promise<ReturnType<TrieCalls[K]>> } =
     {
       execute: (base, packed, rules) => trie.execute(base, unpack(packed), rules),
       append: async (executed) => {
-        // The files now have the pages of the last append, and the released ones are gone.
+        // By now the last append's pages are in the files, and the released files are gone.
         reader.release(releasable)
         const writes = await trie.append(executed)
         if (writes === undefined) return undefined
@@ -55,7 +55,7 @@ function serve(port: MessagePort, data: TrieThreadData): void {
   port.postMessage(opened)
 }
 
-/** Buffers to move instead of copying, because this thread does not use them again. */
+/** Buffers to transfer rather than copy, because this thread does not use them again. */
 function buffersOf(value: ReturnType<TrieCalls[CallName]>): ArrayBuffer[] {
   if (value === undefined) return []
   const piece = 'firstId' in value ? value : 'piece' in value ? value.piece : undefined

@@ -1,13 +1,13 @@
-// Verifies received blocks of block sync on a second thread, while the main thread applies earlier ones. Valid results
-// are remembered where they are needed later: signatures by the network's verifier, VRF proofs here. Everything else is
-// verified when its block is applied, as without a second thread. So this changes only the speed.
+// Pre-verifies blocks from block sync on a worker thread while the main thread applies earlier ones. Valid results are
+// cached where they are needed later: signatures in the network's verifier, VRF proofs here. Anything else is verified
+// when the block is applied, as it would be without the worker, so this is purely an optimization.
 import type { FinalBlock } from '../codec/index.ts'
 import type { FrameVerifier, KnownSets } from '../network/frames/verify.ts'
 import { nativeSchemes, type Schemes } from '../replica/index.ts'
 import type { Block, Genesis } from '../types/index.ts'
 import type { Claims, Findings, VrfClaim } from './verifying-thread.ts'
 
-/** More than block sync keeps waiting. */
+/** More than the number of blocks that block sync buffers. */
 const rememberedProofs = 256
 
 type VrfProof = Parameters<Schemes['verifyVrf']>[0]
@@ -19,7 +19,7 @@ export class VerifyAhead {
   readonly #find: (claims: Claims) => Promise<Findings | undefined>
   /** Output of each valid proof, by `keyOf`. */
   readonly #outputs = new Map<string, Uint8Array>()
-  /** The native schemes, with the results that were verified ahead. */
+  /** The native schemes, backed by the cache of pre-verified results. */
   readonly schemes: Schemes = {
     ...nativeSchemes,
     verifyVrf: (proof) => this.#outputs.get(keyOf(proof)) ?? nativeSchemes.verifyVrf(proof),
@@ -38,8 +38,8 @@ export class VerifyAhead {
     this.#find = options.find
   }
 
-  /** Resolves when everything that can be verified ahead of a block is.
-   *  @param previous the block before, as the sender claims it. */
+  /** Resolves when the block has been pre-verified.
+   *  @param previous the previous block, as claimed by the sender. */
   async verify(final: FinalBlock, previous: Block | undefined): Promise<void> {
     const wanted = this.#verifier.unverifiedOf(final)
     const vrf = previous === undefined ? undefined : this.#vrfClaimOf(final.block, previous)
@@ -63,8 +63,7 @@ export class VerifyAhead {
   }
 }
 
-/** Different claims have different keys: alpha and proof have fixed lengths, and the text of the public key contains
- *  the rest. */
+/** The key is unambiguous: alpha and proof have fixed lengths, and the public key's text is the remainder. */
 function keyOf({ publicKey, alpha, proof }: VrfProof): string {
   return `${publicKey}/${Buffer.from(alpha).toString('latin1')}/${Buffer.from(proof).toString('latin1')}`
 }

@@ -1,6 +1,5 @@
-// A thread that verifies signatures and VRF proofs beside the main thread, and the code that starts it. It keeps no
-// data and ends after some time without work. If it fails or cannot start, it gives no answers, and callers do the work
-// themselves.
+// A worker thread that verifies signatures and VRF proofs, and the code that manages it. It is stateless and exits
+// when idle. If it fails or cannot start, it returns no results and callers do the work themselves.
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { vrfInput } from '../crypto/domain.ts'
 import {
@@ -13,7 +12,7 @@ import {
 import type { Log } from '../replica/ports.ts'
 import type { Hash, Height, VrfPublicKey } from '../types/index.ts'
 
-/** VRF proof of a block, and that of the block before, whose output is the beacon in the first one's input. */
+/** A block's VRF proof, and the previous block's, whose output is the beacon in this one's input. */
 export interface VrfClaim {
   readonly publicKey: VrfPublicKey
   readonly genesisHash: Hash
@@ -44,9 +43,9 @@ interface Answer {
   readonly findings: Findings
 }
 
-/** Marks a thread that runs this file, so that the file knows its role. */
+/** Passed as `workerData`, so that this file knows that it is running as the worker. */
 const role = 'diseq-verify'
-/** The thread keeps nothing. Without a limit its young objects would take as much as the process allows itself. */
+/** The worker retains nothing. Without a limit, its young generation would grow as large as the process's. */
 const resourceLimits = { maxYoungGenerationSizeMb: 4, maxOldGenerationSizeMb: 64 }
 const defaultIdleMs = 5_000
 
@@ -58,11 +57,11 @@ export class VerifyingThread {
   #worker: Worker | undefined
   #nextId = 0
   #idle: NodeJS.Timeout | undefined
-  /** The thread failed once or was stopped, so callers do all work themselves. */
+  /** The worker has failed or was stopped, so callers do all the work themselves. */
   #isOver = false
 
-  /** @param options.file file that the thread runs; only tests set it.
-   *  @param options.idleMs time without work after which the thread ends; only tests set it. */
+  /** @param options.file the worker's entry file; only tests set it.
+   *  @param options.idleMs idle time after which the worker exits; only tests set it. */
   constructor(log: Log, options: { readonly file?: URL; readonly idleMs?: number } = {}) {
     this.#log = log
     this.#file = options.file ?? new URL(import.meta.url)
@@ -73,7 +72,7 @@ export class VerifyingThread {
     return this.#worker !== undefined
   }
 
-  /** Returns the valid claims; undefined if the thread cannot tell. Never rejects. Copies its argument. */
+  /** Verifies the claims; undefined if the worker is unavailable. Never rejects. Copies its argument. */
   find(claims: Claims): Promise<Findings | undefined> {
     if (this.#isOver) return Promise.resolve(undefined)
     const id = this.#nextId++
@@ -91,7 +90,7 @@ export class VerifyingThread {
     })
   }
 
-  /** Ends the thread for good. Open calls get no answer. */
+  /** Stops the worker permanently. Pending calls resolve to undefined. */
   async stop(): Promise<void> {
     this.#isOver = true
     clearTimeout(this.#idle)
@@ -153,8 +152,8 @@ function copyOf({ signatures, vrf }: Claims): Claims {
   }
 }
 
-/** Finds the valid claims. Stops at the first invalid signature, because the block is refused for it. Never throws,
- *  because senders control all of this data. */
+/** Verifies the claims, stopping at the first invalid signature, which invalidates the block anyway. Never throws,
+ *  because all of this data is untrusted. */
 export function findingsOf({ signatures, vrf }: Claims): Findings {
   const failed = signatures.findIndex((signed) => !verifySignature(signed))
   const holds = signatures.map((_, at) => failed === -1 || at < failed)

@@ -1,4 +1,4 @@
-// Asks single peers for signatures.
+// Requests attestations from individual peers.
 import type { AttestReply, AttestRequest } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
@@ -9,12 +9,12 @@ export interface RegistryPeer {
   readonly validator: ValidatorIndex
 }
 
-/** Less than the time of the request, so that one frozen validator does not cost a peer the answers of all others. */
+/** Shorter than the request timeout, so that one hung validator does not cost a peer the replies of all the others. */
 const ownAnswerMs = 5_000
 
 export const noAnswer: AttestReply = { attestations: [], declined: [] }
 
-/** Connected validators, and those that left: a contract may still believe them. */
+/** Connected validators, including former ones, which a contract may still trust. */
 export function registryPeers({ sets, transport }: AttestingOptions): RegistryPeer[] {
   const places = new Map(sets.newest.set.validators.map(({ peerId }, place) => [peerId, place]))
   return transport.peers().flatMap((peer) => {
@@ -33,7 +33,7 @@ export async function askToAttest(
     const isForAll = request.kind !== 'attesters' && request.isForAll
     return (await (isForAll ? reply : within(clock, ownAnswerMs, reply))) ?? noAnswer
   } catch (error) {
-    // Earlier releases do not know the question.
+    // Earlier releases do not support this request.
     log.debug({ peer, error }, 'a peer did not respond to an attestation request')
     return noAnswer
   }

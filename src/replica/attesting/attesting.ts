@@ -1,5 +1,5 @@
-// Signatures for contracts on Ethereum (docs/attesting.md). A node signs only what it has found out itself, and asks the
-// validators for its users and peers.
+// Attestations for Ethereum contracts (docs/attesting.md). A node signs only what it has verified itself, and collects
+// the validators' signatures on behalf of its clients and peers.
 import {
   type Attestation,
   type AttestReply,
@@ -18,15 +18,15 @@ import { Ranges } from './ranges.ts'
 import { Signatures, type Statement } from './signatures.ts'
 import { pause, spaced, Turns } from './waiting.ts'
 
-/** A block that others have already is here within moments. */
+/** How long to wait for a block that peers already have. */
 const awaitedMs = 2_000
 const awaitedBlocksMax = 8
 const lookEveryMs = 50
-/** Time between two questions to all validators. Faster users would make this node look like a flood to its peers. */
+/** Rate limit for queries to all validators. Without it, clients could make this node appear to flood its peers. */
 const questionEveryMs = 50
-/** An answer is shared for so long after it came. Validators remember their signatures for much longer. */
+/** How long a reply is cached. Validators cache their signatures for much longer. */
 const sharedMs = 1_000
-/** Validators that a node without a vote asks. Each asks all others. */
+/** Number of validators that a follower queries. Each forwards the query to all the others. */
 const forwardersMax = 3
 
 export class Attesting {
@@ -34,7 +34,7 @@ export class Attesting {
   readonly ranges: Ranges
   readonly #options: AttestingOptions
   readonly #signatures: Signatures
-  /** Questions to all validators. */
+  /** Limits concurrent queries to all validators. */
   readonly #turns = new Turns({ runningMax: 4, waitingMax: 64 })
   readonly #untilQuestion: () => Promise<void>
   readonly #answers = new Map<string, Promise<AttestReply>>()
@@ -47,7 +47,7 @@ export class Attesting {
     this.ranges = new Ranges(options)
   }
 
-  /** Signs nothing from now on. Between two final blocks of one height the operator has to choose first. */
+  /** Stops all signing. After conflicting final blocks at one height, the operator must first choose between them. */
   halt(): void {
     this.#signatures.halt()
   }
@@ -66,8 +66,8 @@ export class Attesting {
     return this.#replyWith(await this.lists.sign(request.height))
   }
 
-  /** The answers of all validators about final blocks. Their cards are checked, and their signatures only where two differ.
-   *  Undefined if this node is asked too much at once. */
+  /** Collects all validators' attestations of final blocks. Address bindings are always verified, signatures only where
+   *  two differ. Returns undefined if this node is overloaded. */
   all(subject: AttestSubject): Promise<AttestReply> | undefined {
     const name = bytesToHex(encodeAttestRequest({ ...subject, isForAll: true }))
     const known = this.#answers.get(name)
@@ -88,7 +88,7 @@ export class Attesting {
   async #askAll(subject: AttestSubject): Promise<AttestReply> {
     const { sets, transport } = this.#options
     await this.#untilQuestion()
-    // Validators are connected to each other, and each speaks for itself there.
+    // Validators are directly connected, so among them each replies only for itself.
     const isForAll = !this.#hasVote()
     const forwarders = () => transport.peers().filter(({ validator }) => validator !== null)
     const peers = isForAll ? forwarders().slice(0, forwardersMax) : registryPeers(this.#options)
@@ -105,7 +105,8 @@ export class Attesting {
     return this.#merged(subject, await Promise.all([this.#own(subject), ...asked]))
   }
 
-  /** One attestation of each validator. Honest ones always sign the same, so only lies make two differ. */
+  /** Keeps one attestation per validator. Honest signatures are deterministic, so two differ only if one is
+   *  Byzantine. */
   async #merged(subject: AttestSubject, replies: readonly AttestReply[]): Promise<AttestReply> {
     const merged = new Map<ValidatorIndex, Attestation>()
     for (const each of replies.flatMap(({ attestations }) => attestations)) {
@@ -134,7 +135,7 @@ export class Attesting {
     return self === undefined ? noAnswer : { attestations: [], declined: [self] }
   }
 
-  /** Undefined unless this node has all these blocks as final ones. */
+  /** Undefined unless this node has finalized all of these blocks. */
   async #statementOf(subject: AttestSubject): Promise<Statement | undefined> {
     const { kind } = subject
     if (kind === 'batch') {
@@ -146,7 +147,7 @@ export class Attesting {
     return block && { kind, bytes: hexToBytes(block.id) }
   }
 
-  /** Waits a moment for a block that others have already. */
+  /** Waits briefly for a block that peers already have. */
   async #isFinal(height: Height): Promise<boolean> {
     const { head, clock } = this.#options
     const untilMs = clock.elapsedMs() + awaitedMs

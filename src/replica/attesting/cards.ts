@@ -1,5 +1,5 @@
-// The addresses on Ethereum that validators have named (EA2). Two different cards of a validator cancel each other, so all
-// nodes come to the same list whichever they saw first.
+// Address bindings (the cards of EA2): the Ethereum addresses that validators have announced. Two conflicting bindings
+// of one validator cancel each other, so all nodes converge on the same list regardless of arrival order.
 import type { Card } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
@@ -7,7 +7,7 @@ import type { AttestingOptions } from './options.ts'
 export class Cards {
   readonly #options: AttestingOptions
   readonly #onNew: () => void
-  /** At most two for each place of the roll, ascending by address. */
+  /** At most two per registry index, sorted by address. */
   readonly #known = new Map<ValidatorIndex, readonly Card[]>()
 
   constructor(options: AttestingOptions, onNew: () => void) {
@@ -16,7 +16,7 @@ export class Cards {
     for (const card of options.attesterStore?.known.cards ?? []) this.#add(card)
   }
 
-  /** Ascending by validator and address, with this node's own. */
+  /** Sorted by validator and address; includes this node's own. */
   all(): Card[] {
     const { attestingKey: key, sets, keys } = this.#options
     const validator = sets.indexOf(keys.votingKey)
@@ -28,9 +28,9 @@ export class Cards {
     return this.#known.get(validator)?.length === 2
   }
 
-  /** Takes over the cards that a peer shows. The first false one ends it, and counts against the peer. */
+  /** Imports a peer's bindings. Stops at the first invalid one and penalizes the peer. */
   learn(cards: readonly Card[], from: PeerId): void {
-    // Further cards of these change nothing, and would cost a check each.
+    // More bindings of a cancelled validator change nothing, and each would cost a signature check.
     const open = cards.filter(({ validator }) => !this.isCancelled(validator))
     this.genuine(
       open.filter((card) => !this.#hasAddress(card)),
@@ -38,14 +38,14 @@ export class Cards {
     )
   }
 
-  /** Returns and takes over the cards that voting keys have signed, up to the first false one. */
+  /** Imports and returns the bindings with a valid voting-key signature, up to the first invalid one. */
   genuine<T extends Card>(cards: readonly T[], from: PeerId): T[] {
     const { sets, verifySigned, transport } = this.#options
     const genuine: T[] = []
     for (const each of cards) {
       const { validator, address: bytes, card: signature } = each
       const key = sets.newest.set.validators[validator]?.votingKey
-      // The peer may know a newer roll (S8).
+      // The peer may know a newer registry (S8).
       if (key === undefined) continue
       const isKnown = this.#known
         .get(validator)

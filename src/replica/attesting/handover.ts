@@ -1,4 +1,4 @@
-// Tells a validator that left whether contracts still need its signature (EA8).
+// Tracks whether contracts still need an outgoing validator's signature (EA8).
 import type { SignedList } from '../../codec/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 import type { KeptLists } from './kept-lists.ts'
@@ -7,7 +7,7 @@ import type { AttestingOptions } from './options.ts'
 export class Handover {
   readonly #options: AttestingOptions
   readonly #kept: KeptLists
-  /** For each validator the list from which it was seen to keep a way on. */
+  /** Per validator, the list for which it is known to store a successor. */
   readonly #keepers = new Map<ValidatorIndex, SignedList>()
 
   constructor(options: AttestingOptions, kept: KeptLists) {
@@ -15,7 +15,7 @@ export class Handover {
     this.#kept = kept
   }
 
-  /** The last list that names this node after it left, until an honest validator keeps one that follows it. */
+  /** After this node has left the set: the last list that includes it, until an honest validator stores a successor. */
   get awaited(): SignedList | undefined {
     const { sets, keys, attestingKey } = this.#options
     if (attestingKey === undefined || sets.leftAt(keys.votingKey) === undefined) return undefined
@@ -28,7 +28,7 @@ export class Handover {
     return power > thresholds.faultyMax ? undefined : last
   }
 
-  /** Call with lists that a validator says it keeps. */
+  /** Call with the lists that a validator claims to store. */
   note(validator: ValidatorIndex, lists: readonly SignedList[]): void {
     const { sets, keys } = this.#options
     const { awaited } = this

@@ -1,5 +1,5 @@
-// The signed lists of attesters that a node keeps (EA7), and which further ones are worth keeping. A contract may believe any
-// list that was ever signed, so each needs a later one that its attesters have signed. A list without one is an end.
+// A node's signed attester lists (EA7), and the policy for storing more. A contract may trust any list that was ever
+// signed, so each list needs a successor signed by its attesters. A list without a successor is called an end.
 import {
   type AttesterList,
   bytesToHex,
@@ -9,7 +9,7 @@ import {
 } from '../../codec/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 
-/** Beyond so many lists only newer ones are taken. The keys of validators that left could sign old ones without end. */
+/** Above this count, only newer lists are accepted: former validators' keys could sign any number of old ones. */
 const listsMax = 4_096
 
 type IsUncounted = (validator: ValidatorIndex) => boolean
@@ -23,28 +23,28 @@ const signersOf = remembered(
 export class KeptLists {
   readonly #isCancelled: IsUncounted
   #lists: readonly SignedList[]
-  /** The highest list of each content that this node has signed. The asker may have brought it to a contract and to no
-   *  node. Each card and each change of the validators adds one at most. */
+  /** The highest list that this node has signed, per distinct content. The requester may have relayed it to a contract
+   *  but to no node. Each address binding or validator set change adds at most one entry. */
   readonly #signed = new Map<string, AttesterList>()
 
-  /** @param isCancelled whether a validator has two cards. A contract may believe a list without it. */
+  /** @param isCancelled whether a validator has two address bindings. A contract may trust a list that omits it. */
   constructor(lists: readonly SignedList[], isCancelled: IsUncounted) {
     this.#lists = lists
     this.#isCancelled = isCancelled
   }
 
-  /** Ascending by height. */
+  /** Sorted by height. */
   get all(): readonly SignedList[] {
     return this.#lists
   }
 
-  /** The newest list, if it differs from `own` in its height at most. */
+  /** The newest list, if it equals `own` apart from its height. */
   newestLike(own: AttesterList): SignedList | undefined {
     const height = this.#lists.at(-1)?.height
     return this.#lists.findLast((list) => list.height === height && isAlike(list, own))
   }
 
-  /** Whether contracts come from every list to one like `own`. */
+  /** Whether contracts can advance from every list to one equivalent to `own`. */
   leadTo(own: AttesterList): boolean {
     return this.newestLike(own) !== undefined && this.endsUnlike(own).length === 0
   }
@@ -59,7 +59,7 @@ export class KeptLists {
     )
   }
 
-  /** Whether a contract that believes a list takes the next one. */
+  /** Whether a contract that trusts the first list accepts `next`. */
   takes(believed: AttesterList, next: SignedList, isUncounted = this.#isCancelled): boolean {
     return next.height > believed.height && isSignedBy(believed, next, isUncounted)
   }
@@ -69,7 +69,7 @@ export class KeptLists {
       this.#signed.set(contentOf(list), list)
   }
 
-  /** Whether a list leads on from an end, or is new, if its signatures hold. */
+  /** Whether a list succeeds an end or is new, assuming that its signatures are valid. */
   wants(offered: SignedList): boolean {
     const same = this.#same(offered)
     const list = joined(offered, same)
@@ -80,12 +80,12 @@ export class KeptLists {
     const leadsOn = (isUncounted: IsUncounted) =>
       this.endsUnlike(list, isUncounted).some((end) => this.takes(end, list, isUncounted))
     if (leadsOn(this.#isCancelled) || leadsOn(nobody)) return true
-    // New contracts can begin with it, even if the validators before it went without signing.
+    // New contracts can start from it, even if the previous validators left without signing.
     const isNew = [same, before, after].every((near) => near === undefined || !isAlike(near, list))
     return isNew && [list, before].some((by) => by !== undefined && isSignedBy(by, list, nobody))
   }
 
-  /** Keeps a true list whose signatures hold, if it is wanted. */
+  /** Stores a list if it is wanted. The caller must have verified its content and signatures. */
   add(list: SignedList): boolean {
     if (!this.wants(list)) return false
     const same = this.#same(list)
@@ -115,7 +115,7 @@ function isSignedBy(
   return powerOfAttesters(signed) >= threshold
 }
 
-/** The list with the signatures of both, one of each validator. */
+/** Merges the signatures of two copies of a list, one per validator. */
 function joined(list: SignedList, known: SignedList | undefined): SignedList {
   const all = [...list.attestations, ...(known?.attestations ?? [])]
   const attestations = [...new Map(all.map((each) => [each.validator, each])).values()]

@@ -1,5 +1,6 @@
-// Keeps the lists of attesters up to date (EA4, EA6, EA7). In each round a node exchanges cards with validators and takes over
-// their lists. If contracts cannot come to its own list by these, it collects signatures of that one.
+// Keeps the attester lists up to date (EA4, EA6, EA7). In each round, a node exchanges address bindings with
+// validators and imports their lists. If those do not lead contracts to its own list, it collects signatures for that
+// list.
 import {
   type Attestation,
   type AttesterList,
@@ -23,18 +24,18 @@ import { Rounds } from './rounds.ts'
 import { type Signatures, statementOfList } from './signatures.ts'
 import { pause, within } from './waiting.ts'
 
-/** Lists are signed for so many of the last final blocks. */
+/** Lists are signed only for this many recent final blocks. */
 const signedHeights = 64
-/** New validators have so long to connect and to get the block that names them, before a list leaves them out. */
+/** Grace period for incoming validators to connect and receive the block that adds them, before a list omits them. */
 const cardsAwaitedMs = 5_000
-/** Validators that are asked for all their lists in a round. They take turns. */
+/** Number of validators asked for all their lists in each round, round-robin. */
 const historiesPerRound = 3
-/** A peer is asked for further lists for so long in a round. */
+/** Time limit per round for paging through one peer's lists. */
 const readingMaxMs = 15_000
 const readEveryMs = 25
-/** A user waits so long for a round, and then gets the lists as they are. */
+/** How long a client waits for a round before it gets the current lists. */
 const roundAwaitedMs = 4_000
-/** Users share a round for so long after it, unless a block came. */
+/** How long a round's result is reused for clients, unless a new block arrives. */
 const roundSharedMs = 1_000
 
 export class ListKeeper {
@@ -44,14 +45,14 @@ export class ListKeeper {
   readonly #kept: KeptLists
   readonly #rounds: Rounds
   readonly #handover: Handover
-  /** The newest set, since when this node knows it, and whether it has asked its validators for their cards. */
+  /** The newest set, when this node learned of it, and whether it has asked its validators for their bindings. */
   #set = { number: -1, sinceMs: 0, isAsked: false }
   #lastRound = { height: -1, endMs: 0 }
   #turn = 0
   #checked: Promise<unknown> = Promise.resolve()
   #saving: Promise<unknown> = Promise.resolve()
   #isSaved = true
-  /** Lists of one height cannot follow each other, and genesis has none. */
+  /** A list cannot succeed another of the same height, and genesis has no list. */
   #needsBlock = false
 
   constructor(options: AttestingOptions, signatures: Signatures) {
@@ -67,13 +68,13 @@ export class ListKeeper {
     this.#handover = new Handover(options, this.#kept)
   }
 
-  /** A node that does not attest makes rounds only for its users. */
+  /** A node that does not attest runs rounds only on demand. */
   start(): void {
     this.onFinal()
     if (this.#options.attestingKey !== undefined) this.#rounds.repeat()
   }
 
-  /** Resolves when a running write is done. */
+  /** Resolves when any write in progress has finished. */
   async stop(): Promise<void> {
     this.#rounds.stop()
     await this.#saving.catch(() => undefined)
@@ -88,7 +89,7 @@ export class ListKeeper {
     this.#needsBlock = false
   }
 
-  /** Defined while contracts need this node although it left, with the new validators that have shown no card. */
+  /** Defined while contracts still need this outgoing validator. Lists the validators that have no address binding. */
   get handover(): { readonly notAttesting: readonly ValidatorIndex[] } | undefined {
     return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutCard() }
   }
@@ -99,7 +100,8 @@ export class ListKeeper {
     return { cards: this.cards.all(), lists }
   }
 
-  /** Everything that this node keeps, for a user. `newest` is undefined while no list has the newest validators. */
+  /** Returns all stored bindings and lists for a client. `newest` is undefined until a list has the newest
+   *  validators. */
   async current(): Promise<CardsAndLists & { readonly newest: SignedList | undefined }> {
     const { attestingKey, clock, head } = this.#options
     const { height, endMs } = this.#lastRound
@@ -108,13 +110,14 @@ export class ListKeeper {
       await within(clock, roundAwaitedMs, this.#rounds.now())
     const own = this.#ownList(head.state.height)
     const last = this.#kept.all.at(-1)
-    // A late card does not make the list before it useless.
+    // A late binding does not invalidate the previous list.
     const isOfNewest = last !== undefined && this.#namesNewest(last)
     const newest = (own && this.#kept.newestLike(own)) ?? (isOfNewest ? last : undefined)
     return { cards: this.cards.all(), lists: this.#kept.all, newest }
   }
 
-  /** Signs this node's own list, never one that it is shown. It leaves out only validators that it has asked itself. */
+  /** Signs the list that this node computes, never one supplied by a peer. The list omits only validators that this
+   *  node has queried itself. */
   async sign(height: Height): Promise<Attestation | undefined> {
     const list = this.#ownList(height)
     if (list === undefined || !this.#hasAskedAll()) return undefined
@@ -128,7 +131,7 @@ export class ListKeeper {
     return sets.at(height + 2)?.set.number === sets.newest.set.number
   }
 
-  /** Undefined unless it is a recent one of the newest validators, with which a contract could work. */
+  /** Undefined unless the height is recent, the list has the newest validators, and they can reach its threshold. */
   #ownList(height: Height): AttesterList | undefined {
     const { sets, head } = this.#options
     const age = head.state.height - height
@@ -197,7 +200,7 @@ export class ListKeeper {
         )
       if (reply === undefined) return
       this.cards.learn(reply.cards, peerId)
-      // One peer after another: most of them bring the same lists, which are checked once.
+      // Process peers sequentially: most return the same lists, which are then verified only once.
       const taken = this.#checked.then(() => this.#takeOver(reply.lists, peerId))
       this.#checked = taken.catch(() => undefined)
       if (!(await taken)) return
@@ -207,12 +210,12 @@ export class ListKeeper {
     }
   }
 
-  /** Checks wanted lists by the chain's sets, the cards and the signatures. Returns false if the peer lied. */
+  /** Verifies wanted lists against the validator sets, bindings and signatures. Returns false if the peer is faulty. */
   async #takeOver(lists: readonly SignedList[], peer: PeerId): Promise<boolean> {
     const { genesis, store, head, transport } = this.#options
     for (const list of lists) {
       if (list.height > head.state.height || !this.#kept.wants(list)) continue
-      // A node that began at a checkpoint may not know the set, so the peer is not blamed.
+      // A node that started from a checkpoint may not know the set, so the peer is not penalized.
       if (!isListOf((await storedRules(genesis, store))(list.height + 2), list)) continue
       if (this.cards.genuine(list.attesters, peer).length < list.attesters.length) return false
       const attestations = this.cards.genuine(list.attestations, peer)
@@ -227,7 +230,7 @@ export class ListKeeper {
     return true
   }
 
-  /** Asks all peers, because the standby node of a validator that left looks like any other. */
+  /** Asks all peers, because an outgoing validator's standby node is indistinguishable from any other peer. */
   async #collect(list: AttesterList): Promise<void> {
     const request = { kind: 'attesters', height: list.height, cards: this.cards.all() } as const
     const statement = statementOfList(list)
@@ -238,7 +241,7 @@ export class ListKeeper {
     const answers = (await Promise.all([this.sign(list.height), ...asked])).flatMap((each) => each ?? [])
     if (!this.#kept.wants({ ...list, attestations: answers })) return
     const attestations: Attestation[] = []
-    // An honest peer may know more cards, and so have signed another list.
+    // An honest peer may know more bindings and so have signed a different list.
     for (const each of answers) if (await this.#signatures.holds(statement, each)) attestations.push(each)
     this.#keep({ ...list, attestations })
   }
@@ -265,7 +268,7 @@ export class ListKeeper {
   }
 }
 
-/** Whether a list has the threshold and the powers of a set, and enough of them. */
+/** Whether a list matches a set's threshold and voting powers, and its attesters can reach the threshold. */
 function isListOf(rules: SetRules, { threshold, attesters }: AttesterList): boolean {
   const hasPowers = attesters.every(({ validator, power }) => power > 0 && power === rules.powers[validator])
   return hasPowers && threshold === attestingThreshold(rules) && powerOfAttesters(attesters) >= threshold

@@ -1,4 +1,4 @@
-// The parts of a replica that attesting uses. It only reads them: no vote, frame or block depends on this folder.
+// The replica components that attesting uses. Access is read-only: no vote, frame or block depends on this folder.
 import type { VerifySigned } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'

@@ -1,5 +1,5 @@
-// Counts a namespace's messages in this node's own final blocks (EA5). Anybody may ask for that, so ranges are read one at a
-// time, with rests between them.
+// Computes the count and root of a namespace's messages over a range of final blocks (EA5). Anyone may request this,
+// so reads are throttled: one range at a time, with pauses in between.
 import { maxRangeBlocks, type NamespaceBlocks, type NamespaceRange } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { RecentMap } from '../../util/recent-map.ts'
@@ -8,9 +8,9 @@ import type { MessageId } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
 import { pause, Turns } from './waiting.ts'
 
-/** A range ends with the block that exceeds this amount of data. All nodes count alike, so they sign the same range. */
+/** A range ends with the block that exceeds this size. The count is deterministic, so all nodes sign the same range. */
 const readMaxBytes = 8 * 1024 * 1024
-/** Data that takes as long to read as a message without any. */
+/** Fixed read cost of a message, expressed in bytes of data. */
 const messageBytes = 200
 const keptMax = 256
 
@@ -36,7 +36,7 @@ export class Ranges {
     )
   }
 
-  /** Each rest takes as long as the reading before it. */
+  /** Pauses for as long as the previous read took. */
   async #afterRest(blocks: NamespaceBlocks): Promise<NamespaceRange | undefined> {
     const { clock } = this.#options
     if (this.#restedAtMs > clock.elapsedMs()) await pause(clock, this.#restedAtMs - clock.elapsedMs())
@@ -55,7 +55,7 @@ export class Ranges {
     for (const { header } of await store.readHeaders(from, to - from + 1)) {
       if (readBytes > readMaxBytes) break
       const messages = header.namespaceCount === 0 ? [] : await store.readMessages(header.height)
-      // Blocks may be pruned meanwhile.
+      // Blocks may have been pruned in the meantime.
       if (header.height !== last + 1 || messages === undefined) return undefined
       for (const { id, message } of messages) {
         readBytes += messageBytes + message.data.length

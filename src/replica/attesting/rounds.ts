@@ -1,11 +1,11 @@
-// Times the rounds in which a node asks others for cards, lists and signatures (EA7): one at a time, and a second apart at
-// least, however often users and peers give a cause.
+// Schedules the rounds in which a node requests address bindings, lists and signatures (EA7). Rounds run one at a time
+// and at least a second apart, however often clients and peers trigger them.
 import type { AttestingOptions } from './options.ts'
 import { pause } from './waiting.ts'
 
 const retryMinMs = 1_000
 const retryMaxMs = 60_000
-/** Validators begin one after another, so that most of them find the new list at the first ones. */
+/** Validators start staggered, so that most of them can fetch the new list from the first few. */
 const staggerMs = 250
 const staggerMaxMs = 10_000
 
@@ -13,14 +13,14 @@ export class Rounds {
   readonly #options: AttestingOptions
   readonly #round: () => Promise<boolean>
   #last: Promise<void> = Promise.resolve()
-  /** A round that has not begun yet. */
+  /** The queued round, if any. */
   #next: Promise<void> | undefined
   #timer: { readonly atMs: number; readonly cancel: () => void } | undefined
   #earliestMs = Number.NEGATIVE_INFINITY
   #retryMs = retryMinMs
   #state: 'on-demand' | 'repeating' | 'stopped' = 'on-demand'
 
-  /** @param round resolves with whether nothing is left to do. */
+  /** @param round resolves to true if no work remains. */
   constructor(options: AttestingOptions, round: () => Promise<boolean>) {
     this.#options = options
     this.#round = round
@@ -40,14 +40,14 @@ export class Rounds {
     this.#timer?.cancel()
   }
 
-  /** Call when there is something new to do. */
+  /** Call when there is new work. */
   soon(): void {
     const { sets, keys } = this.#options
     this.#retryMs = retryMinMs
     this.#plan(((sets.indexOf(keys.votingKey) ?? 0) * staggerMs) % staggerMaxMs)
   }
 
-  /** Resolves after a round that began after this call. Never rejects. */
+  /** Resolves when a round that started after this call has finished. Never rejects. */
   now(): Promise<void> {
     this.#next ??= this.#last.then(() => this.#run())
     this.#last = this.#next

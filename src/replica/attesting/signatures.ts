@@ -1,4 +1,4 @@
-// Makes and checks signatures for contracts, slowly enough that no vote waits for them.
+// Creates and verifies signatures for contracts, rate-limited so that voting is never delayed.
 import { type Attestation, type AttesterList, bytesToHex, encodeAttesters } from '../../codec/index.ts'
 import type { StatementKind } from '../../crypto/domain.ts'
 import { ethereumSignerOf, keccak256, statementHash } from '../../crypto/portable/ethereum.ts'
@@ -11,13 +11,13 @@ export interface Statement {
   readonly bytes: Uint8Array
 }
 
-/** Time between two new signatures, each of which takes about a millisecond of the thread that votes. */
+/** Minimum interval between new signatures. Each takes about 1 ms on the voting thread. */
 const signatureEveryMs = 50
-/** Time between two checks, each of which takes about three. */
+/** Minimum interval between verifications. Each takes about 3 ms. */
 const checkEveryMs = 10
-/** Signatures that are kept, so that asking again costs nothing. */
+/** Size of the signature cache, which makes repeated requests free. */
 const keptMax = 1_024
-/** A signer apart that takes longer does not hold up the answers of the others. */
+/** Keeps a slow remote signer from delaying the other validators' replies. */
 const signerTimeoutMs = 2_000
 
 export function statementOfList(list: AttesterList): Statement {
@@ -41,8 +41,8 @@ export class Signatures {
     this.#isHalted = true
   }
 
-  /** This node's word on something that it has found out itself. It signs without power too, because a contract may be
-   *  behind. Undefined if it does not attest, or its signer is away. */
+  /** Attests a statement that this node has verified itself. It signs even without voting power, because a contract may
+   *  lag. Undefined if the node does not attest or its signer is offline. */
   async sign({ kind, bytes }: Statement): Promise<Attestation | undefined> {
     const { attestingKey: key, sets, keys, clock, log } = this.#options
     const validator = sets.indexOf(keys.votingKey)

@@ -1,4 +1,4 @@
-// Waits by a replica's clock, and turns for work of which only some may run at once.
+// Timeout, rate limit and concurrency limit helpers that use the replica's clock.
 import type { Clock } from '../ports.ts'
 
 type Timers = Pick<Clock, 'schedule'>
@@ -7,7 +7,7 @@ export function pause(clock: Timers, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.schedule(delayMs, resolve))
 }
 
-/** The result of `work`, or undefined if it takes longer. The work goes on. */
+/** Returns the result of `work`, or undefined on timeout. The work is not cancelled. */
 export function within<T>(clock: Timers, timeoutMs: number, work: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const cancel = clock.schedule(timeoutMs, () => resolve(undefined))
@@ -15,7 +15,7 @@ export function within<T>(clock: Timers, timeoutMs: number, work: Promise<T>): P
   })
 }
 
-/** Makes a function that lets one caller go on in each `everyMs`. After a stall of the thread they do not all go at once. */
+/** Returns a rate limiter that releases one caller per `everyMs`. It does not burst after the thread stalls. */
 export function spaced(clock: Timers, everyMs: number): () => Promise<void> {
   let free = Promise.resolve()
   return () => {
@@ -35,7 +35,7 @@ export class Turns {
     this.#waitingMax = waitingMax
   }
 
-  /** Callers refuse further work then. */
+  /** Whether the queue is full, in which case callers must reject new work. */
   get isFull(): boolean {
     return this.#waiting.length >= this.#waitingMax
   }

@@ -1,9 +1,9 @@
-// The one place to look up a batch that this node holds, whatever the reason: it is in the pool or on its way there, a
-// block of the current height needs it, or this validator listed it.
+// Single lookup for every batch that this node holds: in the mempool, awaiting admission, needed by a block of the
+// current height, or listed in this validator's pool commitment.
 //
-// Others may request a listed batch until the height of the commitment is final, even if the pool drops it before. This
-// happens with a commitment made ahead for the next height: the block that becomes final meanwhile may leave a listed
-// batch without a usable message. If every validator dropped such a batch, nobody could make or check the next block,
+// Peers may request a listed batch until the commitment's height is final, even if the pool drops it earlier. That
+// happens when a commitment is made ahead for the next height: the block finalized in the meantime may leave a listed
+// batch with no usable message. If every validator dropped such a batch, none could build or verify the next block,
 // because more than f had listed it.
 import type { Mempool } from '../../mempool/index.ts'
 import type { Batch, BatchId, Height } from '../../types/index.ts'
@@ -21,12 +21,12 @@ interface OrphanLookup {
 export class BatchesInHand {
   readonly #mempool: Pick<Mempool, 'get'>
   readonly #orphans: OrphanLookup | undefined
-  /** Bounded by the entries of two commitments, because a validator makes one a height and one ahead. */
+  /** Bounded by the entries of two commitments: a validator makes one per height, at most one height ahead. */
   readonly #listed = new Map<BatchId, Listed>()
-  /** Batches on their way into the pool, which may still refuse them. Bounded by `PoolAdmission`. */
+  /** Batches awaiting admission to the pool, which may still reject them. Bounded by `PoolAdmission`. */
   readonly #offered = new Map<BatchId, Batch>()
-  /** Batches that a block of this height needs, even if the pool refuses them; undefined until they arrive. Bounded by
-   *  the blocks' limits. */
+  /** Batches that a block of this height needs, even if the pool rejects them; undefined until they arrive. Bounded by
+   *  the block limits. */
   readonly #needed = new Map<BatchId, Batch | undefined>()
 
   constructor(mempool: Pick<Mempool, 'get'>, orphans?: OrphanLookup) {
@@ -44,22 +44,22 @@ export class BatchesInHand {
     )
   }
 
-  /** Keeps a batch until the pool has answered. */
+  /** Holds a batch until the pool accepts or rejects it. */
   offer(batch: Batch): void {
     this.#offered.set(batch.id, batch)
   }
 
-  /** Call when the pool accepted or refused the batch. */
+  /** Call when the pool has accepted or rejected the batch. */
   answered(id: BatchId): void {
     this.#offered.delete(id)
   }
 
-  /** Keeps a batch for the blocks of this height, as soon as it arrives. */
+  /** Marks a batch to be retained for this height's blocks once it arrives. */
   need(id: BatchId): void {
     if (!this.#needed.has(id)) this.#needed.set(id, undefined)
   }
 
-  /** Whether a block of this height waits for the batch. */
+  /** Whether a block of this height needs the batch. */
   isNeeded(id: BatchId): boolean {
     return this.#needed.has(id)
   }
@@ -69,7 +69,7 @@ export class BatchesInHand {
     if (this.#needed.has(batch.id)) this.#needed.set(batch.id, batch)
   }
 
-  /** Keeps batches for a commitment of `height`. */
+  /** Retains the batches listed in a commitment for `height`. */
   list(height: Height, batches: Iterable<Batch>): void {
     for (const batch of batches) {
       const known = this.#listed.get(batch.id)
@@ -81,13 +81,13 @@ export class BatchesInHand {
     return this.#listed.has(id)
   }
 
-  /** Whether a listed batch has to be kept when the chain's height is `finalHeight`. */
+  /** Whether a listed batch must be retained once `finalHeight` is final. */
   isKeptAt(id: BatchId, finalHeight: Height): boolean {
     const listed = this.#listed.get(id)
     return listed !== undefined && listed.height > finalHeight
   }
 
-  /** Listed batches that nobody may request any more when the chain's height is `finalHeight`. */
+  /** Listed batches that peers may no longer request once `finalHeight` is final. */
   doneAt(finalHeight: Height): BatchId[] {
     return [...this.#listed].filter(([, { height }]) => height <= finalHeight).map(([id]) => id)
   }

@@ -1,6 +1,6 @@
-// Measures the time between blocks as a smoothed mean. Waits for something that a block may bring scale with it.
+// Tracks the block interval as an exponential moving average. Timeouts that wait for a block scale with it.
 
-/** A longer pause counts as this. Beyond it blocks wait for messages, not messages for blocks. */
+/** Cap on a sample. A longer interval means that the chain was idle, not slow. */
 const intervalMaxMs = 1_000
 const gain = 1 / 4
 
@@ -13,7 +13,7 @@ export class BlockPace {
     return this.#intervalMs
   }
 
-  /** Call when a block became final, with the monotonic time. */
+  /** Call with the monotonic time whenever a block is finalized. */
   onBlock(nowMs: number): void {
     const sinceMs = Math.min(intervalMaxMs, nowMs - this.#lastMs)
     this.#lastMs = nowMs

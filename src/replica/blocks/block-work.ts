@@ -1,6 +1,5 @@
-// Work on blocks that takes time: recomputes and makes blocks, for which it may have to fetch batches; fetches a block
-// by its id; and appends final ones to the chain. It appends one block at a time, whether voting or block sync made it
-// final.
+// Asynchronous block processing: builds and executes blocks, fetching missing batches as needed, and appends final
+// blocks to the chain. Appends are serialized, whether they come from consensus or from block sync.
 import { type FinalBlock, rulesOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
@@ -30,7 +29,7 @@ export interface BatchSource {
     details: {
       readonly height: Height
       readonly holders: Iterable<ValidatorIndex>
-      /** A block waits for the batch. */
+      /** True if a block is waiting for the batch. */
       readonly isUrgent: boolean
     },
   ): void
@@ -46,7 +45,7 @@ export interface BlockWorkOptions {
   readonly log: Log
   /** This node's index at a height; undefined if it does not sign there. */
   readonly selfAt: (height: Height) => ValidatorIndex | undefined
-  /** A leader tries to get batches for half of a first view, then leaves out a commitment that lists them. */
+  /** A leader fetches missing batches for half the first view's timeout, then omits a commitment that lists them. */
   readonly timers: { readonly firstViewMs: number }
   /** Called when the block is durable, before any other work of the next height. */
   readonly onFinal: (event: FinalEvent) => void
@@ -60,11 +59,11 @@ interface BatchWaiter {
 
 export class BlockWork {
   readonly #options: BlockWorkOptions
-  /** Executions of blocks at the current height, at most as many as the trie keeps. Batches of older blocks stay in
+  /** Block executions at the current height, at most as many as the trie retains. The batches of evicted blocks stay in
    *  `#batches`, because a later view may propose such a block again. */
   readonly #executions = new Map<BlockId, Promise<Executed | 'invalid' | undefined>>()
   readonly #executed = new Map<BlockId, Executed>()
-  /** Batches of every recomputed block. Most blocks of a height share them, because a validator lists only once a
+  /** Batches of every executed block. Most blocks of a height share them, because a validator commits only once per
    *  height. */
   readonly #batches = new Map<BlockId, readonly Batch[]>()
   readonly #waiters = new Set<BatchWaiter>()
@@ -93,8 +92,7 @@ export class BlockWork {
     return this.#batches.get(blockId)
   }
 
-  /** Recomputes a block of the current height, and fetches missing batches. Undefined if the height ends before
-   *  that. */
+  /** Executes a block of the current height, fetching missing batches. Undefined if the height ends first. */
   execute(block: Block): Promise<Executed | 'invalid' | undefined> {
     const known = this.#executions.get(block.id)
     if (known !== undefined) return known
@@ -103,9 +101,9 @@ export class BlockWork {
     return execution
   }
 
-  /** P1: makes the leader's block from these commitments. If batches cannot be fetched in time, the commitments that
-   *  list them are left out, as long as a quorum remains. Undefined if none does, or if the height is over. P1s: in the
-   *  synchronous model none is left out, because an honest validator has every batch that the block needs. */
+  /** P1: builds the leader's block from these commitments. If batches cannot be fetched in time, omits the commitments
+   *  that list them, as long as a quorum remains. Undefined if no quorum remains or the height has ended. P1s: the
+   *  synchronous model omits none, because an honest validator has every batch that the block needs. */
   async build(details: {
     height: Height
     view: View
@@ -156,7 +154,7 @@ export class BlockWork {
     return undefined
   }
 
-  /** V7: appends the block when its content is there, unless block sync does it first. */
+  /** V7: appends the block once its content is available, unless block sync appends it first. */
   async appendFinal(finalization: Finalization, block: Block): Promise<void> {
     const executed = await this.execute(block)
     if (executed === undefined) return
@@ -166,7 +164,7 @@ export class BlockWork {
     await this.#append({ block, finalization, batches: executed.content.batches }, executed)
   }
 
-  /** Recomputes and appends a block of block sync with good signatures, if it is the next one. */
+  /** Executes and appends a block from block sync, if it is the next one. Its signatures are already verified. */
   async applySynced(final: FinalBlock): Promise<'applied' | 'stale' | { readonly refused: string }> {
     const { head, execution } = this.#options
     const { block } = final
@@ -177,7 +175,7 @@ export class BlockWork {
       if (result.kind === 'overtaken') return 'stale'
       if (result.kind === 'missing') return { refused: 'batches of the block are missing' }
       if (result.kind === 'invalid') return { refused: result.reason }
-      // The order matters too, because batches are stored and reported as they came.
+      // The order matters too, because batches are stored and reported as received.
       const { batchIds } = result.content
       if (batchIds.length !== final.batches.length || batchIds.some((id, at) => id !== final.batches[at]?.id))
         return { refused: 'batches that are not those of the block, in its order' }
@@ -186,7 +184,7 @@ export class BlockWork {
     })
   }
 
-  /** Call when the height changed. Ends everything that waits for the last one. */
+  /** Call when the height changes. Cancels everything that is waiting on the previous height. */
   settle(): void {
     this.#executions.clear()
     this.#executed.clear()
@@ -194,7 +192,7 @@ export class BlockWork {
     for (const waiter of this.#waiters) this.#finish(waiter, false)
   }
 
-  /** Resolves when no block is being appended any more. */
+  /** Resolves when no append is in progress. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.settle()
@@ -212,7 +210,7 @@ export class BlockWork {
 
   #keep(executed: Executed): void {
     this.#batches.set(executed.id, executed.content.batches)
-    // The trie may have dropped this execution after sixteen others.
+    // The trie may have evicted this execution after sixteen newer ones.
     if (this.#executions.has(executed.id)) this.#executed.set(executed.id, executed)
   }
 
@@ -228,7 +226,8 @@ export class BlockWork {
         return result
       }
       if (result.kind === 'invalid') {
-        // While block sync writes this height, the database is ahead of the state on which the block was checked.
+        // While block sync is writing this height, the database is ahead of the state that the block was checked
+        // against.
         await this.#appending
         if (head.state.height + 1 !== height) return undefined
         log.warn(
@@ -242,7 +241,7 @@ export class BlockWork {
     return undefined
   }
 
-  /** Fetches batches. Returns true when all are there, and false when the time or the height is over. */
+  /** Fetches batches. Returns true once all have arrived, or false on timeout or when the height ends. */
   async #haveBatches(
     ids: readonly BatchId[],
     details: { height: Height; commitments: readonly PoolCommitment[]; forMs?: number },
@@ -266,7 +265,7 @@ export class BlockWork {
     if (this.#waiters.delete(waiter)) waiter.done(isComplete)
   }
 
-  /** Leaves out the commitment that lists most of the missing batches; undefined if no quorum would remain. */
+  /** Omits the commitment that lists the most missing batches; undefined if no quorum would remain. */
   #withoutLister(
     commitments: readonly PoolCommitment[],
     { missing, self }: { missing: readonly BatchId[]; self: ValidatorIndex },
@@ -305,7 +304,7 @@ export class BlockWork {
     this.#options.onFinal(event)
   }
 
-  /** Runs one action at a time. A failure of the store is fatal, because the content of the disk is then unknown. */
+  /** Serializes actions. A storage failure is fatal, because the state on disk is then unknown. */
   #exclusively<T>(action: () => Promise<T>): Promise<T> {
     const result = this.#appending.then(action)
     this.#appending = result.catch((error: unknown) => {

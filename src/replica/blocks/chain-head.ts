@@ -26,11 +26,11 @@ import type { Executed } from './execution.ts'
 import { refusedWith } from './useless-messages.ts'
 import { demandTrusted } from './trusted-block.ts'
 
-/** A final block and its effects, for everything that follows the chain. */
+/** A final block and its effects, as delivered to the chain's subscribers. */
 export interface FinalEvent {
   readonly height: Height
   readonly final: FinalBlock
-  /** Messages in sequence. */
+  /** Messages in block order. */
   readonly messages: readonly SequencedMessage[]
   readonly messageIds: readonly MessageId[]
   readonly expired: readonly MessageId[]
@@ -54,15 +54,15 @@ export class ChainHead {
     mempool: Mempool
     /** Absent if the node signs nothing. */
     batches?: BatchesInHand
-    /** Hears of each new set, in the same turn as `state`. */
+    /** Notified of each new set, synchronously with the update of `state`. */
     sets: Pick<ValidatorSets, 'advance'>
     genesis: Pick<Genesis, 'faultModel'>
-    /** This node's index at one of the next two heights; undefined if it does not sign there. By default it never does. */
+    /** This node's index at either of the next two heights; undefined (the default) if it does not sign there. */
     selfAt?: (height: Height) => ValidatorIndex | undefined
     state: ChainState
     /** The trie at the height of `state`. */
     trie: StateTrie
-    /** Names the only block that the chain may have at its height. */
+    /** Pins the block that the chain must have at its height. */
     checkpoint?: Checkpoint | undefined
   }) {
     this.#store = options.store
@@ -80,7 +80,7 @@ export class ChainHead {
     return this.#state
   }
 
-  /** Values of the chain that the next height depends on (protocol L1, L2). */
+  /** Chain-derived inputs to consensus at the next height (protocol L1, L2). */
   context(): HeightContext {
     const { height, beacon, recentAttached, convicted, set, nextSet } = this.#state
     const next = height + 1
@@ -106,8 +106,8 @@ export class ChainHead {
     return { powers, thresholds, ...(self === undefined ? {} : { self }) }
   }
 
-  /** Appends an executed block of the next height in one atomic, synced write (protocol V7). Calls must not overlap.
-   *  @throws OtherHistory if the checkpoint names another block. */
+  /** Appends an executed block at the next height in one atomic, fsynced write (protocol V7). Calls must not overlap.
+   *  @throws OtherHistory if the block conflicts with the checkpoint. */
   async append(final: FinalBlock, executed: Executed): Promise<FinalEvent> {
     const { height } = executed.header
     demandTrusted(this.#checkpoint, { height, id: final.block.id })
@@ -186,8 +186,8 @@ export class ChainHead {
     return written
   }
 
-  /** Batches to delete from disk with a block: those that leave the pool, unless they are listed for a later height,
-   *  and those kept only because they were listed for this one. */
+  /** Batches to delete from disk along with a block: those that leave the pool, unless listed for a later height, and
+   *  those retained only because they were listed for this height. */
   #uselessWith(settlement: Settlement, height: Height): BatchId[] {
     const leaving = this.#mempool.leavingWith(settlement)
     const done = this.#batches.doneAt(height).filter((id) => this.#mempool.get(id) === undefined)

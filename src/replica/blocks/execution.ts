@@ -1,6 +1,6 @@
-// Computes a block from the attached commitments and the chain before it. A leader does it to make a block; every voter
-// and block sync do it again to check one. Nothing in a header is believed (protocol §3.3 to §3.5). Reads the store and
-// the pool without changing them.
+// Block execution: derives a block from its attached commitments and the preceding chain. The leader runs it to build
+// a block; every voter and block sync rerun it to validate one. No header field is trusted (protocol §3.3 to §3.5).
+// Does not modify the store or the pool.
 import { type ChainState, trieRulesAt } from '../../chain/index.ts'
 import { bytesToHex, decodingLimits, isListable, rulesOf, type Sha256 } from '../../codec/index.ts'
 import { beaconOf, merkleRootOfIds, vrfInput } from '../../crypto/native/index.ts'
@@ -47,7 +47,7 @@ export interface Executed {
 
 export type Execution =
   | Executed
-  /** These batches have to be fetched first. */
+  /** These batches must be fetched first. */
   | { readonly kind: 'missing'; readonly batchIds: readonly BatchId[] }
   | { readonly kind: 'invalid'; readonly reason: string }
   /** The chain has advanced, and the trie for this execution may be gone. */
@@ -58,14 +58,14 @@ export interface ExecutionOptions {
   readonly store: ChainStore
   readonly trie: Pick<StateTrie, 'execute'>
   readonly sha256: Sha256
-  /** By default the native schemes. */
+  /** Defaults to the native schemes. */
   readonly schemes?: Schemes
   /** Verifies a validator's signature over the signing domain, for evidence in the chain. */
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
-  /** Returns a batch of the pool, or one fetched for the block. */
+  /** Returns a batch from the pool, or one fetched for the block. */
   readonly batchOf: (id: BatchId) => Batch | undefined
-  /** Returns true only for a message that is surely not in the chain, such as a pending one of the pool. Without it
-   *  every message is looked up. */
+  /** Returns true only for a message that is known not to be in the chain, such as a pending one. If omitted, every
+   *  message is looked up. */
   readonly isPending?: (id: MessageId) => boolean
   /** Minimum era length; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
@@ -82,7 +82,7 @@ interface BlockParts {
 export class BlockExecution {
   readonly #options: ExecutionOptions
   readonly #schemes: Schemes
-  /** Made when it is first needed, because it takes the memory of a block. */
+  /** Allocated lazily, because it is as large as a block. */
   #oversized: Batch | undefined
 
   constructor(options: ExecutionOptions) {
@@ -90,15 +90,15 @@ export class BlockExecution {
     this.#schemes = options.schemes ?? nativeSchemes
   }
 
-  /** Makes the block that these commitments allow their leader on `chain`. */
+  /** Builds the block that these commitments determine on top of `chain`. */
   async build(chain: ChainState, parts: Omit<BlockParts, 'beacon'>): Promise<Execution> {
     const output = this.#schemes.vrfOutputOf(parts.vrfProof)
     if (output === undefined) return { kind: 'invalid', reason: 'the VRF proof is malformed' }
     return this.#execute(chain, { ...parts, beacon: beaconOf(output) }, this.#options.batchOf)
   }
 
-  /** Recomputes a block on `chain`. Returns `executed` if it is the one that its commitments allow. The verifier checks
-   *  signatures, and the core the leader's turn. */
+  /** Re-executes a block on `chain`. Returns `executed` if it matches the block that its commitments determine. The
+   *  verifier checks signatures, and the core checks the leader. */
   async check(chain: ChainState, block: Block, batchOf = this.#options.batchOf): Promise<Execution> {
     const { genesis } = this.#options
     const { header } = block
@@ -118,9 +118,9 @@ export class BlockExecution {
       : { kind: 'invalid', reason: `another ${differs} than the commitments allow` }
   }
 
-  /** Recomputes a final block from the batches that came with it alone. A full block ends before a batch that did not
-   *  fit and is not among them. Only that batch's size could prove this, so a missing batch counts as too large, and
-   *  the content ends before it. The quorum signed that it ends there, because the header names the block's batches. */
+  /** Re-executes a final block using only the batches that came with it. A full block is cut off before the first batch
+   *  that did not fit, which is not included. Only that batch's size could prove the cut, so a missing batch is treated
+   *  as too large. This is safe because the quorum signed a header that identifies the block's batches. */
   async checkFinal(
     chain: ChainState,
     block: Block,
@@ -170,7 +170,7 @@ export class BlockExecution {
       eras: set,
       isInChain: (id: BatchId) => inChain.has(id),
     }
-    // A first pass ignores the chain's content, to find the messages that have to be looked up.
+    // A first pass ignores the chain's content, to find out which messages need a lookup.
     let hasReserved = false
     const noteReserved = () => {
       hasReserved = true
@@ -227,14 +227,14 @@ export class BlockExecution {
     return { kind: 'executed', ...made, content, beacon, state }
   }
 
-  /** @param oldest lowest height that counts. */
+  /** @param oldest lowest height that counts for deduplication. */
   async #batchesInChain(ids: readonly BatchId[], oldest: Height): Promise<Set<BatchId>> {
     const heights = await this.#options.store.batchHeights(ids)
     return new Set(ids.filter((_, at) => (heights[at] ?? 0) >= oldest))
   }
 
   async #messagesInChain(ids: readonly MessageId[], oldest: Height): Promise<Set<MessageId>> {
-    // Most messages were looked up when they entered the pool, which has dropped those that the chain has by now.
+    // Most messages were looked up on admission, and the pool has since dropped any that entered the chain.
     const { isPending = () => false } = this.#options
     const unsure = ids.filter((id) => !isPending(id))
     if (unsure.length === 0) return new Set()

@@ -1,4 +1,4 @@
-// Opens a store's trie at its last checkpoint. `loadChain` (restart.ts) brings it to the tip.
+// Opens a store's trie at its last checkpoint. `loadChain` (restart.ts) then replays blocks up to the tip.
 import { sha256 } from '../../crypto/native/index.ts'
 import { eraStart } from '../../sequencing/index.ts'
 import { type ChainStore, provableRoots } from '../../storage/index.ts'
@@ -11,10 +11,10 @@ import {
 } from '../../trie/index.ts'
 import type { Height } from '../../types/index.ts'
 
-/** Prepares a store's trie, as of its last checkpoint. Removes the pages of an unfinished checkpoint. If pages of the
- *  complete one are missing, removes all of them, and `loadChain` computes the trie from all blocks, or from those of the
- *  last era.
- *  @param onMissing called in that case. */
+/** Rolls a store's trie back to its last checkpoint, removing the pages of any unfinished one. If pages of the complete
+ *  checkpoint are missing, removes all pages; `loadChain` then rebuilds the trie from all blocks, or from the last
+ *  era's.
+ *  @param onMissing called if pages are missing. */
 export async function prepareTrie(store: ChainStore, onMissing: () => void = () => undefined): Promise<void> {
   const stored = extentOf(store.readTrieCheckpoint())
   if (!(await store.cutTriePages({ first: stored.firstId, next: stored.nextId }))) onMissing()
@@ -24,20 +24,20 @@ export async function prepareTrie(store: ChainStore, onMissing: () => void = () 
   await store.saveTrie({ pages: [], checkpoint: { bytes, firstPageId: nextId } })
 }
 
-/** Whether the blocks since the last era began are enough to bring the trie to the tip. Those after `height` may be gone. */
+/** Whether the last era's blocks suffice to bring the trie to the tip. Blocks after `height` may have been pruned. */
 async function isOfEarlierEra(store: ChainStore, height: Height): Promise<boolean> {
   const last = await lastBeforeEra(store)
   if (height >= last) return false
   return last < store.tip.height || (await store.readHeader(height + 1)) === undefined
 }
 
-/** Last block before the era of the next one; 0 without eras. */
+/** Last height before the next block's era; 0 without eras. */
 async function lastBeforeEra(store: ChainStore): Promise<Height> {
   const eras = (await store.readSets()).at(-1)?.set ?? store.genesisSet
   return (eraStart(eras, store.tip.height + 1) ?? 1) - 1
 }
 
-/** As `prepareTrie`, and opens the trie in the caller's thread. */
+/** Runs `prepareTrie`, then opens the trie on the calling thread. */
 export async function openStateTrie(
   options: TrieSettings & { readonly store: ChainStore },
   onMissing?: () => void,
@@ -46,7 +46,7 @@ export async function openStateTrie(
   return openTrie(options)
 }
 
-/** As `openStateTrie`, for a store with no pages except those of its checkpoint. */
+/** Like `openStateTrie`, for a store that has no pages beyond its checkpoint. */
 export function openTrie({
   store,
   ...settings

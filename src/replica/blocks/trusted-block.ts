@@ -1,6 +1,6 @@
-// The block of a checkpoint, which the operator trusts from elsewhere. Keys of validators that left long ago could sign
-// another history, and everything in it would verify. So the node takes no other block at this height. It stops where it
-// meets one, because then either its chain or its checkpoint is wrong, and only its operator can tell which.
+// Enforces the operator's trusted checkpoint, the defense against long-range attacks: the keys of former validators
+// could sign an alternative history that verifies. The node accepts no other block at the checkpoint's height and
+// stops if it sees one, because either its chain or its checkpoint is wrong and only the operator can decide which.
 import { mark } from '../../util/marks.ts'
 import type { Block, BlockId, Checkpoint, Height } from '../../types/index.ts'
 
@@ -15,8 +15,8 @@ export class OtherHistory extends Error {
   }
 }
 
-/** Call before a final block becomes part of the chain.
- *  @throws OtherHistory if the checkpoint names another one at its height. */
+/** Call before appending a final block.
+ *  @throws OtherHistory if the checkpoint has a different block at its height. */
 export function demandTrusted(
   checkpoint: Checkpoint | undefined,
   { height, id }: { readonly height: Height; readonly id: BlockId },
@@ -26,8 +26,8 @@ export function demandTrusted(
     throw new OtherHistory(checkpoint, `the validators known to this node finalized block ${id} there`)
 }
 
-/** Call with the next block before it is verified, because validators of another history would refuse it.
- *  @throws OtherHistory if it is the checkpoint's, and does not follow the last block here. */
+/** Call before verifying the next block, because another history's validator set would reject it.
+ *  @throws OtherHistory if it is the checkpoint's block but does not extend the local tip. */
 export function demandSameHistory(
   checkpoint: Checkpoint | undefined,
   { id, header }: Pick<Block, 'id' | 'header'>,

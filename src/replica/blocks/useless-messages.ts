@@ -1,6 +1,6 @@
-// Finds messages in reserved namespaces that no later block can take, with the reason for their senders. A block skips
-// those that are not valid at that time. If it takes evidence or a request for other validators, all other evidence against
-// the same validator, or all requests for the same set, become useless.
+// Finds messages in reserved namespaces that no later block can include, each with a reason for the client. A block
+// skips those that are invalid at that point. Once it includes evidence or a change request, all other evidence
+// against the same validator, or all other requests for the same set, become obsolete.
 import { decodeRequestHead, isReserved, isTrailer } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import {
@@ -17,7 +17,7 @@ interface Refused {
   readonly reason: string
 }
 
-/** @param effects of the block: who is convicted since then, all and new ones, and the newest set with the one before. */
+/** @param effects the state after the block: all and newly convicted validators, and the newest and previous sets. */
 export function refusedWith(
   { content, header }: Pick<Executed, 'content' | 'header'>,
   effects: {
@@ -30,8 +30,8 @@ export function refusedWith(
 ): Refused[] {
   const { batches, messages, skipped } = content
   const { convicted, newlyConvicted, set, previousSet } = effects
-  // An empty block may be caused by a message that only this node still holds: one that entered the pool while the block that
-  // made it useless was being written, or a request whose time is over.
+  // An empty block may be caused by a message that only this node still holds: an expired request, or one admitted
+  // while the block that made it obsolete was being written.
   const searchesPool = newlyConvicted.length > 0 || set.number !== previousSet.number || batches.length === 0
   const invalid = skipped.flatMap(({ batch, message }) => {
     const id = batches[batch]?.messageIds[message]
@@ -59,7 +59,7 @@ export function refusedWith(
   return refused
 }
 
-/** Undefined for messages that are no evidence against one of these validators. */
+/** Undefined unless the message is evidence against one of these validators. */
 function evidenceAgainst(message: Message, convicted: readonly ValidatorIndex[]): string | undefined {
   if (message.namespace !== evidenceNamespace) return undefined
   const evidence = evidenceOfMessage(message)
@@ -67,7 +67,7 @@ function evidenceAgainst(message: Message, convicted: readonly ValidatorIndex[])
   return `evidence against validator ${evidence.value.validator} is already in the chain`
 }
 
-/** Undefined for messages that are no request, or one that a later block may still take. */
+/** Undefined unless the message is a change request that no later block can include. */
 function outdatedRequest(message: Message, { number }: ValidatorSet, time: TimeMs): string | undefined {
   if (message.namespace !== validatorsNamespace) return undefined
   const change = signedRequestOfMessage(message)

@@ -1,4 +1,4 @@
-// Pauses of work that can be stopped in the middle of one.
+// An interruptible sleep for background tasks.
 import type { Clock } from '../ports.ts'
 
 export class Pauses {
@@ -14,7 +14,7 @@ export class Pauses {
     return this.#isStopped
   }
 
-  /** Resolves after the time, or when the work is stopped. Call once at a time. */
+  /** Resolves after the delay, or on `stop`. Calls must not overlap. */
   pause(forMs: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve()
     return new Promise((resolve) => {

@@ -1,4 +1,4 @@
-// Prunes old blocks while the node runs (`history: eras`, protocol E7). It goes on where the last run stopped.
+// Prunes old blocks in the background (`history: eras`, protocol E7), resuming where the last run stopped.
 import { keptAt } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Clock, Log } from '../ports.ts'
@@ -11,9 +11,9 @@ interface PruningOptions {
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
   readonly onFatal: (error: unknown) => void
-  /** Option of `keptAt`. */
+  /** Passed to `keptAt`. */
   readonly delay?: number
-  /** Time for others after each write. */
+  /** Pause after each write, to yield to other work. */
   readonly pauseMs?: number
 }
 
@@ -29,7 +29,7 @@ export class Pruning {
   }
 
   start(): void {
-    // The last run may have stopped in the middle.
+    // The last run may have been interrupted.
     this.#look({ mayBeUnfinished: true })
     this.#end = this.#options.replica.onFinal(() => this.#look())
   }

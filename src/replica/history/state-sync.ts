@@ -1,6 +1,6 @@
-// A node that is more than an era behind joins the newest era instead of following all blocks (protocol E6, `history:
-// eras`). It collects a second database while the replica runs on. Then the node stops, and the next start takes that
-// database.
+// State sync: a node that is more than an era behind joins the newest era instead of replaying every block (protocol
+// E6, `history: eras`). It builds a second database while the replica keeps running. The node then stops, and switches
+// to that database on the next start.
 import { mark } from '../../util/marks.ts'
 import { isErasBehind, eraLeadBlocks } from '../../sequencing/index.ts'
 import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
@@ -12,23 +12,23 @@ import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
 
 export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
-  /** Makes an empty store for the new database, in place of an unfinished one. */
+  /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
   readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'sets' | 'stopSync'>
-  /** Whether to join an era although a peer may have all blocks (`history: eras`). */
+  /** Whether to state sync even if a peer may have all blocks (`history: eras`). */
   readonly isWanted: boolean
-  /** The database that is being repaired. If it begins at an era, the new one has to as well. */
+  /** The database under repair. If it starts at an era, the new one must too. */
   readonly old?: OldDatabase | undefined
-  /** Time between two looks at how far others are. Only the simulator sets it. */
+  /** Interval for polling the peers' height. Only the simulator sets it. */
   readonly lookEveryMs?: number
-  /** Called when the database is complete, with the height of its last block. The node has to stop. */
+  /** Called with the last block's height when the database is complete. The node must then stop. */
   readonly onJoined: (height: Height) => void
   readonly onFatal: (error: unknown) => void
 }
 
-/** A node learns within a second or two of starting how far others are. */
+/** A node learns its peers' heights within a second or two of starting. */
 const defaultLookEveryMs = 500
-/** Time between two tries. */
+/** Retry delay. */
 const againMs = 2_000
 
 export class StateSync {
@@ -61,7 +61,7 @@ export class StateSync {
       if (this.#pauses.isStopped) return
     }
     replica.stopSync()
-    // Perhaps nobody has the era of a damaged database any more. Then the newest one does as well, if only eras are kept.
+    // All peers may have pruned a damaged database's era. If only eras are kept, the newest one will do instead.
     for (let isOldWanted = true; ; isOldWanted = !isOldWanted || !isWanted) {
       const height = await this.#collect(isOldWanted ? this.#oldBase : undefined)
       if (this.#pauses.isStopped) return
@@ -77,8 +77,8 @@ export class StateSync {
     return isWanted && isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
   }
 
-  /** Height of the last block before the era at which the database under repair begins; undefined if this node has that
-   *  block, or there is none. */
+  /** Last height before the era at which the database under repair starts; undefined if there is no such block or this
+   *  node has it. */
   get #oldBase(): Height | undefined {
     const { old, replica } = this.#options
     if (old === undefined || old.firstHeight === 1) return undefined
@@ -86,8 +86,8 @@ export class StateSync {
     return replica.head.state.height < base ? base : undefined
   }
 
-  /** @param base last block before the era to join; by default before the newest.
-   *  @returns undefined if peers have pruned the needed blocks. The caller then starts over. */
+  /** @param base last height before the era to join; defaults to the newest era.
+   *  @returns undefined if peers have pruned the required blocks, in which case the caller starts over. */
   async #collect(base: Height | undefined): Promise<Height | undefined> {
     const { openStore, replica, transport, old, log } = this.#options
     const onFault = (fault: string) => log.warn({ fault }, 'missing from the corrupted database')

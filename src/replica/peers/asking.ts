@@ -1,5 +1,5 @@
-// Asks one peer for something that is checked here: a peer that does not answer is passed over, and one that answers
-// wrongly is reported. Its callers decide whom to ask, and when again.
+// Sends one peer a request whose response is verified locally. An unresponsive peer is skipped, and one that responds
+// incorrectly is reported. Peer selection and retries are up to the caller.
 import type { FinalBlock, SetRules } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
@@ -9,15 +9,14 @@ import type { Height, PeerId } from '../../types/index.ts'
 import { OtherHistory } from '../blocks/trusted-block.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
 
-/** Thrown for an answer that no honest peer gives. */
+/** Thrown for a response that no honest peer would send. */
 export class WrongAnswer extends Error {}
 
-/** Errors of this node, which no other peer can help. */
+/** Local errors, for which trying another peer does not help. */
 const ownErrors = [StorageError, OtherHistory, InvariantBroken]
 
-/** Returns what `ask` makes of the peer's answer; undefined if the peer fails, or answers wrongly. Rejects only with errors
- *  of this node.
- *  @param what names the wanted thing in the log and in the report. */
+/** Returns the result of `ask`, or undefined if the peer fails or responds incorrectly. Rejects only with local errors.
+ *  @param what describes the requested item in the log and the peer report. */
 export async function askPeer<T>(
   { transport, log }: { readonly transport: Pick<Transport, 'reportPeer'>; readonly log: Log },
   { peer, what }: { readonly peer: PeerId; readonly what: string },
@@ -33,8 +32,9 @@ export async function askPeer<T>(
   }
 }
 
-/** Asks for the block of one height and checks its finalization and signatures. Its batches may still be others
- *  (`demandWhole`). Resolves with undefined if the peer does not have the block. @throws WrongAnswer
+/** Requests the block at one height and verifies its finalization and signatures, but not that its batches match the
+ *  header (`demandWhole`). Resolves to undefined if the peer does not have the block.
+ *  @throws WrongAnswer
  *  @param rules as in `verifyFinalBlock`. */
 export async function askForBlock(
   {
@@ -54,12 +54,12 @@ export async function askForBlock(
   return undefined
 }
 
-/** @throws WrongAnswer if the block came with other batches than its header names. */
+/** @throws WrongAnswer if the block's batches do not match its header. */
 export function demandWhole(final: FinalBlock): void {
   if (!isWhole(final)) throw new WrongAnswer('its batches are not those of its header')
 }
 
-/** The finalization vouches for the header, and the header for the batches and their order. */
+/** Whether the batches and their order match the header, which the finalization authenticates. */
 export function isWhole({ block, batches }: FinalBlock): boolean {
   const ids = batches.map(({ id }) => id)
   return batchesHash(ids, sha256) === block.header.batchesHash

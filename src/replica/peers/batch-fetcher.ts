@@ -1,30 +1,32 @@
-// Fetches batches that a validator listed and this node lacks (protocol K4). Decides whom to ask and when. Received
-// batches are admitted like gossip. Without this file a lost gossip message would be a lost message.
+// Fetches batches that a validator listed and this node lacks (protocol K4), so that gossip loss does not become
+// message loss. Handles peer selection and retries. Fetched batches go through the same admission as gossip.
 import { maxRequestedBatches } from '../../codec/index.ts'
 import type { Batch, BatchId, Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 
-/** Most listed batches are on their way already. Under load they take up to half a block's time. */
+/** Delay before fetching: most listed batches are already in flight. Under load they take up to half a block
+ *  interval. */
 const patienceMinMs = 30
 const patienceMaxMs = 250
-/** Time between two rounds of requests. */
+/** Interval between rounds of requests. */
 const roundMs = 20
-/** Time before the same peer is asked for the same batch again. */
+/** Delay before retrying the same batch with the same peer. */
 const retryMs = 500
-/** Time before the next peer is asked for a batch that a block waits for. */
+/** Delay before trying the next peer for a batch that a block is waiting for. */
 const urgentMs = 125
-/** Ids in one request. The reply is bounded to some MiB. */
+/** The reply is limited to a few MiB. */
 const idsPerRequest = Math.min(64, maxRequestedBatches)
-/** Most wanted batches. n validators list at most n · K, and a liar's invented ones are dropped with the height. */
+/** Limit on wanted batches. n validators list at most n · K, and a Byzantine validator's fake ids are dropped with the
+ *  height. */
 const wantedMax = 60_000
 
 interface Want {
   readonly id: BatchId
-  /** The batch is dropped when this height is final and a peer was asked for it. Heights may be shorter than any
-   *  delay. */
+  /** The entry is dropped once this height is final and at least one peer has been asked. A height may be shorter than
+   *  any of the delays. */
   height: Height
   readonly holders: Set<ValidatorIndex>
-  /** A block waits for the batch, so any peer is asked, at once. */
+  /** A block is waiting for the batch, so ask immediately, and ask any peer. */
   isUrgent: boolean
   notBeforeMs: number
   readonly askedMs: Map<PeerId, number>
@@ -45,8 +47,9 @@ export class BatchFetcher {
   readonly #urgentMs: number
   readonly #wants = new Map<BatchId, Want>()
   readonly #busy = new Set<PeerId>()
-  /** Time of each connected peer's last failure to bring a batch. A batch is wanted again at each height, and quick heights leave
-   *  time for one request: without this the same lister would always get it, perhaps a liar or a node that stands by. */
+  /** When each connected peer last failed to deliver a batch. A batch is wanted anew at each height, and short heights
+   *  allow only one request. Without this, that request would always go to the same peer, which may be Byzantine or a
+   *  standby. */
   readonly #failedMs = new Map<PeerId, number>()
   #cancelRound: (() => void) | undefined
   #isStopped = false
@@ -54,8 +57,8 @@ export class BatchFetcher {
 
   constructor(options: BatchFetcherOptions) {
     this.#options = options
-    // In the synchronous model a validator that begins a height late is left out of its block (protocol T1). Peers that
-    // lie may be most of those asked.
+    // In the synchronous model, a validator that starts a height late is left out of its block (protocol T1), and most
+    // of the peers asked may be Byzantine.
     this.#urgentMs = Math.min(urgentMs, (options.genesis.deltaMs ?? Number.POSITIVE_INFINITY) / 10)
   }
 
@@ -63,8 +66,8 @@ export class BatchFetcher {
     return this.#wants.size
   }
 
-  /** Requests a batch until it arrives, or until `height` is final, but at least once. Further calls add holders and
-   *  urgency. */
+  /** Requests a batch until it arrives or `height` is final, but at least once. Later calls can add holders and raise
+   *  the urgency. */
   want(id: BatchId, details: { height: Height; holders: Iterable<ValidatorIndex>; isUrgent: boolean }): void {
     if (this.#isStopped) return
     const { height, holders, isUrgent } = details
@@ -89,12 +92,12 @@ export class BatchFetcher {
     this.#scheduleRound(isUrgent ? 0 : patienceMs)
   }
 
-  /** Call when the batch arrived in any way. */
+  /** Call when the batch arrives by any route. */
   arrived(id: BatchId): void {
     this.#wants.delete(id)
   }
 
-  /** Drops wanted batches of heights up to `height`, except those for which nobody was asked yet. */
+  /** Drops wanted batches of heights up to `height`, except those not yet requested. */
   settle(height: Height, arrived: Iterable<BatchId> = []): void {
     for (const id of arrived) this.#wants.delete(id)
     this.#settledHeight = height
@@ -124,7 +127,8 @@ export class BatchFetcher {
     for (const want of this.#wants.values()) {
       if (want.notBeforeMs > nowMs) continue
       const peer = this.#choose(want, peers, { asks, nowMs })
-      // A batch whose height is over is forgotten after this request, or if nobody could be asked for some time.
+      // Once its height has ended, a batch is dropped after this request, or if no peer has been available for a
+      // while.
       const isOver = want.height <= this.#settledHeight
       if (isOver && (peer !== undefined || nowMs > want.notBeforeMs + retryMs)) this.#wants.delete(want.id)
       if (peer === undefined) continue
@@ -135,7 +139,7 @@ export class BatchFetcher {
     for (const [peer, ids] of asks) void this.#ask(peer, ids)
   }
 
-  /** Prefers the peer not asked for longest, among equals a lister, and then the one that has not failed for longest. */
+  /** Prefers the least recently asked peer, then one that listed the batch, then the one that failed least recently. */
   #choose(
     want: Want,
     peers: readonly ConnectedPeer[],
@@ -164,8 +168,8 @@ export class BatchFetcher {
     const asked = new Set(wanted)
     try {
       const frames = await transport.ask(peer.peerId, 'batches', { wanted, pushed: [] })
-      // Accepts the batch even if its height is over. Otherwise a batch could never arrive when heights are shorter
-      // than a request.
+      // Accept the batch even if its height has ended. Otherwise it could never arrive when heights are shorter than a
+      // round trip.
       for (const frame of frames) {
         if (this.#isStopped || frame.kind !== 'batch' || !asked.delete(frame.batch.id)) continue
         this.#wants.delete(frame.batch.id)

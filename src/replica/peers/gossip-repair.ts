@@ -1,5 +1,5 @@
-// Repairs losses of gossip by requests (protocol §4). A node without progress tells its peers what it holds, pushes its
-// own signed frames, and uses the answers like gossip. Decides whom to ask and when.
+// Gossip repair (anti-entropy, protocol §4). A node that makes no progress sends its peers a summary of what it holds,
+// pushes its own signed frames, and processes the replies like gossip. Handles peer selection and backoff.
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
@@ -14,7 +14,7 @@ import type { SetLinks } from './set-links.ts'
 
 export interface GossipRepairOptions {
   readonly transport: Transport<'status' | 'view'>
-  /** Own status, which each request for a peer's tells it. */
+  /** This node's status, which is included in every status request. */
   readonly answers: Pick<PeerAnswers, 'status'>
   readonly clock: Clock
   readonly log: Log
@@ -31,17 +31,17 @@ export interface GossipRepairOptions {
   readonly inputs: Inputs
   /** Reads from disk the blocks of a height that this validator signed for. */
   readonly signedBlocks: (height: Height) => Promise<readonly Block[]>
-  /** Called with errors of this node, which are not the fault of a peer. */
+  /** Called with local errors, never with a peer's faults. */
   readonly onFatal: (error: unknown) => void
 }
 
 /** Interval at which progress is checked. */
 const tickMs = 100
-/** Peers are asked after so long without progress, then after twice as long each time, up to the status interval. */
+/** Initial timeout without progress before asking peers. Backs off exponentially, up to the status interval. */
 const patienceMs = 300
-/** Most peers asked at a time besides the validators. */
+/** Maximum number of non-validator peers asked at a time. */
 const otherPeersMax = 8
-/** Time between two requests for one block by its id. */
+/** Retry interval for fetching a block by id. */
 const blockRetryMs = 200
 
 export class GossipRepair {
@@ -56,8 +56,8 @@ export class GossipRepair {
   #progressMs = Number.NEGATIVE_INFINITY
   #askedMs = Number.NEGATIVE_INFINITY
   #waitMs = patienceMs
-  /** Least time between two requests for missing frames. It grows while answers bring nothing new, because a peer can
-   *  claim to know more each time. */
+  /** Minimum interval between requests for missing frames. Backs off while replies bring nothing new, because a peer
+   *  can claim to know more every time. */
   #soonMs = tickMs
   #isAsked = false
   #isStopped = false
@@ -82,8 +82,8 @@ export class GossipRepair {
     this.#isAsked = true
   }
 
-  /** Requests everything that others hold of the height, as if this node held nothing. Resolves when each peer has
-   *  answered or failed. */
+  /** Requests everything that peers hold for this height, as if this node held nothing. Resolves when every peer has
+   *  replied or failed. */
   async askAll(): Promise<void> {
     const { transport, core, onFrame } = this.#options
     const holding = { ...holdingOf(core), commitments: [], views: [] }
@@ -95,7 +95,7 @@ export class GossipRepair {
     await Promise.all(asked)
   }
 
-  /** Call with every status of a peer, also one that the peer told by itself. */
+  /** Call with every peer status, including unsolicited ones. */
   takeStatus(peer: PeerId, status: PeerStatus): void {
     const { core, heights, sync, links, awaited, onStatus } = this.#options
     heights.note(peer, status)
@@ -106,7 +106,7 @@ export class GossipRepair {
     if (status.holding.height === core.context.height && status.holding.view > core.view) this.soon()
   }
 
-  /** Requests a block by its id until it is known or the height is over. */
+  /** Requests a block by id until it is known or the height ends. */
   fetchBlock(blockId: BlockId, holders: Iterable<ValidatorIndex>): void {
     const { height } = this.#options.core.context
     const wanted = this.#blocks.get(blockId)
@@ -119,8 +119,8 @@ export class GossipRepair {
     this.#readSignedBlock(blockId)
   }
 
-  /** The core forgets a block some views after its own, and a notarization can still appear later. Then perhaps no
-   *  honest validator has the block but on disk, and every leader has to repeat it. */
+  /** The core evicts a block a few views after its own, but a notarization can still appear later. Every leader must
+   *  then re-propose a block that honest validators may have only on disk. */
   #readSignedBlock(blockId: BlockId): void {
     const { core, inputs, signedBlocks, onFatal } = this.#options
     const isSigned = [...core.views.values()].some(
@@ -203,7 +203,7 @@ export class GossipRepair {
     }
   }
 
-  /** A peer's answer; undefined if it does not answer, which may happen at any time. */
+  /** Awaits a peer's reply; undefined if the request fails, which can happen at any time. */
   async #answerOf<T>(
     peer: ConnectedPeer,
     { what, reply }: { what: string; reply: Promise<T> },
@@ -228,7 +228,7 @@ export class GossipRepair {
     }
   }
 
-  /** Requests each wanted block from one peer a turn: from its holders first, then from anyone. */
+  /** Requests each wanted block from one peer per tick: first from its holders, then from any peer. */
   #fetchBlocks(): void {
     const { core, transport, onFrame, onFatal } = this.#options
     for (const [blockId, wanted] of this.#blocks) {
@@ -253,7 +253,7 @@ export class GossipRepair {
   }
 }
 
-/** Changes with every progress of the height. */
+/** A fingerprint that changes whenever the height makes progress. */
 function progressOf(core: CoreState): string {
   const view = core.views.get(core.view)
   const votes = view === undefined ? 0 : view.notarizes.size + view.nullifies.size + view.finalizes.size

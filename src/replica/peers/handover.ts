@@ -1,5 +1,5 @@
-// Handover: offers batches that have waited too long to this node's peers, because gossip may have lost them (protocol K4). Every
-// node does so for every batch of its pool, so a batch reaches the validators over any number of hops.
+// Handover: retransmits overdue batches to this node's peers, because gossip may have lost them (protocol K4). Every
+// node does so for every batch in its pool, so a batch reaches the validators over any number of hops.
 import { encodeFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -19,34 +19,35 @@ export interface HandoverOptions {
   readonly blockPace: BlockInterval
 }
 
-/** Bounds of one request. Unbounded, the handover of an overload left a third of the capacity for new messages. */
+/** Limits of one request. Without them, handover would consume most of the capacity under overload. */
 const requestMax = { batches: 64, bytes: 256 * 1024 } as const
-/** A peer with more unanswered bytes gets no further offer. On a slow link, offers would pile up faster than they arrive. */
+/** Backpressure: a peer with more unacknowledged bytes gets no more offers, which would pile up on a slow link. */
 const unansweredMaxBytes = 2 * requestMax.bytes
 const roundMs = 500
-/** A batch is overdue after so many milliseconds or blocks, whichever is longer. The wait doubles with each offer. */
+/** A batch is overdue after this many milliseconds or blocks, whichever is longer. The wait doubles with each offer. */
 const firstWait = { ms: 1_000, blocks: 4 } as const
-/** Also the first wait for batches of other nodes while blocks are full: every node holds those, and they are merely queued. */
+/** Also the initial wait for other nodes' batches while blocks are full: every node has those, and they are merely
+ *  queued. */
 const longestWaitMs = 10_000
-/** Most peers without a vote that get a request. */
+/** Maximum number of non-validator peers that get an offer. */
 const otherPeersMax = 8
 
 interface Wait {
   sinceMs: number
   offers: number
-  /** Whether it, or a batch that it follows, was overdue since its last offer. */
+  /** Whether the batch or a predecessor has become overdue since its last offer. */
   isOverdue: boolean
 }
 
 export class Handover {
   readonly #options: HandoverOptions
-  /** For each batch of the pool. */
+  /** One entry per batch in the pool. */
   #waits = new Map<BatchId, Wait>()
-  /** Bytes of the offers that each peer has not answered yet, without zeros. */
+  /** Unacknowledged offer bytes per peer. Zero entries are removed. */
   readonly #unanswered = new Map<PeerId, number>()
   #roundCount = 0
   #fullBlockMs = Number.NEGATIVE_INFINITY
-  /** Whether overdue batches did not fit the last round. */
+  /** Whether some overdue batches did not fit in the last round. */
   #hasMore = false
   #cancelRound: (() => void) | undefined
 
@@ -66,7 +67,8 @@ export class Handover {
     this.#hasMore = false
   }
 
-  /** Call with the batches of each final block. While blocks have room, a long handover continues at their pace. */
+  /** Call with the batches of each final block. While blocks are not full, each one triggers another round for any
+   *  backlog. */
   onFinal(batches: readonly Batch[]): void {
     const { limits, entriesMax } = this.#options.sets.next
     const sizeBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
@@ -116,8 +118,8 @@ export class Handover {
       const wait = waits.get(batch.id) ?? { sinceMs: nowMs - roundMs / 2, offers: 0, isOverdue: false }
       this.#waits.set(batch.id, wait)
       const waitMs = isCongested && !isPinned ? longestWaitMs : firstWaitMs * 2 ** wait.offers
-      // While blocks are full, a batch is expected to wait for its predecessors. It becomes overdue only together with one of
-      // them: if later batches inherited that, a busy node would send everything twice.
+      // While blocks are full, a batch is expected to wait for its predecessors, and becomes overdue only at the same
+      // time as one of them. If later batches inherited that state, a busy node would send everything twice.
       const isQueued = isCongested && after.length > 0
       if (isQueued) wait.sinceMs = nowMs
       const isStalled = isQueued
@@ -163,7 +165,7 @@ export class Handover {
       .finally(() => count(-sizeBytes))
   }
 
-  /** At most `count` of the peers, others in each round. */
+  /** Selects at most `count` peers, round-robin. */
   #inTurn(peers: readonly ConnectedPeer[], count: number): ConnectedPeer[] {
     const first = (this.#roundCount * count) % Math.max(1, peers.length)
     return [...peers.slice(first), ...peers.slice(0, first)].slice(0, count)

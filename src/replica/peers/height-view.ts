@@ -1,5 +1,5 @@
-// This node's data of the current height in the two forms that peers request: a summary, and the frames that an asker's
-// summary lacks (protocol §4, `status` and `view`). Reads the core's state without changing it.
+// Presents the current height's consensus state to peers in two forms: a summary, and the frames that are missing from
+// a requester's summary (protocol §4, `status` and `view`). Does not modify the core's state.
 import {
   encodeFrame,
   type Frame,
@@ -21,7 +21,7 @@ import type { HeightWindow } from '../../network/ports.ts'
 import type { Finalization, Height, ValidatorIndex, View, Vote } from '../../types/index.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 
-/** Most bytes of one reply, below the network's frame limit. The rest can be requested again. */
+/** Maximum reply size, below the network's frame limit. The rest can be requested separately. */
 const replyMaxBytes = 3 * 1024 * 1024
 
 /** Summary of the latest views, which lets a peer find the frames that this node lacks. */
@@ -35,10 +35,10 @@ export function holdingOf(core: CoreState): Holding {
   return { height: core.context.height, view: core.view, commitments, views }
 }
 
-/** Frames of this height that the asker lacks, as many as fit one reply, the most useful first: those that end the
- *  height, those of the last two views (a certificate leads into the next view, and a proposal brings its
- *  justification), and those from which a leader makes its block. Older views follow, the newest first. In a long
- *  height an asker cannot say that it has their certificates, and would receive nothing else. */
+/** The frames of this height that the requester lacks, as many as fit in one reply, most useful first: those that end
+ *  the height, those of the last two views (a certificate leads to the next view, and a proposal carries its
+ *  justification), and the commitments that a leader builds on. Older views come last, newest first: in a long height
+ *  the requester's summary cannot list their certificates, which would otherwise crowd out everything else. */
 export function framesLacking(core: CoreState, asker: Holding): Uint8Array[] {
   if (asker.height !== core.context.height) return []
   const known = new Map(asker.views.map((view) => [view.view, view]))
@@ -60,8 +60,8 @@ export function framesLacking(core: CoreState, asker: Holding): Uint8Array[] {
   return fitting(frames)
 }
 
-/** Synchronous model: this height's frames for an asker that is still at a lower one, with the proof that the last one is
- *  over. A validator that is back has to know them before it votes (protocol A1). Blocks come by block sync. */
+/** Synchronous model: this height's frames for a requester at a lower height, plus the previous height's finalization.
+ *  A validator that is back online must know them before it votes (protocol A1). Blocks come through block sync. */
 export function framesOfLater(core: CoreState, last: Finalization | undefined): Uint8Array[] {
   const frames: Frame[] = last === undefined ? [] : [{ kind: 'certificate', certificate: last }]
   for (const view of core.views.values()) {
@@ -74,8 +74,8 @@ export function framesOfLater(core: CoreState, last: Finalization | undefined): 
   return fitting(frames)
 }
 
-/** Frames of this height and the next that the asker itself has signed, for an asker that holds nothing: it may have lost
- *  them (protocol D6). Others get certificates in place of votes. */
+/** The requester's own signed frames for this height and the next. Sent only if it holds nothing, because it may have
+ *  lost them (protocol D6). Other requesters get certificates instead of votes. */
 export function framesSignedBy(
   core: CoreState,
   validator: ValidatorIndex | undefined,
@@ -100,8 +100,8 @@ export function framesSignedBy(
   return fitting(frames.filter((frame) => isTaken(heightOf(frame) ?? 0)))
 }
 
-/** This validator's signed frames of the height. They are pushed until the height is final, because gossip never
- *  repeats a frame. */
+/** This validator's signed frames for the height. They are pushed until the height is final, because gossip never
+ *  retransmits. */
 export function ownFrames(core: CoreState): Uint8Array[] {
   const { self } = core.context.voters
   if (self === undefined) return []
@@ -119,7 +119,7 @@ export function ownFrames(core: CoreState): Uint8Array[] {
   return fitting(frames)
 }
 
-/** Frames of a view that an asker lacks, when its summary says that it holds `known`. */
+/** Returns the frames of a view that the requester lacks, given its summary `known`. */
 type Lacking = (details: {
   core: CoreState
   view: View
@@ -167,10 +167,10 @@ function withBlock(
 ): NonNullable<ViewState['proposal']> {
   const block = core.blocks.get(proposal.blockId)?.block
   if (block === undefined || proposal.block !== undefined) return proposal
-  // A leader can sign its block twice and send each half with another signature. Joined they would be an invalid frame,
-  // for which the forwarder would be blamed.
+  // A leader can sign its block twice and send the proposal and the block with different signatures. Combining them
+  // would yield an invalid frame, for which the forwarder would be penalized.
   const isFresh = block.header.view === proposal.view
-  // A node that stands by may have made the block itself, and never learned its signature.
+  // A standby node may have built the block itself and never learned its signature.
   if (!isFresh && isUnsigned(block)) return proposal
   return { ...proposal, block: isFresh ? { ...block, signature: proposal.signature } : block }
 }
@@ -201,7 +201,7 @@ function fitting(frames: readonly Frame[]): Uint8Array[] {
   return encoded
 }
 
-/** If a block does not fit, the proposal goes without it. The asker can request it by its id. */
+/** If the block does not fit, the proposal is sent without it. The requester can fetch it by id. */
 function encodeFitting(frame: Frame, roomBytes: number): Uint8Array | undefined {
   const bytes = encodeFrame(frame)
   if (bytes.length + 4 <= roomBytes) return bytes
@@ -227,8 +227,8 @@ export function windowOf(core: CoreState, final: Height): HeightWindow {
   }
 }
 
-/** Whether the vote's certificate is complete without it. Never for a vote that would be evidence, or that may be of this
- *  node's own key (D4), and never in the synchronous model, where further votes make a notarization strong. */
+/** Whether the vote's certificate is already complete. Always false for a vote that would be evidence or may be from
+ *  this node's own key (D4), and in the synchronous model, where additional votes make a notarization strong. */
 function isSurplus({ context, views, finalization, synchrony }: CoreState, vote: Vote): boolean {
   const { self } = context.voters
   const view = vote.height === context.height ? views.get(vote.view) : undefined

@@ -1,6 +1,6 @@
-// Tells a validator that left the set when its node may be switched off (protocol §3.8). It may be the only one that knows
-// of the last block of its time, until an honest validator of the new set has it, and the only one with a message that it
-// answered for.
+// Determines when an outgoing validator's node can be shut down safely (protocol §3.8). It may be the only node with
+// the last block of its term, until an honest validator of the new set has it, and the only one with a message that it
+// acknowledged.
 import type { Mempool } from '../../mempool/index.ts'
 import type { Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
@@ -8,17 +8,17 @@ import type { Keys } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import type { PeerHeights } from './peer-heights.ts'
 
-/** A node is one block behind for a moment while it fetches the block. */
+/** A node is briefly one block behind while it fetches that block. */
 export const behindMax = 1
 
 export interface Leaving {
   /** First height at which this node has no power. */
   readonly from: Height
-  /** Power of the newest validators that say the block before it is final. */
+  /** Voting power in the newest set that reports the block before `from` as final. */
   readonly power: number
-  /** Power that is enough: one of them is honest and alive. */
+  /** Power that guarantees at least one honest, live validator. */
   readonly needed: number
-  /** Batches that this node answered for and that no block has yet. */
+  /** Batches that this node acknowledged and that are not in a block yet. */
   readonly waiting: number
   /** Blocks that this node does not have yet. One of them may make it a validator again. */
   readonly behind: number

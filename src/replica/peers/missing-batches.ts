@@ -1,7 +1,7 @@
-// K4: batches that a validator lists and this node lacks are fetched from it. This file decides which lists count;
-// batch-fetcher.ts fetches. A liar can sign endless lists of batches that do not exist. So only the heights that gossip
-// accepts count, and only the first list of each validator and height, and invented batches never crowd out those of
-// honest lists.
+// K4: decides which pool commitments trigger a fetch of missing batches; batch-fetcher.ts does the fetching. A
+// Byzantine validator can sign any number of commitments to nonexistent batches. So only heights that gossip accepts
+// count, and only each validator's first commitment per height, which keeps fake batches from crowding out honest
+// ones.
 import { heightsAhead } from '../../codec/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Height, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
@@ -18,7 +18,7 @@ export interface MissingBatchesOptions {
 
 export class MissingBatches {
   readonly #options: MissingBatchesOptions
-  /** The first list of each validator, by height. */
+  /** Each validator's first commitment, by height. */
   readonly #first = new Map<Height, Map<ValidatorIndex, PoolCommitment>>()
 
   constructor(options: MissingBatchesOptions) {

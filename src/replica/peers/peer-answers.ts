@@ -1,6 +1,6 @@
-// Answers to requests of peers (protocol §4): this node's height, the frames of the current height that they lack,
-// batches, and final blocks. Reads the core, the chain and the disk without changing them. gossip-repair.ts sends this
-// node's own requests. The network and the simulator's wire call it with decoded requests.
+// Handlers for peer requests (protocol §4): this node's status, missing frames of the current height, batches, and
+// final blocks. They only read the core, the chain and the disk. The network and the simulator call them with decoded
+// requests; gossip-repair.ts is the requesting side.
 import {
   type Answers,
   type AttestRequest,
@@ -45,7 +45,7 @@ export interface PeerAnswersOptions {
   readonly attesting: Pick<Attesting, 'answer' | 'lists'>
 }
 
-/** Most bytes of one reply with batches. The rest can be requested again. */
+/** Maximum size of a reply with batches. The rest can be requested separately. */
 const batchesReplyMaxBytes = 3 * 1024 * 1024
 
 export type PeerAnswers = ReturnType<typeof peerAnswersOf>
@@ -63,7 +63,7 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
       }
     },
 
-    /** Frames that the asker lacks, and the block that it names. */
+    /** The frames that the requester lacks, plus the block that it asks for. */
     view: ({ holding, wantedBlock }: ViewRequest, from: PeerId): Uint8Array[] => {
       const isBehind = holding.height < core.context.height
       if (core.synchrony !== undefined && isBehind)
@@ -77,12 +77,12 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
         : [encodeFrame({ kind: 'block', block: wanted.block }), ...frames]
     },
 
-    /** Batches of the pool, of a block under vote, or of the chain, as many as fit one reply. */
+    /** Batches from the pool, a proposed block or the chain, as many as fit in one reply. */
     batches: async ({ wanted }: BatchesRequest): Promise<Uint8Array[]> => {
       const frames: Uint8Array[] = []
       let sizeBytes = 0
       for (const id of wanted.slice(0, maxAnsweredBatches)) {
-        // One by one, because only a few large ones fit.
+        // Read one at a time, because only a few large batches fit.
         const batch = batches.get(id) ?? (await store.readBatches([id]))[0]
         if (batch === undefined) continue
         sizeBytes += batch.bytes.length
@@ -103,7 +103,7 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
 
     attesters: (request: KeptListsRequest, from: PeerId) => attesting.lists.answer(request, from),
 
-    /** Headers and ids of blocks from a height down, as they are stored and as many as one reply has. */
+    /** Stored headers and ids, backwards from a height, as many as fit in one reply. */
     *ids({ from, count }: IdsRequest): Generator<Uint8Array, void> {
       let sizeBytes = 0
       for (let height = from; height > from - count && sizeBytes < maxIdsReplyBytes; height--) {
@@ -114,7 +114,7 @@ export function peerAnswersOf(options: PeerAnswersOptions) {
       }
     },
 
-    /** Final blocks as they are stored; none that this node has pruned. */
+    /** Final blocks in their stored encoding. Stops at the first block that is missing or pruned. */
     async *blocks({ from, count }: BlocksRequest): AsyncGenerator<Uint8Array, void> {
       for (let height = from; height < from + count; height++) {
         if (height < store.firstHeight) mark('a pruned block was asked for')

@@ -1,22 +1,22 @@
-// Last statements of peers about themselves, above all their heights. Only the claims of validators show whether this
-// node is behind. Otherwise a stranger could invent a height and make every node look behind for ever.
+// Tracks each peer's latest status, in particular its height. Only validators' claims determine whether this node is
+// behind. Otherwise an untrusted peer could report a fake height and make every node appear to lag forever.
 import type { PeerStatus } from '../../codec/index.ts'
 import { exceedsLying } from '../../quorum/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
-/** Most strangers whose status is remembered. */
+/** Maximum number of non-validator peers whose status is kept. */
 const strangersMax = 1_000
 
 export class PeerHeights {
   readonly #sets: Pick<ValidatorSets, 'newest' | 'members' | 'provenFrom'>
-  /** The peer that was silent for the longest time comes first. */
+  /** In eviction order: least recently heard from first. */
   readonly #peers = new Map<PeerId, PeerStatus>()
-  /** Final height in the last heartbeat of each validator's node, unless its status came later. */
+  /** Final height from the last heartbeat of each validator's node, unless a status has arrived since. */
   readonly #beats = new Map<PeerId, Height>()
 
-  /** Claims count by the newest set that is known. Otherwise a node that begins at genesis would believe nobody once the
-   *  first validators have left. */
+  /** Claims are weighted by the newest known set. Otherwise a node that starts from genesis would trust no one once the
+   *  initial validators have left. */
   constructor(sets: Pick<ValidatorSets, 'newest' | 'members' | 'provenFrom'>) {
     this.#sets = sets
   }
@@ -39,7 +39,8 @@ export class PeerHeights {
     for (const known of this.#beats.keys()) if (!this.#sets.members.has(known)) this.#beats.delete(known)
   }
 
-  /** Final height that each validator claims, directly or by heartbeat. One may have several nodes, and has one say. */
+  /** The final height that each validator claims, directly or by heartbeat. A validator with several nodes counts
+   *  once. */
   get claimed(): ReadonlyMap<ValidatorIndex, Height> {
     const heights = new Map<ValidatorIndex, Height>()
     for (const [peer, index] of this.#sets.members) {
@@ -53,14 +54,14 @@ export class PeerHeights {
     return this.#peers.get(peer)
   }
 
-  /** Power of the newest set's validators that say a height is final. */
+  /** Voting power in the newest set that reports `height` as final. */
   powerAt(height: Height): number {
     const powers = this.#claims.map((claim) => (claim.height >= height ? claim.power : 0))
     return powers.reduce((sum, power) => sum + power, 0)
   }
 
-  /** The highest height that is surely final: validators with more than the lying power say so, and one of them does not
-   *  lie, or a later set is proven. 0 if neither tells any. */
+  /** The highest height known to be final: either more than the tolerated Byzantine power claims it, so that one claim
+   *  is honest, or a later set is proven. 0 if neither applies. */
   get believable(): Height {
     const { provenFrom, newest } = this.#sets
     const proven = Math.max(0, provenFrom - 1)

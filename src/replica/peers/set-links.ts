@@ -1,6 +1,6 @@
-// Learns of later validator sets before the blocks that lead there (protocol §3.8): asks peers that are ahead for the links
-// from the newest known set on, and checks each by that set. So a node that is far behind knows whose claims count today,
-// even when all validators that it knew have left.
+// Learns later validator sets ahead of the blocks that introduce them (protocol §3.8): requests set links from peers
+// that are ahead, and verifies each against the newest known set. A node that is far behind thus knows whose claims
+// currently count, even if all the validators that it knew have left.
 import {
   decodeAnySet,
   decodeCertificate,
@@ -26,19 +26,19 @@ export interface SetLinksOptions {
   readonly onFatal: (error: unknown) => void
 }
 
-/** Blocks tell the sets of so many heights above the last one. */
+/** The chain determines the sets for this many heights above its tip. */
 const knownAhead = 2
-/** Least time between two requests, unless the last one brought something. */
+/** Minimum interval between requests, unless the last one returned new links. */
 const pauseMs = 2_000
 
 export class SetLinks {
   readonly #options: SetLinksOptions
   #isAsking = false
   #askedMs = Number.NEGATIVE_INFINITY
-  /** Finalization of the newest link. This node signs nothing at its height (S9). If the peers that made the block final are
-   *  gone, the others could lack that signature, so they get this instead. */
+  /** Finalization of the newest link. This node signs nothing at that height (S9). If the peers that finalized the
+   *  block are gone, the others could be short of that signature, so they get this certificate instead. */
   #finalization: Certificate | undefined
-  /** First block of each peer that was asked. */
+  /** The first retained block of each peer that was asked. */
   readonly #firstBlocks = new Map<PeerId, Height>()
   #isTold = false
 
@@ -52,11 +52,11 @@ export class SetLinks {
     const nowMs = clock.elapsedMs()
     const isSoon = nowMs - this.#askedMs < pauseMs
     if (this.#isAsking || isSoon || finalHeight <= head.state.height + knownAhead) return
-    // Later sets may be written in a way that this release cannot read.
+    // Later sets may use an encoding that this release cannot read.
     if (sets.newerRules !== undefined) return
     this.#isAsking = true
     this.#askedMs = nowMs
-    // Earlier releases do not know the question.
+    // Earlier releases do not support this request.
     askPeer(this.#options, { peer, what: 'links to validator sets' }, () => this.#ask(peer))
       .catch(onFatal)
       .finally(() => {
@@ -86,7 +86,7 @@ export class SetLinks {
     }
   }
 
-  /** Says so, once, if no peer has the next block any more. */
+  /** Warns once if all connected peers have pruned the next block. */
   #noteFirst(peer: PeerId, firstBlock: Height): void {
     const { transport, head, log } = this.#options
     const next = head.state.height + 1
@@ -102,7 +102,8 @@ export class SetLinks {
     )
   }
 
-  /** Takes links in their order, up to the first wrong one. @returns its fault. */
+  /** Applies links in order, up to the first invalid one.
+   *  @returns why that link is invalid. */
   #take(links: SetsReply['links']): string | undefined {
     const { verifier, sets, log } = this.#options
     for (const link of links) {
@@ -125,12 +126,13 @@ export class SetLinks {
 export type ReadLink = {
   readonly from: Height
   readonly set: ValidatorSet
-  /** Of the block before `from`. */
+  /** Time of the block before `from`. */
   readonly time: TimeMs
   readonly finalization: Parameters<Verifier['verifyCertificateBy']>[0]
 }
 
-/** Claim of a link, or its fault. `known`: blocks have told this node of that set meanwhile. */
+/** Returns what a link claims, or why it is invalid. `known` means that this node has since learned the set from
+ *  blocks. */
 export function readLink(
   link: SetLink,
   { newest, newestFrom }: { readonly newest: Pick<SetRules, 'set'>; readonly newestFrom: Height },

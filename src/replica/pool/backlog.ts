@@ -1,26 +1,27 @@
-// Limits how many accepted bytes may wait to become final. The rate at which blocks take them is measured only during a
-// backlog. So a burst after a pause is accepted, and a load beyond the network's capacity is refused early, when
-// clients can still go elsewhere. A halted chain measures nothing; then the last rate or the pool's own bounds apply.
+// Backpressure: limits how many accepted bytes may await finality. The drain rate is measured only during a backlog,
+// so a burst after an idle period is accepted, while load beyond the network's capacity is rejected early, when
+// clients can still try another node. A halted chain yields no measurements; the last rate or the pool's own limits
+// then apply.
 
-/** Waiting bytes, as the pool charges them, from which there is a backlog. It ends at half of this. */
+/** Pending bytes, as charged by the pool, at which a backlog starts. It ends at half of this. */
 const minBytes = 1024 * 1024
-/** A rate counts after it was measured for this long. */
+/** Minimum measurement time before the rate is used. */
 const believedAfterMs = 500
-/** The weight of a measurement falls to about a third in this time. */
+/** Time constant of the moving average's exponential decay. */
 const memoryMs = 5_000
 
 export class Backlog {
   readonly #maxWaitMs: number
-  /** Bytes that blocks took, and the time they needed, with less weight for older ones; undefined without a backlog. */
+  /** Exponentially weighted totals of drained bytes and elapsed time; undefined without a backlog. */
   #taken: { readonly bytes: number; readonly ms: number; readonly sinceMs: number } | undefined
   #lastBlockMs = Number.NEGATIVE_INFINITY
 
-  /** @param maxWaitMs longest expected wait of accepted messages. */
+  /** @param maxWaitMs maximum expected wait for accepted messages. */
   constructor(maxWaitMs: number) {
     this.#maxWaitMs = maxWaitMs
   }
 
-  /** Bytes that may wait, as the pool charges them. Infinite while the rate is unknown. */
+  /** Limit on pending bytes, as charged by the pool. Infinite while the rate is unknown. */
   get maxBytes(): number {
     if (this.#taken === undefined) return Number.POSITIVE_INFINITY
     const { bytes, ms, sinceMs } = this.#taken
@@ -28,17 +29,17 @@ export class Backlog {
     return Math.max(minBytes, (this.#maxWaitMs * bytes) / ms)
   }
 
-  /** Time in which blocks take so many bytes, at the measured rate; undefined if hardly anything waits. */
+  /** Time to drain `bytes` at the measured rate; undefined without a backlog. */
   waitMsOf(bytes: number): number | undefined {
     return this.#taken === undefined || this.#taken.bytes === 0
       ? undefined
       : (bytes * this.#taken.ms) / this.#taken.bytes
   }
 
-  /** Call when a block became final.
+  /** Call when a block is finalized.
    *  @param nowMs monotonic time.
-   *  @param takenBytes bytes of this node's accepted messages that left the pool with it.
-   *  @param waitingBytes remaining ones. */
+   *  @param takenBytes bytes of this node's accepted messages that the block removed from the pool.
+   *  @param waitingBytes bytes that remain. */
   onBlock({
     nowMs,
     takenBytes,
@@ -60,7 +61,7 @@ export class Backlog {
     }
     const { bytes, ms, sinceMs } = this.#taken
     const kept = Math.exp(-tookMs / memoryMs)
-    // The older part of one long interval counts less too. Otherwise an hour's halt would outweigh everything after it.
+    // Decay within a long interval too. Otherwise an hour-long halt would outweigh everything after it.
     const countedMs = memoryMs * (1 - kept)
     const countedBytes = tookMs === 0 ? takenBytes : takenBytes * (countedMs / tookMs)
     this.#taken = {

@@ -1,23 +1,24 @@
-// Decides when collected messages become a batch.
+// Batching policy: decides when buffered messages are flushed as a batch.
 //
-// The first message after a pause goes at once, so a client that waits for each message to be final loses no time. Under
-// load a validator makes one batch a block, which leaves with its vote: each batch costs all nodes signatures and writes,
-// and one that comes just before the others list their pools is final soonest.
+// The first message after an idle period is sent immediately, so a client that waits for each message's finality sees
+// no added latency. Under load, a validator makes one batch per block and sends it with its vote: every batch costs
+// all nodes signature checks and writes, and one that arrives just before the others commit to their pools is
+// finalized soonest.
 import type { BlockInterval, Clock } from '../ports.ts'
 
 export interface BatchTimerOptions {
   readonly clock: Clock
   readonly maxDelayMs: number
   readonly blockPace: BlockInterval
-  /** Whether a block is under way, so that this validator votes soon. */
+  /** Whether a block is in progress, so that this validator will vote soon. */
   readonly isBlockUnderWay: () => boolean
 }
 
-/** Time between two batches: in blocks, and the longest. Under load a few messages wait for this validator's vote, which
- *  comes once a block. Answers to clients wait with them, so others go sooner. */
+/** Interval between batches, in blocks, with a cap. Under load, a small batch waits for this validator's vote, which
+ *  comes once per block. That also delays the responses to clients, so larger batches go sooner. */
 const spacing = { usual: { blocks: 0.5, maxMs: 50 }, untilVote: { blocks: 1.25, maxMs: 125 } } as const
 const fewMessages = 64
-/** One client that sends message after message fills blocks with so many batches. More come from several validators. */
+/** Batches per block that a single sequential client produces. More than this implies several validators. */
 const lightBlockBatches = 2
 
 export class BatchTimer {
@@ -32,7 +33,7 @@ export class BatchTimer {
     this.#onDue = onDue
   }
 
-  /** Call when messages wait. A full batch is due at once, and further messages never put off the planned time. */
+  /** Call when messages are buffered. A full batch is due immediately, and new messages never postpone the flush. */
   plan({ count, isFull }: { readonly count: number; readonly isFull: boolean }): void {
     const { clock } = this.#options
     const nowMs = clock.elapsedMs()
@@ -42,7 +43,7 @@ export class BatchTimer {
     this.#planned = { dueMs, cancel: clock.schedule(dueMs - nowMs, this.#onDue) }
   }
 
-  /** Call when a batch is made, because it was due or leaves with a vote. */
+  /** Call when a batch is made, whether on the timer or along with a vote. */
   onBatch(): void {
     this.cancel()
     this.#lastBatchMs = this.#options.clock.elapsedMs()

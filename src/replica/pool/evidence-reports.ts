@@ -1,6 +1,6 @@
-// Keeps evidence against validators that contradicted themselves, one piece for each, on disk, and submits it to the
-// chain as a message (protocol E1). A full pool may refuse that message. So it is offered again with each block until
-// the pool accepts it or the chain has other evidence against the validator.
+// Persists evidence of equivocation, one piece per validator, and submits it to the chain as a message (protocol E1).
+// A full pool may reject that message, so it is retried after each block until the pool accepts it or the chain has
+// other evidence against the validator.
 
 import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../codec/index.ts'
 import { makeEvidence, messageOfEvidence } from '../../sequencing/index.ts'
@@ -30,7 +30,8 @@ export interface EvidenceReportsOptions {
 export class EvidenceReports {
   readonly #options: EvidenceReportsOptions
   readonly #evidence = new Map<ValidatorIndex, Evidence>()
-  /** Validators whose evidence is being offered or was accepted. An accepted message stays until the chain has it. */
+  /** Validators whose evidence is being submitted or was accepted. An accepted message stays until it is in the
+   *  chain. */
   readonly #offered = new Set<ValidatorIndex>()
 
   constructor(options: EvidenceReportsOptions) {
@@ -42,20 +43,20 @@ export class EvidenceReports {
     return [...this.#evidence.values()]
   }
 
-  /** Adds the evidence stored before the start. */
+  /** Restores the evidence persisted by earlier runs. */
   restore(stored: Iterable<Evidence>): void {
     for (const evidence of stored) this.#evidence.set(evidence.validator, evidence)
     this.offer()
   }
 
-  /** Reports two statements of one validator that contradict each other, here and to other nodes. */
+  /** Records and gossips two conflicting statements from one validator. */
   report(pair: readonly [Statement, Statement]): void {
     const evidence = evidenceOf(pair, this.#options.genesis.faultModel)
     if (evidence !== undefined && this.add(evidence))
       this.#options.transport.publish({ kind: 'evidence', evidence })
   }
 
-  /** Adds verified evidence. Returns false if there was evidence against the validator before. */
+  /** Adds verified evidence. Returns false if there is already evidence against the validator. */
   add(evidence: Evidence): boolean {
     const { validator } = evidence
     const { store, log, onFatal } = this.#options
@@ -70,7 +71,7 @@ export class EvidenceReports {
     return true
   }
 
-  /** Offers evidence that neither the chain nor the pool has. Call it after each final block. */
+  /** Submits evidence that is in neither the chain nor the pool. Call after each final block. */
   offer(): void {
     const { submissions, head, onFatal } = this.#options
     for (const [validator, evidence] of this.#evidence) {
@@ -83,7 +84,7 @@ export class EvidenceReports {
   }
 }
 
-/** Makes evidence of two statements that the core found to contradict each other; undefined if they convict nobody. */
+/** Builds evidence from two statements that the core found to conflict; undefined if they prove no misbehavior. */
 export function evidenceOf(
   [a, b]: readonly [Statement, Statement],
   faultModel: FaultModel,

@@ -1,10 +1,11 @@
-// Messages of a chain with eras all expire. The node that takes them from a client gives each its last height (protocol §3.9,
-// E6).
+// Message expiry. On a chain with eras every message expires; the node that accepts it from a client assigns its last
+// valid height (protocol §3.9, E6).
 import { type EraPlan, isReserved } from '../../sequencing/index.ts'
 import type { Height, Message } from '../../types/index.ts'
 
-/** The messages as this node sends them on.
- *  @param plan of the next height. @param messages as a client sent them. */
+/** Returns the messages with their last heights assigned.
+ *  @param plan the era plan of the next height.
+ *  @param messages as the client sent them. */
 export function expiring(
   messages: readonly Message[],
   { plan, nextHeight }: { readonly plan: EraPlan; readonly nextHeight: Height },
@@ -16,8 +17,8 @@ export function expiring(
   )
 }
 
-/** The last height of a message that names none: as late as the next block could take it, down to a quarter of an era. Few
- *  different heights keep the pool's index of them small, and batches of a group that is sent again equal. */
+/** The default last height: the latest that the next block would accept, rounded down to a quarter of an era. Rounding
+ *  keeps the pool's expiry index small and makes a resent group yield an identical batch. */
 export function latestExpiry({ eraBlocks }: EraPlan, nextHeight: Height): Height {
   const quarter = Math.floor(eraBlocks / 4)
   return Math.floor((nextHeight + eraBlocks - 1) / quarter) * quarter

@@ -1,5 +1,5 @@
-// The last height that this node gives its clients' messages on a chain with eras (protocol E6). All its pending messages share
-// one lease, so none can outlive an earlier one and pass it.
+// The lease: the last height that this node assigns to its clients' messages on a chain with eras (protocol E6). All
+// its pending messages share one lease, so none can outlive an earlier one and overtake it.
 import type { Mempool } from '../../mempool/index.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { Height, Message } from '../../types/index.ts'
@@ -19,7 +19,7 @@ export class Lease {
     this.#options = options
   }
 
-  /** Whether less than half an era is left. Replace the pending batches then, and call `reset`. */
+  /** Whether less than half an era remains. If so, replace the pending batches and call `reset`. */
   get isEnding(): boolean {
     const { set, height } = this.#options.head.state
     return set.eraBlocks > 0 && this.#currentEnd() < height + set.eraBlocks / 2
@@ -29,7 +29,7 @@ export class Lease {
     this.#end = undefined
   }
 
-  /** The messages as they go into a new batch. */
+  /** Applies the lease to the messages of a new batch. */
   apply(messages: readonly Message[]): Message[] {
     if (this.#options.head.state.set.eraBlocks === 0) return [...messages]
     const end = this.#currentEnd()

@@ -1,4 +1,4 @@
-// The block for which the pool judges a request for another validator set: the next one, as far as this node can know it.
+// The context in which the pool validates a change request: the next block, as far as this node can predict it.
 import type { checkReservedMessage } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'

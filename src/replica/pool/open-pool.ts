@@ -1,4 +1,4 @@
-// Makes the pool of a replica: validators have parts of their own in it, and messages last as long as the chain says.
+// Creates a replica's mempool, with reserved capacity per validator and the chain's expiry rules.
 import { Mempool } from '../../mempool/index.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { Height } from '../../types/index.ts'

@@ -1,19 +1,20 @@
-// Orphans: batches that arrived before a predecessor (protocol O2), or found no room in the pool. They wait outside it, so nobody
-// lists them and they start no height. A predecessor that never comes costs only this bounded room, and an evicted orphan is
-// handed over again (K4). This file decides when an orphan may try again; pool-admission.ts offers it.
+// The orphan pool: batches that arrived before a predecessor (protocol O2) or while the mempool was full. They wait
+// outside the mempool, so they are never listed and do not start a height. A predecessor that never arrives costs only
+// this bounded buffer, and an evicted orphan is handed over again (K4). This file decides when to retry an orphan;
+// pool-admission.ts performs the retry.
 import { RecentMap } from '../../util/recent-map.ts'
 import { chargeOf, type Mempool, type Origin } from '../../mempool/index.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../types/index.ts'
 
-/** Bytes as the pool charges them. */
+/** Bytes are counted as charged by the pool. */
 const max = { bytes: 32 * 1024 * 1024, batches: 4_096 } as const
-/** Most that tries again for room at a time. Each try costs a lookup of its messages. */
+/** Limit on orphans retried at once for capacity. Each retry costs a lookup of its messages. */
 const retriedMax = { batches: 32, messages: 5_000 } as const
 
 export interface Orphan {
   readonly batch: Batch
   from: Origin
-  /** Predecessors that are in neither the pool nor the chain. Empty if the batch only waits for room in the pool. */
+  /** Predecessors that are in neither the pool nor the chain. Empty if the batch is only waiting for capacity. */
   readonly missing: Set<BatchId>
   /** Whether its predecessors are known to be gone (O4). */
   isReleased: boolean
@@ -44,7 +45,7 @@ export class Orphans {
     return this.#gone.get(id) !== undefined
   }
 
-  /** Evicts the oldest orphans if it needs their room. */
+  /** Evicts the oldest orphans if the limits are exceeded. */
   add(orphan: Orphan): void {
     this.remove(orphan.batch.id)
     this.#orphans.set(orphan.batch.id, orphan)
@@ -65,7 +66,7 @@ export class Orphans {
     this.#stopWaiting(orphan)
   }
 
-  /** Call when a batch has entered the pool. Returns the orphans that were waiting for nothing else. */
+  /** Call when a batch has entered the pool. Returns the orphans that it unblocks. */
   onPooled(id: BatchId): Orphan[] {
     this.remove(id)
     const waiting = [...(this.#waitingFor.get(id) ?? [])]
@@ -74,22 +75,22 @@ export class Orphans {
     return waiting.filter(({ missing }) => missing.size === 0)
   }
 
-  /** As `onPooled`, for a batch that is final, or that no block can use and that has no pending predecessor. */
+  /** Like `onPooled`, for a batch that is final, or that is unusable and has no pending predecessor. */
   onGone(id: BatchId): Orphan[] {
     this.#gone.set(id, {})
     return this.onPooled(id)
   }
 
-  /** O4: call with the batches that a release names. Returns the orphans that it frees. */
+  /** O4: call with the batch ids in a release. Returns the orphans that it unblocks. */
   onRelease(ids: readonly BatchId[], author: Batch['author']): Orphan[] {
     return ids
       .flatMap((id) => this.#orphans.get(id) ?? [])
       .filter((orphan) => orphan.batch.author === author && this.#release(orphan))
   }
 
-  /** Call with a commitment for the current or an earlier height. A listed orphan may use the lister's part of the pool. And a
-   *  validator lists a batch without its predecessors only if they are gone (O4), so a batch that one validator has admitted
-   *  reaches the others even if its author has failed. */
+  /** Call with a commitment for the current or an earlier height. A listed orphan may use the listing validator's
+   *  reserved capacity. A validator lists a batch without its predecessors only if they are gone (O4), so a batch that
+   *  one validator has admitted reaches the others even if its author has failed. */
   onListed({ validator, entries }: Pick<PoolCommitment, 'validator' | 'entries'>): void {
     const orphans = entries.flatMap(({ batchId }) => this.#orphans.get(batchId) ?? [])
     if (orphans.length === 0) return
@@ -101,8 +102,9 @@ export class Orphans {
     }
   }
 
-  /** Some orphans that lack no predecessor and have room now. Those who brought them take turns, each with its oldest and then
-   *  its smallest, so that a quiet namespace does not wait for the quota that its node's flood uses up. */
+  /** Selects orphans that have all their predecessors and now fit in the pool. Sources are served round-robin, each
+   *  with its oldest orphan first and then by size, so that a quiet namespace is not starved by a flood that uses up
+   *  its node's quota. */
   withRoom(): Orphan[] {
     const ready = [...this.#orphans.values()].filter(
       ({ batch, from, missing }) => missing.size === 0 && this.#mempool.hasRoomFor(batch, from),

@@ -1,5 +1,6 @@
-// This node's own batches, from signing until they leave the pool: links each to its predecessors (protocol O1), publishes it when
-// that is safe, and releases it when they are gone (O4). All state follows from the pool, so a restart loses nothing.
+// Lifecycle of this node's own batches, from signing until they leave the pool: links each to its predecessors
+// (protocol O1), publishes it when that is safe, and releases it when they are gone (O4). All state derives from the
+// pool, so a restart loses nothing.
 import { decodeBatch, encodeBatchBody, predecessorsOf, releaseOf, trailerOf } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -34,7 +35,7 @@ export class OwnBatches {
     this.#nonce = options.clock.nowMs()
   }
 
-  /** Call when the saved pool is restored. */
+  /** Call after the saved pool has been restored. */
   start(): void {
     for (const { batch, isWithheld } of this.#options.mempool.inOrder())
       if (isWithheld) this.#withheld.add(batch.id)
@@ -46,8 +47,8 @@ export class OwnBatches {
     this.#cancelTimer?.()
   }
 
-  /** Signs a batch that follows this node's pending batches of the same namespaces. Add it to the pool before making the next.
-   *  If it has no room for a trailer, the pool withholds it until those batches are gone. */
+  /** Signs a batch that follows this node's pending batches in the same namespaces. Add it to the pool before making
+   *  the next. If a trailer does not fit, the pool withholds the batch until its predecessors are gone. */
   make(items: readonly Pending[]): Batch {
     const messages = this.#options.lease.apply(items.map(({ message }) => message))
     const after = this.#options.mempool.tailsOf(messages)
@@ -55,7 +56,7 @@ export class OwnBatches {
     return this.#sign(messages)
   }
 
-  /** Sends a batch of the pool to the other nodes: now, or when it is no longer withheld.
+  /** Gossips a pooled batch, immediately or once it is no longer withheld.
    *  @param withinMs as in `Transport`. */
   publish(batch: Batch, withinMs = 0): void {
     const { mempool, transport } = this.#options

@@ -4,10 +4,10 @@ import type { Mempool } from '../../mempool/index.ts'
 import type { BatchId, ProtocolLimits } from '../../types/index.ts'
 import type { Pending } from './prepared.ts'
 
-/** Yields the messages of each batch, in the given order. Add each batch to the pool before taking the next, which may follow it.
- *  A group gets a batch of its own whatever its size. So does a reserved message, because a batch holds at most one and the
- *  trailer is another.
- *  @param lists share no batch.
+/** Yields the messages of each batch, in order. Add each batch to the pool before taking the next, which may follow it.
+ *  A group always gets its own batch. So does a reserved message, because a batch holds at most one and the trailer
+ *  counts as one.
+ *  @param lists messages from different lists never share a batch.
  *  @param targetBytes size at which a batch is full. */
 export function* pack(
   lists: readonly (readonly Pending[])[],

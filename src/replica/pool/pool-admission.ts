@@ -1,5 +1,6 @@
-// Admits verified batches to the pool. Looks up which of their messages the chain has, for several batches at a time,
-// and then asks the pool, whose quotas apply only here. A batch enters only after its predecessors (protocol O2).
+// Mempool admission for verified batches. Looks up which of their messages are already in the chain, several batches
+// at a time, then adds them to the pool; this is the only place where its quotas apply. A batch is admitted only after
+// its predecessors (protocol O2).
 import { isTrailer, predecessorsOf, releasedBy } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { AddResult, Mempool, Origin } from '../../mempool/index.ts'
@@ -12,14 +13,14 @@ import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 import type { Orphan, Orphans } from './orphans.ts'
 import type { PoolWork } from './pool-work.ts'
 
-/** Most batches that wait for the look-up. Further ones are dropped, because gossip may lose anything. */
+/** Limit of the lookup queue. Further batches are dropped, which is safe because gossip is lossy anyway. */
 const waitingMax = 4096
 const waitingMaxBytes = 64 * 1024 * 1024
 const batchesPerRound = 128
-/** A commitment waits for so much, whether its look-up runs already or not. More takes longer than it would gain, and
- *  strangers could delay votes with it. */
+/** A commitment waits for at most this much queued or in-flight admission work. Waiting for more would cost more than
+ *  it gains, and would let untrusted peers delay votes. */
 const awaitedMax = { batches: 16, messages: 1_000 } as const
-/** Interval at which orphans are reviewed while no block becomes final. */
+/** Interval for reviewing orphans while no block is finalized. */
 const reviewEveryMs = 500
 
 type Admitted = AddResult | { readonly kind: 'in-chain' | 'orphan' | 'release' }
@@ -50,11 +51,11 @@ export class PoolAdmission {
   readonly #options: PoolAdmissionOptions
   #waiting: Offer[] = []
   #waitingBytes = 0
-  /** Offers without an answer: those that wait, and those of the running look-up. */
+  /** Outstanding offers, both queued and in the current lookup. */
   readonly #open = { batches: 0, messages: 0 }
   readonly #listeners = new Set<(ids: readonly BatchId[]) => void>()
   #isRunning = false
-  /** The running look-up. */
+  /** The lookup in progress. */
   #round: Promise<void> = Promise.resolve()
   #isStopped = false
   #droppedCount = 0
@@ -73,8 +74,8 @@ export class PoolAdmission {
     this.#listeners.add(listener)
   }
 
-  /** Offers a batch to the pool, with the present time as its time of reception. Also answers `full` if too many
-   *  batches wait. */
+  /** Offers a batch to the pool, by default with the current time as its receive time. Also returns `full` if the queue
+   *  is full. */
   offer(offer: {
     batch: Batch
     from: Origin
@@ -105,8 +106,9 @@ export class PoolAdmission {
     })
   }
 
-  /** Adds and pins an own batch at once. The chain must have none of its messages.
-   *  @param renewedFrom when the node accepted its messages, if the batch replaces an earlier one. No quota applies then. */
+  /** Adds and pins one of this node's batches synchronously. None of its messages may be in the chain.
+   *  @param renewedFrom when the messages were first accepted, if the batch replaces an earlier one. Quotas then do not
+   *  apply. */
   addOwn(batch: Batch, renewedFrom?: TimeMs): AddResult {
     const { mempool, clock } = this.#options
     const result = mempool.add({
@@ -127,11 +129,11 @@ export class PoolAdmission {
     this.#reviewOrphans()
   }
 
-  /** Resolves when the batches that came before are in the pool or refused; at once if they or their messages are
-   *  many. */
+  /** Resolves when all batches offered so far have been admitted or rejected, or immediately if there are too many to
+   *  wait for. */
   async settled(): Promise<void> {
     for (let rounds = 0; rounds < 2 && this.#isRunning && this.#areFew; rounds++)
-      // A failure is reported where the round began.
+      // The code that started the round reports any failure.
       await this.#round.catch(() => undefined)
   }
 
@@ -166,7 +168,7 @@ export class PoolAdmission {
   async #admit(offers: readonly Offer[]): Promise<void> {
     const { mempool, orphans, head } = this.#options
     const batches = offers.map(({ batch }) => batch)
-    // A block may become final during the look-up. Then the result is outdated, and the look-up is repeated.
+    // If a block is finalized during the lookup, the result is stale and the lookup is repeated.
     let height: number
     let inChain: ReadonlySet<BatchId>
     let deadMessages: ReadonlySet<MessageId>
@@ -215,7 +217,7 @@ export class PoolAdmission {
     for (const listener of this.#listeners) listener(added)
   }
 
-  /** Predecessors that the batch has to wait for unless the chain has them. Restored batches are offered in order. */
+  /** Predecessors that the batch must wait for, unless they are in the chain. Restored batches are offered in order. */
   #unpooledPredecessors({ batch, from, isReleased }: Offer): BatchId[] {
     const { mempool, orphans } = this.#options
     if (isReleased || from.kind === 'restored') return []
@@ -227,7 +229,8 @@ export class PoolAdmission {
     this.#scheduleReview()
   }
 
-  /** They count as received now. Otherwise an author could reserve an early position and claim it when it likes. */
+  /** Retried orphans get a new receive time. Otherwise an author could reserve an early position and claim it at
+   *  will. */
   #offerAgain(freed: readonly Orphan[]): void {
     const { orphans } = this.#options
     for (const { batch, from, isReleased } of freed.filter(
@@ -256,7 +259,7 @@ export class PoolAdmission {
     })
   }
 
-  /** Lowest height whose content counts as being in the chain, for the next block. */
+  /** Lowest height in the next block's deduplication window. */
   get #oldest(): Height {
     const { set, height } = this.#options.head.state
     return oldestThatCounts(set, height + 1)

@@ -1,4 +1,4 @@
-// Tells the core, on every change, whether the pool holds a batch for the next block (protocol K3).
+// Notifies the core whenever the pool starts or stops holding a batch for the next block (protocol K3).
 import type { Mempool } from '../../mempool/index.ts'
 import type { Inputs } from '../ports.ts'
 

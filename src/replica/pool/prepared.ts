@@ -1,5 +1,5 @@
-// Checks messages before they are collected: fields, size, expiry, reserved namespaces, and whether they can be a group.
-// `Submissions` calls it for each call of a client.
+// Validates submitted messages before batching: fields, size, expiry, reserved namespaces, and the constraints on
+// groups. `Submissions` calls it for every client request.
 import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
@@ -23,20 +23,20 @@ export type SubmitRefusal = {
 export interface Accepted {
   readonly kind: 'accepted'
   readonly ids: readonly MessageId[]
-  /** Places of messages that add nothing, because an earlier one here is equal or the node knows them. Absent if there
+  /** Indexes of messages that repeat an earlier one in this request or are already known to the node. Absent if there
    *  are none. */
   readonly duplicates?: readonly number[]
 }
 export type Submission = Accepted | SubmitRefusal
 
-/** A message that passed its checks. */
+/** A validated message. */
 export interface Pending {
   readonly id: MessageId
   readonly message: Message
   readonly sizeBytes: number
-  /** Shared by all messages of a group, which make a batch of their own. */
+  /** Shared by all messages of a group, which get their own batch. */
   readonly group?: { readonly size: number }
-  /** Address of the client that sent it; absent for those of this machine, which may be many behind one proxy. */
+  /** The client's address; absent for local clients, since many may be behind one proxy. */
   readonly client?: string | undefined
 }
 
@@ -44,7 +44,7 @@ export interface CheckOptions extends AdmissionContext {
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
 }
 
-/** The messages with their ids, or the first fault. */
+/** Returns the messages with their ids, or the first validation error. */
 export function prepare(messages: readonly Message[], options: CheckOptions): Pending[] | SubmitRefusal {
   const { maxMessageBytes } = options.head.state.set.limits
   const prepared: Pending[] = []
@@ -86,7 +86,7 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
   return reason === undefined ? undefined : refused('reserved-namespace-invalid', reason, index)
 }
 
-/** Whether one batch can hold these messages, and a trailer that names so many predecessors. */
+/** Whether these messages fit in one batch, together with a trailer for that many `predecessors`. */
 export function fitsBatch(items: readonly Pending[], limits: ProtocolLimits, predecessors = 0): boolean {
   const trailer = predecessors === 0 ? 0 : trailerBytes(predecessors)
   const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, batchOverheadBytes + trailer)
@@ -96,8 +96,9 @@ export function fitsBatch(items: readonly Pending[], limits: ProtocolLimits, pre
   )
 }
 
-/** Says why messages cannot be a group. Blocks take a batch whole and leave out only single messages: those that the
- *  chain has, that expired, or that are invalid in a reserved namespace. So none of a group may differ in that. */
+/** Returns why the messages cannot form a group. A block includes a batch whole, skipping only individual messages that
+ *  are duplicates, expired, or invalid in a reserved namespace. The messages of a group must not differ in any of these
+ *  respects. */
 export function groupRefusal(items: readonly Pending[], limits: ProtocolLimits): SubmitRefusal | undefined {
   const { maxBatchBytes, maxBatchMessages } = limits
   if (!fitsBatch(items, limits)) {

@@ -1,5 +1,6 @@
-// On a chain with eras, gives this node's pending messages a later last height before theirs passes (protocol E6). A node that is
-// behind or partitioned assigns last heights that the chain may have left behind already, although the client set no expiry.
+// Lease renewal: on a chain with eras, extends the last height of this node's pending messages before it passes
+// (protocol E6). A lagging or partitioned node assigns last heights that the chain may already have passed, although
+// the client set no expiry.
 import { isReserved } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { mark } from '../../util/marks.ts'
@@ -36,8 +37,8 @@ export class Renewal {
     this.#options = options
   }
 
-  /** Call at the start, and when a block is final and the pool is settled. Replaces all own batches if their lease is ending,
-   *  which keeps their order. Returns the batches that left the pool. */
+  /** Call at startup, and when a block is final and the pool is settled. If the lease is ending, replaces all own
+   *  batches together, which preserves their order. Returns the batches that left the pool. */
   renewIfDue(): BatchId[] {
     const { mempool, lease, onFatal } = this.#options
     if (!lease.isEnding) return []
@@ -50,9 +51,9 @@ export class Renewal {
     return ids.filter((id) => mempool.get(id) === undefined)
   }
 
-  /** Call at the start with the saved batches. Returns those that are still to be restored. A node that joined at an era has
-   *  skipped the heights at which it would have renewed its lease. It renews the lapsed messages that it accepted after its last
-   *  block was made: an older one may be in a block that it skipped, and would become final twice. */
+  /** Call at startup with the saved batches. Returns those that still need restoring. After state sync, a node has
+   *  skipped the heights at which it would have renewed its lease. It renews only the lapsed messages that it accepted
+   *  after its last block's time: an older one may be in a skipped block and would be finalized twice. */
   async restore(saved: readonly PoolBatch[]): Promise<readonly PoolBatch[]> {
     const { store, head } = this.#options
     const { set, height, time } = head.state
@@ -71,7 +72,7 @@ export class Renewal {
     return saved.filter((each) => !isOwn(each))
   }
 
-  /** The pool changes at once, and the disk in one write. */
+  /** Updates the pool synchronously and the disk in one write. */
   #replace(old: readonly Pick<PoolBatch, 'batch' | 'receivedAt'>[], pending: Set<MessageId>): Promise<void> {
     const { store, mempool, admission, own, batches, head } = this.#options
     const { limits } = head.state.set
@@ -103,7 +104,7 @@ export class Renewal {
     })
   }
 
-  /** Nothing if the client's own expiry has passed. */
+  /** Empty if the client's own expiry has passed. */
   #renewed(message: Message): Pending[] {
     if (isReserved(message)) return []
     const { set, height } = this.#options.head.state

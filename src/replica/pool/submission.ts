@@ -1,5 +1,6 @@
-// Turns clients' messages into this node's own batches. A message is answered 202 when the batch with it is on this
-// node's disk. Messages that arrive close together share a batch, a signature and a write; batch-timer.ts decides when it is made.
+// Message submission: turns clients' messages into this node's own batches. A client gets 202 once the batch with its
+// message is on this node's disk. Messages that arrive close together share a batch, a signature and a write (group
+// commit); batch-timer.ts decides when to flush.
 import type { Mempool } from '../../mempool/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore, MessagePlace, PoolBatch } from '../../storage/index.ts'
@@ -32,26 +33,26 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
   readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly clock: Clock
   readonly maxBytes: number
-  /** Longest expected wait for a block. Above it new messages are refused as `pool-full`. */
+  /** Maximum expected wait for a block. Above it, new messages are rejected with `pool-full`. */
   readonly backlogMaxMs: number
   readonly own: Pick<OwnBatches, 'make' | 'publish'>
-  /** Notes which batches are on disk. */
+  /** Tracks which batches are on disk. */
   readonly pendingWrites: { markStored(id: BatchId): void }
   readonly onFatal: (error: unknown) => void
 }
 
-/** Messages of one call that wait for their batches. */
+/** One request's messages, waiting for their batches. */
 interface Waiter {
-  /** Messages that the node or the chain had before. */
+  /** Messages that the node or the chain already had. */
   readonly known: Set<MessageId>
   remaining: number
   isRefused: boolean
   readonly done: (isAccepted: boolean) => void
 }
 
-/** Most bytes of collected messages that are not written yet. The pool has bounds of its own for the rest. */
+/** Limit on buffered bytes that are not yet written. The pool's own limits cover the rest. */
 const collectedMaxBytes = 32 * 1024 * 1024
-/** A batch waits so long for its vote. */
+/** How long a batch may wait to be sent with a vote. */
 const voteMaxMs = 20
 
 export class Submissions {
@@ -63,7 +64,7 @@ export class Submissions {
   #goneBytes = 0
   #collected: Pending[] = []
   #collectedBytes = 0
-  /** Calls that wait for each message, also while it is being written. */
+  /** The requests waiting for each message, until its write completes. */
   readonly #waiters = new Map<MessageId, Waiter[]>()
   /** Groups that are being written, by the ids of their messages. */
   readonly #groups = new Map<string, Promise<boolean>>()
@@ -77,8 +78,8 @@ export class Submissions {
   }
 
   /** Submits all messages or none. Resolves when each is on this node's disk or in the chain.
-   *  @param from 'node' for the node's own few messages, which are never asked to come again later.
-   *  @param client its address, as in `Pending`. */
+   *  @param from 'node' for the few messages that the node generates itself, which are exempt from the backlog limit.
+   *  @param client the client's address, as in `Pending`. */
   async submit(
     messages: readonly Message[],
     from: 'client' | 'node' = 'client',
@@ -104,8 +105,8 @@ export class Submissions {
     return isAccepted ? accepted(ids, known) : poolFull
   }
 
-  /** As `submit`, for messages that one block takes together, next to each other and in this order, or none does. They
-   *  make a batch of their own. A group that was sent before is accepted again. */
+  /** Like `submit`, for an atomic group: one block includes all the messages, contiguously and in order, or none of
+   *  them. A group gets its own batch. Resubmitting it is idempotent. */
   async submitGroup(messages: readonly Message[], client?: string): Promise<Submission> {
     const prepared = this.#prepare(messages, client)
     if ('kind' in prepared) return prepared
@@ -148,7 +149,8 @@ export class Submissions {
     return isAccepted ? accepted(ids, new Set()) : poolFull
   }
 
-  /** Call when a block became final and the pool is settled. Messages that left count in any batch, no matter who made it. */
+  /** Call when a block is final and the pool is settled. Messages count as drained whichever node's batch carried
+   *  them. */
   onFinal(batchCount: number): void {
     const { mempool, clock } = this.#options
     this.#timer.onFinal(batchCount)
@@ -159,26 +161,26 @@ export class Submissions {
     this.#backlog.onBlock({ nowMs: clock.elapsedMs(), takenBytes, waitingBytes: pinnedBytes })
   }
 
-  /** Call when this validator begins to vote for a block. Collected messages leave with the vote, and others list them
-   *  in their commitments for the next block. */
+  /** Call when this validator starts to vote for a block. Buffered messages are sent with the vote, so that the others
+   *  list them in their commitments for the next block. */
   onVote(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
     void this.#flush(voteMaxMs)
   }
 
-  /** Expected wait of a message that arrives now; undefined if the next block or two take all messages. */
+  /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
   get expectedWaitMs(): number | undefined {
     return this.#backlog.waitMsOf(this.#options.mempool.pinnedBytes)
   }
 
-  /** Refuses all waiting messages and all further ones. */
+  /** Rejects all waiting and future messages. */
   stop(): void {
     this.#isStopped = true
     this.#timer.cancel()
     for (const id of [...this.#waiters.keys()]) this.#answer(id, false)
   }
 
-  /** The messages as this node sends them on, or the first fault. */
+  /** Assigns last heights and validates. Returns the messages or the first error. */
   #prepare(messages: readonly Message[], client: string | undefined): Pending[] | SubmitRefusal {
     const { set, height } = this.#options.head.state
     const prepared = prepare(expiring(messages, { plan: set, nextHeight: height + 1 }), this.#options)
@@ -187,7 +189,7 @@ export class Submissions {
       : prepared.map((item) => ({ ...item, client }))
   }
 
-  /** Place of each message in the chain; undefined if it may come again, because it is not there or was long ago. */
+  /** Each message's position in the chain; undefined if it is absent or older than the deduplication window. */
   async #placesOf(ids: readonly MessageId[]): Promise<(MessagePlace | undefined)[]> {
     const { store, head } = this.#options
     const places = await store.messagePlaces(ids)
@@ -196,7 +198,7 @@ export class Submissions {
     return places.map((place) => (place !== undefined && place.height >= oldest ? place : undefined))
   }
 
-  /** Limits of the next height, by which this node makes its batches. */
+  /** Limits of the next height, which apply to this node's new batches. */
   get #limits(): ProtocolLimits {
     return this.#options.head.state.set.limits
   }
@@ -208,7 +210,7 @@ export class Submissions {
   #roomRefusal(items: readonly Pending[], from: 'client' | 'node'): SubmitRefusal | undefined {
     const { pinnedBytes } = this.#options.mempool
     const { maxBytes } = this.#backlog
-    // Above the limit, namespaces with few waiting messages may still send, until twice the limit waits.
+    // Above the limit, namespaces with few pending messages may still submit, up to twice the limit.
     const hasRoom =
       pinnedBytes <= maxBytes ||
       (pinnedBytes <= 2 * maxBytes && this.#shares.haveRoomFor(items, { maxBytes, pinnedBytes }))
@@ -236,12 +238,12 @@ export class Submissions {
 
   #scheduleFlush(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
-    // A group shares its batch with nothing, and a client that keeps its order sends the next one only after the answer.
+    // A group never shares its batch, and a client that preserves order sends the next one only after the response.
     const isFull = this.#collectedBytes >= this.#batchMaxBytes || this.#collected[0]?.group !== undefined
     this.#timer.plan({ count: this.#collected.length, isFull })
   }
 
-  /** @param withinMs longest time for which the batch may wait for a vote to leave with. */
+  /** @param withinMs how long the batch may wait to be sent with a vote. */
   async #flush(withinMs = 0): Promise<void> {
     this.#isFlushing = true
     this.#timer.onBatch()
@@ -251,7 +253,7 @@ export class Submissions {
     try {
       const { head } = this.#options
       let items: readonly Pending[] = collected
-      // A block may become final during the lookup. From its end to the write nothing may come between.
+      // A block may be finalized during the lookup. There must be no await between the last lookup and the write.
       for (let height = -1; height !== head.state.height; ) {
         height = head.state.height
         items = await this.#newOf(items)
@@ -259,7 +261,7 @@ export class Submissions {
       if (this.#isStopped) return
       const accepted = this.#addBatches(items)
       const isSaved = this.#options.store.saveStep({ batches: accepted })
-      // A node writes a batch to disk before it lists it or answers its clients, so gossip need not wait for that.
+      // A batch is persisted before it is listed or acknowledged, so gossip need not wait for the write.
       for (const { batch } of accepted) this.#options.own.publish(batch, withinMs)
       await isSaved
       for (const { batch } of accepted) {
@@ -275,20 +277,20 @@ export class Submissions {
     }
   }
 
-  /** Makes batches of the messages and adds them to the pool. Answers the messages that are in none of them. */
+  /** Packs the messages into batches and adds those to the pool. Responds for the messages that end up in no batch. */
   #addBatches(items: readonly Pending[]): PoolBatch[] {
     const { mempool, admission, own } = this.#options
     const isBacklogged =
       this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
     const lists = isBacklogged ? this.#shares.separate(items, this.#batchMaxBytes) : [items]
     const added: PoolBatch[] = []
-    // A refused request is sent again, and its later messages must not be ahead by then.
+    // A rejected request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
     for (const { id, message } of items)
       if (this.#waiters.get(id)?.every(({ isRefused }) => isRefused)) refusedIn.add(message.namespace)
     const room = { limits: this.#limits, targetBytes: this.#batchMaxBytes, mempool }
     for (const part of pack(lists, room)) {
-      // The chain may have taken a message of a group from another batch since the group was checked.
+      // Since the group was checked, the chain may have included one of its messages from another batch.
       const isWhole = part.length >= (part[0]?.group?.size ?? 0)
       let isAccepted = isWhole && !part.some(({ message }) => refusedIn.has(message.namespace))
       if (isAccepted) {
@@ -309,7 +311,7 @@ export class Submissions {
     return added
   }
 
-  /** Messages that the chain does not have. The others are answered. */
+  /** Returns the messages that are not in the chain, and acknowledges the rest. */
   async #newOf(items: readonly Pending[]): Promise<Pending[]> {
     const places = await this.#placesOf(items.map(({ id }) => id))
     for (const [at, { id }] of items.entries()) {

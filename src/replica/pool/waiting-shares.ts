@@ -1,19 +1,21 @@
-// Counts, for each namespace and each client, the bytes that this node accepted and no block has taken yet, as the pool
-// charges them. While a backlog makes the node refuse messages, a client and a namespace with less than their shares may still
-// send. A namespace alone would be no measure: a flood may invent a new one for each message. `Submissions` also asks here
-// which messages go into batches of their own, because a batch waits for the predecessors of all its namespaces.
+// Fair-share accounting for backpressure: tracks this node's accepted but not yet final bytes, as charged by the pool,
+// per namespace and per client. While a backlog makes the node reject messages, a client and namespace below their
+// shares may still submit. Namespaces alone would not suffice, because a flood can use a new one for every message.
+// `Submissions` also uses this to decide which messages get separate batches, because a batch waits for the
+// predecessors in all its namespaces.
 import { chargeOf } from '../../mempool/index.ts'
 import type { Batch, BatchId } from '../../types/index.ts'
 import type { Pending } from './prepared.ts'
 
-/** Part of a full batch from which a namespace gets its own batches during a backlog. So there are few of them. */
+/** Fraction of a full batch at which a namespace gets its own batches during a backlog. This keeps their number
+ *  small. */
 const ownBatchPart = 1 / 8
 
 /** Other namespaces share a batch only if their backlogs are within this factor. */
 const backlogRatio = 4
 
-/** Clients share so many times the usual room, of twice as much in all: a quiet namespace of a busy client may go on, and a
- *  newcomer finds some. */
+/** Clients share this multiple of the backlog limit, out of a total of twice the limit, so that a busy client's quiet
+ *  namespace can continue and a new client finds capacity. */
 const clientsPart = 3 / 2
 
 type Namespace = string | undefined
@@ -31,7 +33,7 @@ class Tally<Name> {
   remove(sizes: Sizes<Name>): void {
     for (const [name, removed] of sizes) {
       const left = (this.#bytes.get(name) ?? 0) - removed
-      // Sums of fractions do not return to zero exactly.
+      // Floating-point sums do not return exactly to zero.
       if (left < 1) this.#bytes.delete(name)
       else this.#bytes.set(name, left)
     }
@@ -45,7 +47,7 @@ class Tally<Name> {
     return this.#bytes.get(name) ?? 0
   }
 
-  /** Whether a name has less than an equal share of `maxBytes`, itself included. */
+  /** Whether `name` is below an equal share of `maxBytes`, counting `name` among those that share it. */
   isBelowShare(name: Name, maxBytes: number): boolean {
     const own = this.#bytes.get(name)
     return (own ?? 0) < maxBytes / (this.#bytes.size + (own === undefined ? 1 : 0))
@@ -72,7 +74,7 @@ export class WaitingShares {
     this.#clients.add(sizes.clients)
   }
 
-  /** Forgets batches that no longer wait. */
+  /** Drops batches that are no longer pending. */
   settle(isWaiting: (id: BatchId) => boolean): void {
     for (const [id, { namespaces, clients }] of this.#batches) {
       if (isWaiting(id)) continue
@@ -82,9 +84,9 @@ export class WaitingShares {
     }
   }
 
-  /** Whether the client and each namespace of the messages have less waiting than their equal shares.
-   *  @param pinnedBytes everything that waits. After a restart most of it may belong to unknown namespaces, and then the
-   *  answer is no. */
+  /** Whether the client and every namespace of the messages are below their fair shares.
+   *  @param pinnedBytes total pending bytes. If most cannot be attributed to a namespace, as after a restart, the
+   *  result is false. */
   haveRoomFor(
     items: readonly Pending[],
     { maxBytes, pinnedBytes }: { maxBytes: number; pinnedBytes: number },
@@ -96,8 +98,9 @@ export class WaitingShares {
     return [...namespaces].every((namespace) => this.#namespaces.isBelowShare(namespace, maxBytes))
   }
 
-  /** Splits messages into lists that share no batch, so that a quiet namespace does not queue behind a flood: one list for each
-   *  group, one for each namespace with many bytes here, and one for each size of backlog among the others. Each keeps its order. */
+  /** Splits messages into lists that never share a batch, to avoid head-of-line blocking of a quiet namespace by a
+   *  flood: one list per group, one per namespace with many bytes in `items`, and one per backlog size class for the
+   *  rest. Each list preserves order. */
   separate(items: readonly Pending[], batchMaxBytes: number): Pending[][] {
     const newBytes = new Map<Namespace, number>()
     for (const { message, sizeBytes } of items) addTo(newBytes, message.namespace, sizeBytes)

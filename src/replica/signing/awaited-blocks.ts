@@ -1,5 +1,5 @@
-// A validator whose record had a gap may have to wait for a height (protocol D7). The others make the blocks before it at
-// once, empty ones too, so that it does not wait for traffic.
+// After a gap in its signing record, a validator may have to wait for a later height (protocol D7). The others then
+// produce the intervening blocks immediately, even if empty, so that it does not depend on traffic.
 import type { PeerStatus } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
@@ -12,7 +12,7 @@ export interface AwaitedBlocksOptions {
   readonly head: { readonly state: Pick<ChainHead['state'], 'height'> }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>
-  /** Blocks that one gap needs. A liar can have no more a minute. */
+  /** Number of blocks that one gap needs; also the rate limit per validator and minute. */
   readonly blocksMax: number
 }
 
@@ -20,9 +20,9 @@ const minuteMs = 60_000
 
 export class AwaitedBlocks {
   readonly #options: AwaitedBlocksOptions
-  /** The height for which each validator waits. */
+  /** The height that each validator is waiting for. */
   readonly #from = new Map<ValidatorIndex, Height>()
-  /** Blocks that were made for each, by height, with their times. */
+  /** Per validator, the heights of the blocks produced for it, and when. */
   readonly #made = new Map<ValidatorIndex, Map<Height, number>>()
 
   constructor(options: AwaitedBlocksOptions) {
@@ -38,13 +38,13 @@ export class AwaitedBlocks {
     this.look()
   }
 
-  /** The later height for which a validator says that it waits, if any. */
+  /** The future height that a validator claims to be waiting for, if any. */
   firstHeightOf(validator: ValidatorIndex): Height | undefined {
     const from = this.#from.get(validator) ?? 0
     return from > this.#options.head.state.height + 1 ? from : undefined
   }
 
-  /** Call when a height has begun. */
+  /** Call at the start of each height. */
   look(): void {
     const { head, inputs, clock, blocksMax } = this.#options
     const [height, nowMs] = [head.state.height + 1, clock.elapsedMs()]

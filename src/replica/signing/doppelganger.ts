@@ -1,5 +1,6 @@
-// Finds the signatures of one validator in everything that arrives: alone, in certificates, in the commitments of a block, in
-// evidence. The validator's own node looks for its own, to learn that another process signs with its key.
+// Doppelganger detection: finds a validator's signatures in everything that arrives, whether standalone or inside
+// certificates, block commitments or evidence. A node watches for its own key, to detect another process signing with
+// it.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'
 import { type Gap, type RecoveryEnd, type HeightFrame, heightsKept, subjectOf } from '../../storage/index.ts'
@@ -17,9 +18,9 @@ import type { FinalEvent } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 
 export interface DoppelgangerDetectorOptions {
-  /** The key's place in the roll, with power or without; undefined if it never had any. */
+  /** The key's registry index, whether or not it has voting power; undefined if it never had any. */
   readonly validator: () => ValidatorIndex | undefined
-  /** Called with the key's signatures in a frame or block, which may be none. */
+  /** Called with the key's signatures in a frame or block; the list may be empty. */
   readonly onSigned: (signed: readonly SignedPayload[]) => void
   /** Called with evidence against the key. */
   readonly onEvidence: (evidence: Evidence) => void
@@ -40,7 +41,7 @@ export class DoppelgangerDetector {
     else this.#options.onSigned(signaturesIn(frame, validator))
   }
 
-  /** Examines a final block, because those of block sync bring signatures that came in no frame. */
+  /** Examines a final block, because block sync delivers signatures that never arrived in a frame. */
   noticeFinal({ final, messages }: Pick<FinalEvent, 'final' | 'messages'>): void {
     const validator = this.#options.validator()
     if (validator === undefined) return
@@ -58,17 +59,17 @@ export class DoppelgangerDetector {
   }
 }
 
-/** Most signatures that are collected for one gap: those of three heights with hundreds of views. */
+/** Limit on signatures collected per gap: enough for three heights with hundreds of views. */
 const collectedMax = 4_096
 
-/** Collects signatures of the own key that others show while its record has a gap (protocol D8). It keeps the highest
- *  heights, as a record does: a node that fetches the chain meets all earlier signatures first. */
+/** Collects this key's signatures from peers while the signing record has a gap (protocol D8). Like the record, it
+ *  keeps only the highest heights: a syncing node sees all the earlier signatures first. */
 export class CollectedSignatures {
   #gap: string | undefined
   #top: Height = 0
   readonly #signed = new Map<string, { readonly height: Height; readonly payload: SignedPayload }>()
 
-  /** Returns whether the record has a gap, so that the signatures tell nothing about other processes. */
+  /** Returns whether the record has a gap, in which case the signatures do not indicate another process. */
   collect(gap: Gap | undefined, signed: readonly SignedPayload[]): boolean {
     if (gap === undefined) return false
     if (gap.name !== this.#gap) {
@@ -80,9 +81,9 @@ export class CollectedSignatures {
     return true
   }
 
-  /** Returns the signatures of this gap, with those in the node's own database. A leader saves its block before it signs
-   *  it, so that signature has to be made again if the block is notarized: no other block can take its place.
-   *  @param saved frames of the present height in the database. */
+  /** Returns the signatures collected for this gap, plus those in the local database. A leader saves its block before
+   *  signing it, so a notarized block must be signed again: no other block can replace it.
+   *  @param saved the current height's frames from the database. */
   of(
     gap: string,
     saved: readonly HeightFrame[],

@@ -1,4 +1,4 @@
-// Statements of this validator: before they are signed, with their signature, and as a signing record keeps them.
+// Converts this validator's statements between their unsigned, signed and recorded forms.
 import {
   decodePoolCommitment,
   decodeProposalBody,
@@ -18,7 +18,7 @@ import type {
   VoteBody,
 } from '../../types/index.ts'
 
-/** A statement to sign, with the use of its signature. */
+/** A statement to be signed, with the data needed to build its frame. */
 export type Unsigned =
   | { readonly kind: 'vote'; readonly body: VoteBody }
   | { readonly kind: 'proposal'; readonly proposal: Omit<Proposal, 'leader' | 'signature'> }
@@ -59,8 +59,8 @@ export function complete(
   }
 }
 
-/** The statement of a recorded signature; undefined if this chain's rules refuse its bytes. A proposal comes without its
- *  block. */
+/** Decodes a recorded signature into a statement; undefined if its bytes are invalid under this chain's rules. A
+ *  proposal is returned without its block. */
 export function statementOf(
   { kind, bytes, signature }: SignedPayload,
   { validator, entriesMax }: { readonly validator: ValidatorIndex; readonly entriesMax: number },

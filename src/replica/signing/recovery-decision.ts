@@ -1,60 +1,62 @@
-// Decides when a validator whose record has a gap may sign again, and from which height on (protocol D7 to D9). Pure.
+// Decides when, and from which height, a validator with a gap in its signing record may sign again (protocol D7 to
+// D9). Pure functions.
 import type { NetworkRules } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 
-/** The last answer of another validator, from the time after this one knew of its gap. */
+/** Another validator's latest reply, obtained after this one detected its gap. */
 export interface PeerReport {
   readonly askedMs: number
   readonly final: Height
-  /** It worked on a height of which this node could take all frames. */
+  /** It was at a height for which this node could accept all frames. */
   readonly isComplete: boolean
-  /** Its own record is whole, and it has the blocks before its votes. */
+  /** Its own signing record has no gap, and it has the blocks that precede its votes. */
   readonly isWitness: boolean
-  /** From this height on it has no signature of this validator that it did not tell. Absent if that is any height. */
+  /** It has reported every signature of this validator that it holds from this height on. Absent means from any
+   *  height. */
   readonly reportedFrom?: Height
 }
 
 export interface RecoverySituation {
-  /** Rules of the next two heights. While they differ, each condition has to hold in both. */
+  /** Rules of the next two heights. If they differ, every condition must hold under both. */
   readonly rules: readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
   readonly self: ValidatorIndex
   readonly told: ReadonlyMap<ValidatorIndex, PeerReport>
   /** Validators to which this node is connected. */
   readonly reached: ReadonlySet<ValidatorIndex>
-  /** Final heights that validators have claimed since this node started, also by heartbeats that others relayed. */
+  /** Final heights that validators have claimed since this node started, including in relayed heartbeats. */
   readonly claimed?: ReadonlyMap<ValidatorIndex, Height>
-  /** It reached no other validator, and a node that passes their frames on has answered and was not ahead. */
+  /** True if no other validator is connected, but a node that relays their frames has replied and was not ahead. */
   readonly hasRelay?: boolean
-  /** The height that this node works on. */
+  /** This node's current height. */
   readonly next: Height
-  /** Time since this node started or learned of the gap. */
+  /** When this node started or detected the gap. */
   readonly sinceMs: number
   readonly nowMs: number
-  /** The last time that this node got a block, if it got one since. */
+  /** When this node last appended a block, if it has since then. */
   readonly grewMs?: number | undefined
-  /** An operator has decided that the reached ones are enough. */
+  /** An operator has confirmed that the reachable validators suffice. */
   readonly isDecided: boolean
-  /** Distance to the highest height that others work on, above which this validator has signed nothing. */
+  /** Safety margin: this validator has signed nothing this far above the others' highest current height. */
   readonly above: number
 }
 
 export interface RecoveryEnd {
   readonly from: Height
-  /** Nobody has signatures of `from` or above. Otherwise those that came have to be recorded. */
+  /** True if no one holds signatures at `from` or above. Otherwise the signatures received must be recorded. */
   readonly isSure: boolean
 }
 
-/** No frame that this validator sent before its record was lost is on its way for so long. */
+/** Quiet period: no frame sent before the signing record was lost is still in flight after this long. */
 export const quietMs = 60_000
-/** Time to connect to the validators that can be reached directly. */
+/** Time allowed for connecting to directly reachable validators. */
 const connectMs = 5_000
-/** The only validator looks for somebody who has more blocks than it. */
+/** How long a sole validator looks for a peer with more blocks. */
 const quietAloneMs = 5_000
 
-/** Whether others with whom this validator makes a quorum have answered (D6). Without them no block would come anyway, unless
- *  others relay what they say. Then all that this node reaches are enough: soon if heartbeats show that the rest of a quorum is
- *  not ahead, and otherwise after a quiet time. */
+/** Whether enough validators have replied to form a quorum with this one (D6). Without them no block could be finalized
+ *  anyway, unless their frames are relayed. In that case replies from all reachable validators suffice: after a short
+ *  wait if heartbeats show that the rest of a quorum is not ahead, and otherwise after the quiet period. */
 export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, told, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...told]
@@ -71,7 +73,7 @@ export function hasAsked(situation: RecoverySituation): boolean {
   return areAllReached && nowMs - sinceMs > (isQuorumWith([...answered, ...level]) ? connectMs : quietMs)
 }
 
-/** Undefined while the gap has to stay open. */
+/** Undefined while the gap must stay open. */
 export function decideRecovery(situation: RecoverySituation): RecoveryEnd | undefined {
   const { rules, self, told, reached, next, sinceMs, nowMs, isDecided, above } = situation
   const recovery = [...told].filter(([, { isWitness, final }]) => isWitness && final < next)
@@ -95,8 +97,8 @@ export function decideRecovery(situation: RecoverySituation): RecoveryEnd | unde
   return (isNeeded && areWitnesses) || isEnough ? { from: next, isSure: false } : undefined
 }
 
-/** Whether only an operator can end the gap: too many have lost their records or stay away, or this validator is a quorum
- *  alone, or it is needed although f > 0. */
+/** Whether only an operator can close the gap: too many validators have lost their records or are offline, or this
+ *  validator is a quorum by itself, or it is required although f > 0. */
 export function needsDecision(situation: RecoverySituation): boolean {
   const { rules, self, told, sinceMs, nowMs, isDecided } = situation
   if (isDecided || isUninformed(situation)) return false
@@ -110,16 +112,17 @@ export function needsDecision(situation: RecoverySituation): boolean {
   })
 }
 
-/** Whether this node may lack blocks that are to be had, so that it is too early for an operator's decision. A validator that
- *  is a quorum alone signed every block that comes, and more may follow. Any other one has to reach somebody. */
+/** Whether this node may still lack obtainable blocks, which makes an operator's decision premature. A validator that
+ *  is a quorum by itself signed every block that arrives, and more may follow. Any other validator must first reach
+ *  another. */
 function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: RecoverySituation): boolean {
   const isAlone = rules.every(({ powers, thresholds }) => isQuorum(thresholds, powers[self] ?? 0))
   if (isAlone) return grewMs !== undefined && nowMs - grewMs < quietAloneMs
   return hasRelay !== true && [...reached].every((each) => each === self)
 }
 
-/** Whether every block needs every validator (f = 0), and this one is not the only one. Where f > 0 a block may be final
- *  without some validators, and those that voted for it may have lost it since. */
+/** Whether every block needs every validator (f = 0), and this is not the only one. With f > 0, a block may be
+ *  finalized without some validators, and those that voted for it may since have lost it. */
 export function needsAll(
   { powers, thresholds }: RecoverySituation['rules'][number],
   self: ValidatorIndex,

@@ -1,6 +1,6 @@
-// Signs through a signer in another process, which other nodes of the same validator may ask too. Whether a signature of
-// the own key is foreign, only the signer can tell. A refusal comes with the earlier signature that forbids the wanted
-// one: it is this validator's as well, and its maker may be gone, so it is sent in place of the refused one.
+// Signs through a remote signer, which other nodes of the same validator may share. Only the signer can tell whether a
+// signature by this key came from another process. A refusal includes the earlier, conflicting signature. That one is
+// also this validator's, and the node that requested it may be gone, so it is sent instead of the refused one.
 import type { Frame } from '../../codec/index.ts'
 import {
   type Gap,
@@ -19,7 +19,7 @@ import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, statementOf, type Unsigned } from './own-statements.ts'
 import type { AnySigning, RecoveryCompletion } from './signing.ts'
 
-/** The signer, as a node sees it. */
+/** A node's interface to the remote signer. */
 export interface SharedSigner {
   readonly state: {
     readonly number: number
@@ -30,9 +30,9 @@ export interface SharedSigner {
     readonly isBehindAnother: boolean
     readonly isRecordOld: boolean
   }
-  /** Why it cannot be asked now; undefined while it answers. */
+  /** Why the signer is unreachable; undefined while it responds. */
   readonly awayReason: string | undefined
-  /** Resolves with an answer for each request; with none if their height is over. */
+  /** Resolves to one result per request, or to an empty list if their height has ended. */
   sign(
     requests: readonly SigningRequest[],
   ): Promise<
@@ -51,14 +51,14 @@ export interface SharedSigningOptions {
   readonly signer: SharedSigner
   readonly votingKey: PublicKey
   readonly sets: Pick<ValidatorSets, 'indexOf' | 'provenFrom'>
-  /** Most entries of a pool commitment. */
+  /** Maximum number of entries in a pool commitment. */
   readonly entriesMax: number
-  /** Signatures of the current heights when this node began. */
+  /** Signatures of the current heights when this node started. */
   readonly entries: readonly SignedPayload[]
   readonly log: Log
 }
 
-/** Signatures known to be the signer's. A height has some ten. */
+/** Size of the cache of signatures known to the signer. A height has about ten. */
 const knownMax = 1_024
 
 export class SharedSigning implements AnySigning {
@@ -100,7 +100,7 @@ export class SharedSigning implements AnySigning {
     return this.#options.signer.state.votedHeight ?? 0
   }
 
-  /** The key's place in the roll, with power or without. */
+  /** The key's registry index, whether or not it has voting power. */
   get #validator(): ValidatorIndex | undefined {
     return this.#options.sets.indexOf(this.#options.votingKey)
   }
@@ -125,7 +125,7 @@ export class SharedSigning implements AnySigning {
     const { signer } = this.#options
     const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
     await signer.finishRecovery({ name, from, ...found })
-    // The saved blocks need these signatures when the height begins again.
+    // The saved blocks need these signatures when the height restarts.
     for (const request of found?.again ?? []) {
       const [answer] = await signer.sign([request])
       if (answer !== undefined && 'signature' in answer)
@@ -133,7 +133,7 @@ export class SharedSigning implements AnySigning {
     }
   }
 
-  /** A signer that has restarted waits a minute of its own, and refuses. The commitment then stays, and D11 starts over. */
+  /** A restarted signer refuses until its own minute has passed. The commitment then stays, and D11 starts over. */
   async strike(signature: Uint8Array): Promise<void> {
     const { signer, log } = this.#options
     try {
@@ -177,11 +177,11 @@ export class SharedSigning implements AnySigning {
     })
   }
 
-  /** Proposals are left out: this node does not have their block. */
+  /** Omits proposals, because this node does not have their blocks. */
   #earlier(signed: SignedPayload, validator: ValidatorIndex): Statement[] {
     const isNew = this.#remember(signed.signature)
     const statement = statementOf(signed, { validator, entriesMax: this.#options.entriesMax })
-    // A height that begins again needs its commitment again, and perhaps no peer has it (protocol D12).
+    // A restarted height needs its commitment again, and possibly no peer has it (protocol D12).
     if (statement?.kind === 'pool-commitment') return [statement]
     return !isNew || statement === undefined || statement.kind === 'proposal' ? [] : [statement]
   }
@@ -192,7 +192,7 @@ export class SharedSigning implements AnySigning {
     if (unknown.length > 0) this.#options.signer.tellSeen(unknown, false)
   }
 
-  /** Returns whether the signature is new here. */
+  /** Returns whether the signature is new to this node. */
   #remember(signature: Uint8Array): boolean {
     const key = Buffer.from(signature).toString('hex')
     if (this.#known.has(key)) return false

@@ -1,4 +1,4 @@
-// This validator's standing (protocol D6): whether it may sign, and what it tells others about that in its status.
+// The signing gate (protocol D6): whether this validator may sign, and how its status reports that to peers.
 
 import { rulesOf } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
@@ -9,7 +9,7 @@ import type { SignerStateCode } from '../ports.ts'
 
 export interface SigningGateOptions {
   readonly genesis: { readonly faultModel: FaultModel }
-  /** Undefined if the node's record is missing or an old copy. */
+  /** Undefined if the node's signing record is missing or stale. */
   readonly signing:
     | {
         readonly gap: Gap | undefined
@@ -24,7 +24,8 @@ export interface SigningGateOptions {
 
 export class SigningGate {
   readonly #options: SigningGateOptions
-  /** Enough others have told what they have of this validator. In the synchronous model A1 asks them. */
+  /** Whether enough peers have reported the signatures they hold from this validator. The synchronous model uses A1
+   *  instead. */
   hasAsked: boolean
 
   constructor(options: SigningGateOptions) {
@@ -37,8 +38,8 @@ export class SigningGate {
     return signing !== undefined && signing.gap === undefined && this.hasAsked
   }
 
-  /** The height that this node tells others. A witness tells the one that it works on. A validator that waits for its
-   *  first height tells that one, and one that is no witness tells 0. */
+  /** The height that this node reports to peers. A witness reports its current height, a validator that is waiting for
+   *  its first height reports that one, and any other node reports 0. */
   reportedHeight(
     { context }: CoreState,
     { state }: { readonly state: Pick<ChainHead['state'], 'height' | 'set'> },
@@ -46,14 +47,14 @@ export class SigningGate {
     const { genesis, signing } = this.#options
     const next = state.height + 1
     if (signing === undefined || !this.maySign) return 0
-    // These records lack signatures too, before an operator has opened their gaps.
+    // These records are missing signatures too, although no operator has opened a gap yet.
     if (signing.halted !== undefined || signing.signerState === 'record-older') return 0
     if (signing.firstHeight > next) return signing.firstHeight
-    // After a loss of its database it may work far below what it signed with a validator that asks.
+    // After losing its database, it may be far below the heights that it signed together with the requester.
     const { thresholds } = rulesOf({ ...state.set, faultModel: genesis.faultModel })
     const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
     const isBelowVotes = votes.some(({ subject }) => subject.height > next)
-    // Another node of its validator may have voted on, which only the signer can tell.
+    // Another node of this validator may have voted at later heights, which only the signer knows.
     const mayBeBelow = signing.signerState === 'signer-away' || (signing.votedHeight ?? 0) > next
     return thresholds.faultyMax > 0 && (isBelowVotes || mayBeBelow) ? 0 : context.height
   }

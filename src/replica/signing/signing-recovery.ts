@@ -1,5 +1,6 @@
-// After a start, and while its record has a gap, a validator asks the others what they have of it before it signs (protocol
-// D6). This file asks them and judges their answers. signing-gate.ts says what a validator tells about itself.
+// Signing recovery, part of double-sign protection (protocol D6). After a restart, and while its signing record has a
+// gap, a validator asks the others for its own past signatures before it signs. This file sends those requests and
+// evaluates the replies; signing-gate.ts determines what a validator reports about itself.
 import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
@@ -29,7 +30,7 @@ export interface SigningRecoveryOptions {
     readonly gap: Gap | undefined
     readonly signerState?: SignerStateCode
     readonly firstHeight: Height
-    /** Ends the gap of this name. Durable when it resolves. */
+    /** Closes the named gap. Durable when it resolves. */
     finishRecovery(
       end: RecoveryEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] },
     ): Promise<void>
@@ -43,17 +44,17 @@ export interface SigningRecoveryOptions {
   readonly log: Log
   readonly onFrame: (frame: VerifiedFrame, peer: ConnectedPeer) => void
   readonly onStatus: (peer: PeerId, status: PeerStatus) => void
-  /** Called when this validator may sign again, and when it no longer may. */
+  /** Called whenever this validator gains or loses permission to sign. */
   readonly onChange: () => void
   readonly onFatal: (error: unknown) => void
 }
 
 const askEveryMs = 500
-/** Most nodes that are asked besides the other validators. */
+/** Maximum number of non-validator nodes to ask. */
 const followersMax = 16
 
-/** Distance to the highest height that others work on, from which on this validator has signed nothing. In the synchronous
- *  model a liar can lead this validator 32 blocks beyond the others (V8t). */
+/** Safety margin: this validator has signed nothing this far above the others' highest current height. In the
+ *  synchronous model, a Byzantine validator can draw it 32 blocks ahead of the others (V8t). */
 export function signsAbove({ faultModel }: Pick<Genesis, 'faultModel'>): number {
   return faultModel === 'synchronous' ? 35 : 3
 }
@@ -63,12 +64,12 @@ export class SigningRecovery {
   readonly #asking = new Set<PeerId>()
   readonly #told = new Map<ValidatorIndex, PeerReport>()
   #gap: string | undefined
-  /** Start of this process, or the moment when it learned of the gap. */
+  /** When this process started or detected the gap. */
   #sinceMs: number
-  /** The last block that this node has, and when it came. */
+  /** The local tip, and when it arrived. */
   #grown: { readonly height: Height; readonly atMs?: number }
   #hasRelay = false
-  /** The signer has refused requests because its record was an old copy, and the core does not ask twice. */
+  /** Set when the signer has refused requests because its record was stale. The core does not retry them. */
   #wasRefused = false
   #isClosing = false
   #cancel = () => {}
@@ -83,7 +84,8 @@ export class SigningRecovery {
   start(): void {
     const { signingGate, signing, head } = this.#options
     this.#look()
-    // A question also tells the height that this validator waits for. Until that is reached, no other one may fail (D7).
+    // Each request also announces the height that this validator is waiting for. Until the chain reaches it, no other
+    // validator may fail (D7).
     if (!signingGate.maySign || signing.firstHeight > head.state.height + 1)
       for (const peer of this.#peersToAsk) void this.#ask(peer)
     this.#cancel = this.#options.clock.schedule(askEveryMs, () => this.start())
@@ -93,7 +95,7 @@ export class SigningRecovery {
     this.#cancel()
   }
 
-  /** Validators without whose answers this one does not sign; none if it may. */
+  /** Validators whose replies this one needs before it signs; empty if it may sign. */
   get awaited(): readonly ValidatorIndex[] {
     if (this.#options.signingGate.maySign) return []
     const { rules, self } = this.#situation
@@ -110,7 +112,8 @@ export class SigningRecovery {
     return this.#gap !== undefined && !this.#isBehind && needsDecision(this.#situation)
   }
 
-  /** Other validators, and during a gap further nodes: a follower may hold a signature that reached no validator. */
+  /** The other validators, and during a gap other nodes too: a follower may hold a signature that reached no
+   *  validator. */
   get #peersToAsk(): readonly ConnectedPeer[] {
     const peers = this.#options.transport.peers()
     const validators = peers.filter((peer) => this.#otherValidatorOf(peer) !== undefined)
@@ -119,7 +122,8 @@ export class SigningRecovery {
     return [...validators, ...followers.slice(0, followersMax)]
   }
 
-  /** A validator that meets no other one, although it hears of them or a quiet time has passed, may be behind relays. */
+  /** A validator that is connected to no other may be behind relays, if it hears from them or the quiet period has
+   *  passed. */
   get #needsRelay(): boolean {
     const { transport, heights, clock } = this.#options
     const isEarly = heights.claimed.size === 0 && clock.elapsedMs() - this.#sinceMs <= quietMs
@@ -142,7 +146,7 @@ export class SigningRecovery {
     const { height } = head.state
     if (height !== this.#grown.height) this.#grown = { height, atMs: clock.elapsedMs() }
     if (gap?.name !== this.#gap) {
-      // The record of a signer was lost, or another node has closed the gap.
+      // The signer lost its record, or another node has closed the gap.
       this.#gap = gap?.name
       this.#sinceMs = clock.elapsedMs()
       this.#told.clear()
@@ -182,9 +186,9 @@ export class SigningRecovery {
         return
       }
       const isWitness = told.height > 0 && told.height <= final + 1
-      // A peer that is further ahead tells no signatures: they are of heights that this node could not take yet.
+      // A peer that is further ahead reports no signatures: they are for heights that this node cannot accept yet.
       const last = this.#told.get(validator)
-      // A validator may have several nodes. One that is no witness must not hide the answer of one that is.
+      // A validator may have several nodes. A non-witness must not mask a witness's reply.
       if (!isWitness && last?.isWitness === true && askedMs - last.askedMs < 2 * askEveryMs) return
       const before = last?.reportedFrom ?? Number.POSITIVE_INFINITY
       const reportedFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
@@ -201,7 +205,7 @@ export class SigningRecovery {
     }
   }
 
-  /** Followers make the same checks, because they may become validators, but their operators need not know. */
+  /** Followers run the same checks, because they may become validators, but log them only at debug level. */
   #report(fields: object, text: string): void {
     const { sets, keys, log } = this.#options
     log[sets.indexOf(keys.votingKey) === undefined ? 'debug' : 'info'](fields, text)
@@ -228,7 +232,7 @@ export class SigningRecovery {
 
   #close({ name }: Gap): void {
     const { signing, store, onChange, onFatal } = this.#options
-    // Behind a change of the validators a quorum of those who have left may have stood still for long.
+    // A lagging node may have missed a set change, and a quorum of former validators may have stopped long ago.
     if (this.#isClosing || this.#isBehind) return
     const end = decideRecovery(this.#situation)
     if (end === undefined) return
@@ -247,7 +251,7 @@ export class SigningRecovery {
       : store.loadFrames(end.from).then((saved) => signing.finishRecovery({ name, ...end, saved }))
     closed.then(() => {
       this.#isClosing = false
-      // The signer may have a new gap by now, for which no answer counts yet (D10). The next look finds that one.
+      // The signer may have a new gap by now, for which no reply counts yet (D10). The next poll detects it.
       if (signing.gap === undefined) this.#gap = undefined
       onChange()
     }, onFatal)

@@ -1,7 +1,7 @@
-// Signs this validator's statements through the signing record, which refuses forbidden ones itself (protocol D3). A
-// node signs nothing if it is not a validator or its record cannot be trusted, and then only follows. Signing also ends
-// when a signature of the own key arrives that the record does not have, because then another process signs with that
-// key (protocol D4).
+// Signs this validator's statements through the signing record, which enforces double-sign protection (protocol D3). A
+// node that is not a validator, or whose record cannot be trusted, signs nothing and only follows. Signing also halts
+// if a signature by this key arrives that is not in the record, because another process is then using the key
+// (protocol D4).
 import type { Frame } from '../../codec/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
@@ -29,7 +29,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, type Unsigned } from './own-statements.ts'
 
-/** A validator's right to sign, by the record of its home or by a signer that other nodes may ask too. */
+/** A validator's signing backend: the record in its home, or a remote signer that other nodes may share. */
 export interface AnySigning
   extends Pick<
     Signing,
@@ -46,11 +46,12 @@ export interface AnySigning
     | 'earlier'
     | 'signAll'
   > {
-  /** `signAll` may take as long as the height, and nothing may wait for it. */
+  /** If true, `signAll` may take as long as the height, so callers must not block on it. */
   readonly answersLater?: boolean
-  /** Only with a signer apart: why it signs nothing, or that it serves another node first. */
+  /** Remote signer only: why it does not sign, or that another node is the active one. */
   readonly signerState?: SignerStateCode
-  /** Only with a signer apart: the highest height of a vote, which `entries` lacks if another node asked for it. */
+  /** Remote signer only: the highest height voted at, which is missing from `entries` if another node requested the
+   *  vote. */
   readonly votedHeight?: Height
 }
 
@@ -62,15 +63,15 @@ export interface RecoveryCompletion {
   readonly saved?: readonly HeightFrame[]
 }
 
-/** Expected refusals: while the record has a gap, and while a node with a new database fetches the chain that its record
- *  remembers. */
+/** Expected refusals: while the record has a gap, and while a node with a new database syncs heights that its record
+ *  has already passed. */
 const notYet: readonly RefusalCode[] = ['gap', 'forgotten', 'halted']
 
-/** Text for the operator's log and all other places that give the reason. */
+/** The explanation shown in the operator's log and wherever else the halt is reported. */
 export const usedElsewhere =
   'another process is signing with this validator\'s key, so this node has stopped signing. Make sure that only one process has the key, then stop this node, run "diseq signing resume" on its home, and restart it'
 
-/** D3s: no fault of this validator. Its vote could make a second block of the height final. */
+/** D3s: this validator is not at fault, but its vote could finalize a second block at the height. */
 const secondFinalized =
   'this validator has voted to finalize another block at this height and cannot vote for this one: the delay bound was exceeded. If the chain stalls, coordinate with the other operators'
 
@@ -86,7 +87,7 @@ export class Signing {
   })
   readonly #collected = new CollectedSignatures()
   #refusedCount = 0
-  /** Signatures up to this number were not made for the core as it is now. */
+  /** Signatures up to this number were not requested by the core in its current state. */
   #earlierTo: number
 
   constructor(options: {
@@ -111,18 +112,18 @@ export class Signing {
     return this.#refusedCount
   }
 
-  /** Nothing is signed until `finishRecovery`, because others may have signatures that the record lacks. */
+  /** Nothing is signed until `finishRecovery`, because peers may hold signatures that the record lacks. */
   get gap(): Gap | undefined {
     return this.#record.gap
   }
 
-  /** Reason why nothing is signed until an operator decides. */
+  /** Why signing is halted until an operator intervenes. */
   get halted(): SigningHalt | undefined {
     return this.#record.halted
   }
 
-  /** Nothing is signed below this height. It is above the node's current height after a gap, and while the node fetches a
-   *  chain that its record remembers. */
+  /** Nothing is signed below this height. It is above the node's current height after a gap, and while the node syncs
+   *  heights that its record has already passed. */
   get firstHeight(): Height {
     return Math.max(this.#record.first, this.#sets.provenFrom)
   }
@@ -132,20 +133,21 @@ export class Signing {
     this.#watch.notice(frame)
   }
 
-  /** Examines a final block, because those of block sync bring signatures that came in no frame. */
+  /** Examines a final block, because block sync delivers signatures that never arrived in a frame. */
   noticeFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
     this.#watch.noticeFinal(event)
   }
 
-  /** Signs again. Durable when it resolves.
-   *  @param end.isSure whether nobody has signatures of this height or above. Otherwise those that came are recorded. */
+  /** Resumes signing. Durable when it resolves.
+   *  @param end.isSure whether no one holds signatures at this height or above. Otherwise those received are
+   *  recorded. */
   async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {
     const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
     await this.#record.finishRecovery({ name, from, ...found })
     this.#earlierTo = this.#record.number
   }
 
-  /** Forgets the pool commitment with this signature, so that another one can be signed. */
+  /** Discards the pool commitment with this signature, so that another can be signed. */
   strike(signature: Uint8Array): Promise<void> {
     return this.#record.strike(signature)
   }
@@ -155,7 +157,7 @@ export class Signing {
     return this.#record.entries()
   }
 
-  /** Signatures of a height that the core has not heard of. */
+  /** Signatures at a height that are unknown to the core. */
   earlier(height: Height): readonly RecordedSignature[] {
     return this.#record
       .entries()
@@ -163,8 +165,8 @@ export class Signing {
   }
 
   /** Signs in order. The signatures are durable in the record when it resolves. Refused statements are omitted, logged
-   *  and counted. Nothing is signed below a height that a later set proves to be final: the key may have signed there
-   *  before its home was lost. */
+   *  and counted. Nothing is signed below a height that a later set proves final: the key may have signed there before
+   *  its home was lost. */
   async signAll(all: readonly Unsigned[]): Promise<Statement[]> {
     const wanted = all.filter((item) => heightOfUnsigned(item) >= this.#sets.provenFrom)
     const validator = this.#validator
@@ -181,7 +183,7 @@ export class Signing {
     })
   }
 
-  /** This key's place in the roll, with power or without; undefined if it never had any. */
+  /** This key's registry index, whether or not it has voting power; undefined if it never had any. */
   get #validator(): ValidatorIndex | undefined {
     return this.#sets.indexOf(this.#votingKey)
   }
@@ -202,7 +204,7 @@ export class Signing {
     const about = { validator: this.#validator, seen: subjectOf({ kind, bytes }) }
     this.#log.error(about, usedElsewhere)
     this.#record.halt('used-elsewhere').catch((error: unknown) => {
-      // This process signs nothing more, but the next start may not know of it.
+      // This process has stopped signing, but the halt may not survive a restart.
       this.#log.error({ error }, 'cannot write the signing halt to the signing record')
     })
   }

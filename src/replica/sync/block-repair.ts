@@ -1,5 +1,6 @@
-// Fetches a block again that the disk has damaged: one of the chain, read for a client or a peer. It is verified as in
-// block sync. Its finalization also proves that it is the same block, because no height has two.
+// Online block repair: refetches a block that turns out to be corrupt on disk when read for a client or peer. The
+// replacement is verified as in block sync. Its finalization proves that it is the same block, because a height has
+// only one final block.
 import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
@@ -15,7 +16,7 @@ export interface BlockRepairOptions {
   readonly log: Log
 }
 
-/** Most peers asked for one block. The reader waits for them. */
+/** Maximum number of peers to try for one block, because the reader is waiting. */
 const peersMax = 4
 
 /** For `ChainReader.mend`. */
@@ -32,7 +33,7 @@ class BlockRepair {
     this.#options = options
   }
 
-  /** Returns whether the block is on the disk again. Readers of one block share a request. */
+  /** Returns whether the block was restored. Concurrent readers of a block share one request. */
   mend(height: Height): Promise<boolean> {
     const known = this.#underWay.get(height)
     if (known !== undefined) return known

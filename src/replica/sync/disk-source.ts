@@ -1,5 +1,5 @@
-// Lets a node join an era from blocks on its own disk, as if a peer had them: to check a database that begins there, and to
-// repair it. Everything is verified as if it came from a stranger.
+// Presents the local disk as a peer, so that state sync can check or repair a database that starts at an era.
+// Everything read is verified as if it came from an untrusted peer.
 import { decodeHeaderWithIds, type RepliesTo } from '../../codec/index.ts'
 import { type ChainReader, StorageError } from '../../storage/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -7,15 +7,17 @@ import type { EraJoinOptions } from './era-join.ts'
 
 type EraTransport = EraJoinOptions['transport']
 
-/** Stands for the disk among the peers. */
+/** Pseudo peer id for the local disk. */
 const disk = 'disk' as PeerId
 
-/** @param others peers to ask besides. @param onFault called with what is wrong on the disk. */
+/** @param others real peers to ask as well.
+ *  @param onFault called with each fault found on disk. */
 export function withDisk(
   reader: ChainReader,
   { others, onFault }: { readonly others?: EraTransport; readonly onFault: (fault: string) => void },
 ): EraTransport {
-  // A database under repair is damaged, and is closed once its blocks are taken. Neither ends the node: peers have the rest.
+  // A database under repair is corrupt, and is closed once its blocks are copied. Neither error is fatal: peers have
+  // the rest.
   const read = async <T>(reading: () => T | Promise<T>): Promise<T> => {
     try {
       return await reading()

@@ -1,7 +1,7 @@
-// Joins a chain with eras without its history (protocol E6). From peers come the changes of the validators, each proven by
-// the set before; the last block before the newest era, which is final by them; and below it headers, each named by the
-// one above, with the ids under their roots. All of it goes into an empty database, from which the node then goes on as if
-// it had been there: block sync recomputes everything from the era's first block on.
+// The state sync download: joins a chain with eras without its history (protocol E6). Fetches from peers the validator
+// set changes, each proven by the previous set; the last block before the newest era, finalized by those validators;
+// and the hash-linked headers below it, with the ids under their roots. All of this goes into an empty database, from
+// which block sync then re-executes the era from its first block.
 import { convictedBy } from '../../chain/index.ts'
 import {
   decodeHeader,
@@ -36,13 +36,13 @@ export interface EraJoinOptions {
   readonly checkpoint?: Checkpoint | undefined
   readonly transport: Pick<Transport<'sets' | 'ids' | 'blocks'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy' | 'verifyFinalBlock'>
-  /** The highest height that is surely final. */
+  /** The highest height known to be final. */
   readonly bestHeight: () => Height
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
-  /** Option of `EraSource`. */
+  /** Passed to `EraSource`. */
   readonly roundsMax?: number
-  /** Option of `ChainStore.open`. */
+  /** Passed to `ChainStore.open`. */
   readonly partMessages?: number
 }
 
@@ -53,7 +53,7 @@ interface KnownSet extends Omit<ProvenSet, 'link'> {
 export class EraJoin {
   readonly #options: EraJoinOptions
   readonly #source: EraSource
-  /** By rising height, from genesis on. */
+  /** Sorted by height, starting at genesis. */
   #sets: [KnownSet, ...KnownSet[]]
 
   constructor(options: EraJoinOptions) {
@@ -66,11 +66,12 @@ export class EraJoin {
     this.#source.stop()
   }
 
-  /** Fills an empty store, which is complete when this resolves. @returns height of the last block before the era.
-   *  @throws SourceEnded if it was stopped, or nobody has the blocks any more; OtherHistory; StorageError. */
+  /** Fills an empty store, which is complete when this resolves.
+   *  @returns height of the last block before the era.
+   *  @throws SourceEnded if stopped, or if no peer has the blocks any more; OtherHistory; StorageError. */
   async run(store: KeyValueStore): Promise<Height> {
     const { genesis, bestHeight, log, partMessages } = this.#options
-    // First, because the sets are known only up to the time of their answers.
+    // Read the height first, because the sets are known only as of the peers' replies.
     const best = bestHeight()
     await this.#learnSets()
     const start = eraStart(this.#newest.set, best + 1)
@@ -97,7 +98,7 @@ export class EraJoin {
     return start - 1
   }
 
-  /** The newest validator set that was proven. */
+  /** The newest proven validator set. */
   get newestSet(): ValidatorSet {
     return this.#newest.set
   }
@@ -119,8 +120,8 @@ export class EraJoin {
     return (message) => isInItsTime(set, message, height)
   }
 
-  /** All changes of the validators since genesis. A peer that is behind knows only the first ones, and a liar may keep some
-   *  back. */
+  /** Fetches all validator set changes since genesis. Asks every peer, because a lagging one knows only the earlier
+   *  changes and a Byzantine one may withhold some. */
   #learnSets(): Promise<void> {
     const { transport } = this.#options
     return this.#source.askAll('links to the validator sets', async (peer) => {
@@ -156,7 +157,7 @@ export class EraJoin {
     throw new WrongAnswer('they lead past the validators of the checkpoint')
   }
 
-  /** The last block before the era, final by the validators of its height. */
+  /** Fetches the last block before the era, finalized by the validators of its height. */
   #baseBlock(height: Height): Promise<FinalBlock> {
     return this.#source.ask(`block ${height}`, async (peer) => {
       for await (const final of this.#options.transport.ask(peer, 'blocks', { from: height, count: 1 }))
@@ -169,7 +170,7 @@ export class EraJoin {
     const { verifier, checkpoint } = this.#options
     const { id, header } = final.block
     if (header.height !== height) throw new WrongAnswer(`it is of height ${header.height}`)
-    // Nobody is to blame for validators that no peer has told of yet.
+    // Do not penalize the peer for a validator set that this node has not learned of yet.
     const isOfKnown = header.validatorsHash === this.#setAt(height).hash
     if (!isOfKnown || header.nextValidatorsHash !== this.#setAt(height + 1).hash)
       throw new Error('it names validators that are not known')
@@ -180,7 +181,7 @@ export class EraJoin {
     return final
   }
 
-  /** Headers and ids from a verified block down. */
+  /** Fetches headers and ids, backwards from a verified block. */
   async #learnIds(
     target: EraBase,
     { from, id, to }: { readonly from: Header; readonly id: BlockId; readonly to: Height },
@@ -202,7 +203,7 @@ export class EraJoin {
       })
   }
 
-  /** The content of blocks whose headers are known. */
+  /** Fetches the content of blocks whose headers are known. */
   async #learnBlocks(
     target: EraBase,
     { from, to }: { readonly from: Height; readonly to: Height },
@@ -221,8 +222,8 @@ export class EraJoin {
       })
   }
 
-  /** The sets up to the second height after a block, and everybody convicted up to it. The set of the next height lists
-   *  those from before the block. */
+  /** Returns the sets up to two heights after a block, and all validators convicted up to that block. The next height's
+   *  set lists the earlier convictions. */
   #setsAfter(final: FinalBlock, ids: HeaderWithIds['messageIds']) {
     const { height } = final.block.header
     const skipped = skippedOf(final, { sequence: ids, isDue: this.#isDueAt(height) })
@@ -238,7 +239,7 @@ export class EraJoin {
   }
 }
 
-/** The header, if it is the named one and the ids are those under its roots. */
+/** Returns the header if it has the expected id and the batch and message ids match its roots. */
 function verifiedHeader(
   { header, batchIds, messageIds }: HeaderWithIds,
   { height, id }: { readonly height: Height; readonly id: BlockId },

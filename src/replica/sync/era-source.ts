@@ -1,30 +1,30 @@
-// Asks peer after peer for something that a new node needs, until one of them has it. Whatever comes is verified by the
-// caller, which throws `WrongAnswer` for a peer to blame.
+// Peer selection and retries for state sync: tries peers in turn until one has the requested data. The caller verifies
+// each response and throws `WrongAnswer` to have the peer penalized.
 import { mark } from '../../util/marks.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Clock, Log, Transport } from '../ports.ts'
 import { askPeer } from '../peers/asking.ts'
 
-/** Thrown when the work was stopped, or no peer has what is wanted any more. */
+/** Thrown when stopped, or when no peer has the requested data any more. */
 export class SourceEnded extends Error {}
 
 export interface EraSourceOptions {
   readonly transport: Pick<Transport, 'peers' | 'reportPeer'>
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
-  /** Rounds after which nobody seems to have it. The chain has gone on meanwhile, and the caller starts over. */
+  /** Rounds before giving up. By then the chain has advanced, so the caller starts over. */
   readonly roundsMax?: number
 }
 
-/** Time between two rounds. */
+/** Delay between rounds. */
 const pauseMs = 1_000
 const defaultRounds = 60
 
 export class EraSource {
   readonly #options: EraSourceOptions
-  /** Peers by their last success, the latest first. */
+  /** Peers that have delivered, most recent first. */
   #proven: readonly PeerId[] = []
-  /** The last one that had something. */
+  /** The last peer that delivered. */
   #last: PeerId | undefined
   #isStopped = false
 
@@ -36,8 +36,9 @@ export class EraSource {
     this.#isStopped = true
   }
 
-  /** Asks one peer after the other until one has it.
-   *  @param ask returns undefined if the peer does not have it. @throws SourceEnded */
+  /** Tries peers in turn until one has the data.
+   *  @param ask returns undefined if the peer does not have it.
+   *  @throws SourceEnded */
   ask<T>(what: string, ask: (peer: PeerId) => Promise<T | undefined>): Promise<T> {
     return this.#inRounds(what, async () => {
       for (const peer of this.#inOrder()) {
@@ -52,8 +53,8 @@ export class EraSource {
     })
   }
 
-  /** Asks every peer, because each may have only a part of it.
-   *  @throws SourceEnded if it was stopped, or nobody answers. */
+  /** Asks every peer, because each may have only part of the data.
+   *  @throws SourceEnded if stopped, or if no peer responds. */
   async askAll(what: string, ask: (peer: PeerId) => Promise<true>): Promise<void> {
     await this.#inRounds(what, async () => {
       let hasAnswer: true | undefined

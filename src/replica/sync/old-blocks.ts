@@ -1,5 +1,5 @@
-// Lets block sync take blocks from this node's own damaged database, so that only the damaged ones come from peers. A block
-// of the disk is checked before block sync gets it: a fault in it must not be blamed on a peer.
+// Lets block sync read from this node's own damaged database, so that only corrupt blocks are fetched from peers. A
+// block from disk is verified before block sync sees it, so that no peer is penalized for local corruption.
 import type { FinalBlock } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
@@ -9,18 +9,18 @@ import type { Verifier } from '../ports.ts'
 import { isWhole } from '../peers/asking.ts'
 import { storedRules } from '../validator-sets.ts'
 
-/** Blocks of earlier days. */
+/** The blocks of the damaged database. */
 export interface OldBlocks extends Pick<ChainStore, 'readSets'> {
-  /** Height of the last one. */
+  /** Height of the last block. */
   readonly tipHeight: Height
-  /** Undefined for a damaged one. */
+  /** Undefined if the block is corrupt. */
   blockAt(height: Height): Promise<FinalBlock | undefined>
 }
 
-/** Stands for the disk among the peers, so that blocks come back also where no peer has them. */
+/** Pseudo peer id for the local disk, so that blocks are recovered even if no peer has them. */
 export const oldBlocksSource = 'disk' as PeerId
 
-/** Downloads a range as before, but reads from the disk whatever is whole there. */
+/** Wraps `fromPeer` to read every intact block from disk instead. */
 export function withOldBlocks(
   options: {
     readonly genesis: Genesis
@@ -31,7 +31,7 @@ export function withOldBlocks(
 ): SyncPorts['downloadBlocks'] {
   const { genesis, old, verifier } = options
   let reading: Promise<Awaited<ReturnType<typeof storedRules>> | undefined> | undefined
-  // The new database does not know yet who the validators were after a change.
+  // The new database does not yet know the validator sets after a change.
   const isFinalByOldSets = async (block: FinalBlock) => {
     reading ??= storedRules(genesis, old).catch(() => undefined)
     const rules = (await reading)?.(block.block.header.height)

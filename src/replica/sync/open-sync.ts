@@ -1,4 +1,4 @@
-// Connects block sync with this node: where blocks come from, who verifies them, and how they enter the chain.
+// Wires block sync into the replica: the source of blocks, their verification, and how they are appended.
 import { BlockSync, type SyncPorts } from '../../sync/index.ts'
 import type { BlockId, Checkpoint, Genesis, Height } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
@@ -15,7 +15,7 @@ export interface OpenSyncOptions {
   readonly work: Pick<BlockWork, 'applySynced'>
   readonly clock: Pick<Clock, 'elapsedMs'>
   readonly checkpoint?: Checkpoint | undefined
-  /** Without it nothing is verified ahead. */
+  /** If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead']
   /** Blocks of a database that is being repaired. */
   readonly oldBlocks?: OldBlocks | undefined
@@ -23,7 +23,7 @@ export interface OpenSyncOptions {
   readonly forks?: {
     /** Whether an operator chose another block of this height. */
     isLeft(height: Height, blockId: BlockId): boolean
-    /** Called for a final block that does not follow the last one here. */
+    /** Called for a final block that does not extend the local tip. */
     onStranger(): void
   }
   readonly onFatal: (error: unknown) => void

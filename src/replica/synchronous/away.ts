@@ -1,19 +1,19 @@
-// Takes this validator for away in the synchronous model (protocol A1). There a validator draws conclusions from silence, so
-// one that did not listen for a while must not vote before it has asked the others. A beat notices
-// pauses of the process or the machine. It is also looked at before each vote, because after a pause the timers of a
-// process end before its sockets are read.
+// Detects when this validator must consider itself offline in the synchronous model (protocol A1). In that model a
+// validator draws conclusions from silence, so one that has not been listening must not vote until it has asked the
+// others. A watchdog tick detects pauses of the process or machine. The clocks are also checked before each vote,
+// because after a pause a process's timers fire before its sockets are read.
 import type { Clock, Log } from '../ports.ts'
 import type { InputQueue } from '../voting/input-queue.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
 
 export type AwayReason =
   | 'started'
-  /** A beat came late by the monotonic or the wall clock. */
+  /** A tick was late by the monotonic or the wall clock. */
   | 'paused'
-  /** The core says so: a timer of its own ended late, or it heard of many heights at once. */
+  /** Reported by the core: one of its timers fired late, or it learned of many heights at once. */
   | 'late-timer'
   | 'far-behind'
-  /** For D it has reached validators of less power than a quorum. */
+  /** Less than a quorum has been reachable for D. */
   | 'cut-off'
 
 export interface AwayOptions {
@@ -21,11 +21,11 @@ export interface AwayOptions {
   readonly deltaMs: number
   readonly clock: Clock
   readonly inputs: Pick<InputQueue, 'add' | 'addFirst'>
-  /** Whether this validator and those that it reaches now have a quorum's power. */
+  /** Whether this validator and those currently reachable form a quorum. */
   readonly reachesQuorum: () => boolean
-  /** Whether this node is a validator and has the blocks that others call final. Until then it stays away. */
+  /** Whether this node is a validator and has caught up with its peers. Until then it counts as offline. */
   readonly mayVote: () => boolean
-  /** Asks all that it reaches for everything that they hold of the height. Resolves when each has answered or failed. */
+  /** Requests everything for the height from all reachable peers. Resolves when each has replied or failed. */
   readonly askAll: () => Promise<void>
   readonly log: Log
   readonly onFatal: (error: unknown) => void
@@ -41,17 +41,17 @@ const texts: Record<Exclude<AwayReason, 'started'>, string> = {
 
 export class Away {
   readonly #options: AwayOptions
-  /** Undefined while the validator takes part. */
+  /** Undefined while the validator is participating. */
   #reason: AwayReason | undefined = 'started'
-  /** Time of the last beat, by both clocks. */
+  /** Time of the last tick, by both clocks. */
   #beatAt: { readonly elapsedMs: number; readonly nowMs: number }
   #reachedAtMs: number
   #timesAway = 0
   #longestPauseMs = 0
-  /** Grows with every reason to be away, so that a return which began before does not count. */
+  /** Incremented on every reason to go offline, which invalidates any rejoin in progress. */
   #turn = 0
   #isReturning = false
-  /** Whether the log has the present reason, so that it also gets the end. */
+  /** Whether the current reason was logged, in which case the recovery is logged too. */
   #isLogged = false
   #cancel: () => void = () => undefined
 
@@ -61,12 +61,12 @@ export class Away {
     this.#reachedAtMs = this.#beatAt.elapsedMs
   }
 
-  /** Why the validator signs no votes and proposals now. */
+  /** Why the validator is not currently signing votes and proposals. */
   get reason(): AwayReason | undefined {
     return this.#reason
   }
 
-  /** How often it took itself for away since the start. */
+  /** How many times it has gone offline since startup. */
   get timesAway(): number {
     return this.#timesAway
   }
@@ -89,12 +89,12 @@ export class Away {
     this.#turn += 1
   }
 
-  /** Call when the core took itself for away. */
+  /** Call when the core considers itself offline. */
   onAway(reason: 'late-timer' | 'far-behind'): void {
     this.#leave(reason)
   }
 
-  /** Leaves out statements that a validator must not sign while it is away. Call right before each signature. */
+  /** Filters out statements that must not be signed while offline. Call immediately before signing. */
   allowed<T extends Unsigned>(wanted: readonly T[]): readonly T[] {
     this.#lookAtClocks()
     return this.#reason === undefined ? wanted : wanted.filter((item) => !isVote(item))
@@ -119,13 +119,13 @@ export class Away {
     return { elapsedMs: clock.elapsedMs(), nowMs: clock.nowMs() }
   }
 
-  /** Notices that the next beat is later than it may be, by either clock. */
+  /** Detects an overdue tick, by either clock. */
   #lookAtClocks(): void {
     const { deltaMs } = this.#options
     const { elapsedMs, nowMs } = this.#read()
     const passedMs = Math.max(elapsedMs - this.#beatAt.elapsedMs, nowMs - this.#beatAt.nowMs)
     const lateMs = passedMs - deltaMs / 8
-    // A start takes its time and is no pause.
+    // Slow startup does not count as a pause.
     if (this.#reason !== 'started') this.#longestPauseMs = Math.max(this.#longestPauseMs, lateMs)
     if (lateMs > deltaMs / 4) this.#leave('paused')
   }
@@ -133,24 +133,24 @@ export class Away {
   #leave(reason: Exclude<AwayReason, 'started'>): void {
     const { inputs, mayVote, log } = this.#options
     this.#turn += 1
-    // Before all waiting inputs, because one of them could lead to a vote, and after them, because a return may be one.
+    // Enqueue both before the pending inputs, which could lead to a vote, and after them, since one may be `back`.
     inputs.addFirst({ kind: 'away' })
     inputs.add({ kind: 'away' })
     if (this.#reason !== undefined) return
     this.#reason = reason
     this.#timesAway += 1
-    // After many blocks at once, the core asks for this at some more heights, which is no news.
+    // After catching up, the core repeats this for a few more heights, which is not worth logging.
     this.#isLogged = reason !== 'far-behind' || !mayVote()
     if (this.#isLogged) log.warn({ reason }, texts[reason])
   }
 
-  /** Tells the core when it may count the time after which it votes again. */
+  /** Rejoins: asks the peers, then tells the core to start the wait after which it votes again. */
   async #return(): Promise<void> {
     const { deltaMs, clock, inputs, askAll, log } = this.#options
     this.#isReturning = true
     const turn = this.#turn
     const late = Promise.withResolvers<void>()
-    // A peer that does not answer must not keep this validator away.
+    // An unresponsive peer must not keep this validator offline.
     const cancel = clock.schedule(deltaMs, () => late.resolve())
     await Promise.race([askAll(), late.promise])
     cancel()

@@ -1,6 +1,6 @@
-// Looks for a second chain at peers (protocol X1): their status names their last final block. If this node has another
-// one at that height, it asks for theirs with its finalization, and for the first height at which the two chains differ,
-// because only its finalizations show who signed both.
+// Fork detection (protocol X1). A peer's status includes its last final block. If this node has a different block at
+// that height, it fetches the peer's with its finalization, then bisects for the first height at which the chains
+// diverge, because only that height's finalizations show who signed both.
 import type { PeerStatus } from '../../codec/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Finalization, Height, PeerId } from '../../types/index.ts'
@@ -18,7 +18,7 @@ export interface ForkSearchOptions {
   readonly onFatal: (error: unknown) => void
 }
 
-/** A peer whose claim came to nothing is not asked again for so long. */
+/** Minimum interval between searches with the same peer. */
 const patienceMs = 60_000
 
 export class ForkSearch {
@@ -37,7 +37,7 @@ export class ForkSearch {
     if (store.heightOfBlock(finalBlockId) === undefined) this.#begin(peer, finalHeight)
   }
 
-  /** Call when a block with a valid finalization does not follow the last block here. */
+  /** Call when a block with a valid finalization does not extend the local tip. */
   onStranger(): void {
     const { height } = this.#options.head.state
     if (height > 0) for (const { peerId } of this.#options.transport.peers()) this.#begin(peerId, height)
@@ -71,8 +71,8 @@ export class ForkSearch {
     if (found !== undefined && own !== undefined) this.#options.onFork(own, found)
   }
 
-  /** The finalization of the peer's block of this height, if it is another block than this node's. It proves the fork
-   *  by itself, so the block may have come with wrong batches. */
+  /** The finalization of the peer's block at this height, if the block differs from this node's. It alone proves the
+   *  fork, so the block's batches are not checked. */
   async #otherAt(peer: PeerId, height: Height): Promise<Finalization | undefined> {
     const final = await askPeer(this.#options, { peer, what: `block ${height} of another chain` }, () =>
       askForBlock(this.#options, { peer, height }),

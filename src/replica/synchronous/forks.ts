@@ -1,15 +1,15 @@
-// Two final blocks of one height (protocol X1). In the synchronous model this happens if messages took longer than D, or
-// too many validators lied. No node can tell which of the two others will follow, so it keeps both proofs, reports who
-// signed both, and stops until its operator has chosen.
+// Fork handling: two final blocks at one height (protocol X1). In the synchronous model this happens if messages took
+// longer than D or too many validators are Byzantine. A node cannot know which block the others will follow, so it
+// stores both proofs, reports who signed both, and halts until its operator chooses.
 import { mark } from '../../util/marks.ts'
 import type { Fork } from '../../storage/index.ts'
 import type { BlockId, Finalization, Height, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { EvidenceReports } from '../pool/evidence-reports.ts'
 import type { Log } from '../ports.ts'
 
-/** Forks on disk. */
+/** Persists forks. */
 export interface ForkStore {
-  /** Forks known at the start, oldest first. */
+  /** Forks known at startup, oldest first. */
   readonly known: readonly Fork[]
   /** Durable when it resolves. */
   save(forks: readonly Fork[]): Promise<void>
@@ -19,7 +19,7 @@ export interface ForksOptions {
   readonly store: ForkStore
   readonly evidence: Pick<EvidenceReports, 'report'>
   readonly log: Log
-  /** Called once, when the first fork appears that no operator has settled. The node has to stop following the chain. */
+  /** Called once, on the first unresolved fork. The node must stop following the chain. */
   readonly onFork: () => void
   readonly onFatal: (error: unknown) => void
 }
@@ -33,7 +33,7 @@ export class Forks {
     this.#forks = options.store.known
   }
 
-  /** The fork for which an operator has to name the block to follow. */
+  /** The unresolved fork, for which an operator must choose a block. */
   get open(): Fork | undefined {
     return this.#forks.find(({ followed }) => followed === undefined)
   }

@@ -1,5 +1,6 @@
-// Synchronous model: the core gets each input when it comes, because its waits count from then. Frames are passed on before
-// anything is saved (protocol V8s). Saving, signing and work follow in order, in their own time.
+// The driver loop of the synchronous model. The core gets each input on arrival, because its timeouts start then.
+// Frames are forwarded before anything is persisted (protocol V8s); saving, signing and other work follow
+// asynchronously, in order.
 import { type Output, step } from '../../consensus/index.ts'
 import type { Clock, Transport } from '../ports.ts'
 import type { CoreTimers } from '../voting/core-timers.ts'
@@ -13,10 +14,10 @@ export interface TimedLoopOptions {
   readonly synchrony: Pick<Synchrony, 'onAway' | 'onFork' | 'onImpossible'>
 }
 
-/** Runs the core until its queue of inputs is closed. */
+/** Runs the core until its input queue is closed. */
 export async function runAtOnce(options: LoopOptions & TimedLoopOptions): Promise<void> {
   const { core, inputs, outputs, clock, observe, fail } = options
-  /** Outputs that wait for the disk. */
+  /** Outputs queued behind disk writes. */
   const waiting: Output[] = []
   let performing: Promise<void> | undefined
   const performWaiting = async () => {
@@ -39,7 +40,7 @@ export async function runAtOnce(options: LoopOptions & TimedLoopOptions): Promis
   await performing
 }
 
-/** Returns false for an output that has to wait for its turn. */
+/** Returns false for an output that must be queued. */
 function performAtOnce(output: Output, { transport, timers, synchrony }: TimedLoopOptions): boolean {
   switch (output.kind) {
     case 'forward-certificate':

@@ -1,4 +1,4 @@
-// Frames of later heights that a node of the synchronous model takes from others (protocol V8s, V8t).
+// The window of future heights for which a node accepts frames in the synchronous model (protocol V8s, V8t).
 import { type CoreState, viewsAhead } from '../../consensus/index.ts'
 import { heightsKept } from '../../consensus/synchronous/later-heights.ts'
 import type { TimedWindow } from '../../network/ports.ts'

@@ -1,4 +1,4 @@
-// Parts that only the synchronous model has: a validator that counts itself as away (protocol A1), and forks (X1, X2).
+// Facade for the components specific to the synchronous model: offline detection (protocol A1) and forks (X1, X2).
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Fork } from '../../storage/index.ts'
@@ -29,9 +29,9 @@ export interface SynchronyOptions
   /** Undefined if the node signs nothing at any height. */
   readonly signing: object | undefined
   readonly gossipRepair: { askAll(): Promise<void> }
-  /** By default forks are forgotten with the process. */
+  /** By default, forks are kept in memory only. */
   readonly forks?: ForkStore
-  /** Whether this validator reaches a quorum's power. By default those that it is connected to count. */
+  /** Whether this validator can reach a quorum. Defaults to counting the connected validators. */
   readonly reachesQuorum?: () => boolean
 }
 
@@ -67,12 +67,13 @@ export class Synchrony {
     return this.#away
   }
 
-  /** Two final blocks between which an operator has to choose. */
+  /** The unresolved fork, if any. */
   get fork(): Fork | undefined {
     return this.#forks.open
   }
 
-  /** The last height that shows that messages took longer than D, or that too many validators lied. */
+  /** The last height at which the model was seen to be violated: messages took longer than D, or too many validators
+   *  are Byzantine. */
   get brokenAt(): Height | undefined {
     return this.#brokenAt
   }
@@ -93,7 +94,7 @@ export class Synchrony {
     this.#search.onStranger()
   }
 
-  /** Whether a frame would make a block final that the operator has left. */
+  /** Whether a frame would finalize a block that the operator has rejected. */
   isOfLeft(frame: VerifiedFrame): boolean {
     if (frame.kind === 'certificate' && frame.certificate.kind === 'finalization')
       return this.isLeft(frame.certificate.height, frame.certificate.blockId)
@@ -122,7 +123,7 @@ export class Synchrony {
     this.#forks.report(first, second)
   }
 
-  /** X2: these cannot be beside each other while the model holds. */
+  /** X2: these certificates cannot coexist while the model holds. */
   onImpossible(finalization: Finalization, notarization: Notarization): void {
     const { height } = finalization
     this.#brokenAt = height

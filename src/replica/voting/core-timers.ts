@@ -1,15 +1,15 @@
-// Timers of the current height (protocol V9): decides how long each runs, and cancels them with the height. The core
-// decides which to start (consensus/timers.ts, proposing.ts) and what follows at their end. view-pace.ts computes the time
-// of a first view.
+// Consensus timers for the current height (protocol V9): computes each timeout and cancels all timers when the height
+// ends. The core decides which to start (consensus/timers.ts, proposing.ts) and what happens when they fire.
+// view-pace.ts computes the first view's timeout.
 import type { Timer } from '../../consensus/index.ts'
 import type { Clock, Inputs } from '../ports.ts'
 import { ViewPace } from './view-pace.ts'
 
 /** Times in milliseconds, from the node's configuration. */
 export interface Pace {
-  /** Longest first view. */
+  /** Upper bound of the first view's timeout. */
   readonly viewTimeoutMs: number
-  /** Shortest first view, if measured views are shorter. */
+  /** Lower bound of the first view's timeout, which adapts to measured views. */
   readonly viewTimeoutMinMs: number
   readonly viewTimeoutCapMs: number
   readonly finalizeTimeoutMs: number
@@ -22,11 +22,11 @@ export interface CoreTimersOptions {
   readonly pace: Pace
   readonly clock: Clock
   readonly inputs: Inputs
-  /** D of the synchronous model. */
+  /** The synchronous model's delay bound D. */
   readonly deltaMs?: number | undefined
 }
 
-/** V9s: a view of the synchronous model lasts so many D longer, because a leader may have to wait for 4D. */
+/** V9s: the synchronous model adds this many D to a view's timeout, because a leader may have to wait 4D. */
 const deltasPerView = 8
 
 export class CoreTimers {
@@ -41,17 +41,17 @@ export class CoreTimers {
     this.#viewPace = new ViewPace({ minMs: viewTimeoutMinMs, maxMs: viewTimeoutMs })
   }
 
-  /** Present time limit of a first view, in milliseconds. */
+  /** Current timeout of a first view, in milliseconds. */
   get firstViewMs(): number {
     return this.#viewPace.timeoutMs
   }
 
-  /** V9: timers double with the view, up to a cap.
+  /** V9: exponential backoff; timeouts double with each view, up to a cap.
    *  @param growth number of doublings. */
   arm(timer: Timer, growth: number): void {
     const { pace, clock, deltaMs } = this.#options
     if (deltaMs !== undefined && timer.kind === 'view') {
-      // Views are not measured: beside 8D the difference would be small.
+      // The timeout is not adaptive here: next to 8D the gain would be small.
       const growingMs = Math.min(pace.viewTimeoutCapMs, pace.viewTimeoutMs * 2 ** growth)
       this.#start(timer, deltasPerView * deltaMs + growingMs)
       return
@@ -70,7 +70,7 @@ export class CoreTimers {
     this.#start(timer, delayMs)
   }
 
-  /** Wakes the core at a time of the monotonic clock, and not at the time requested before. */
+  /** Wakes the core at a monotonic time, replacing any earlier request. */
   wake(atMs: number): void {
     const { clock, inputs } = this.#options
     this.#cancelWake()

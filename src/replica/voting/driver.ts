@@ -1,4 +1,5 @@
-// Runs the core: passes it one input after another, and has its outputs performed. It decides nothing about the protocol.
+// The consensus event loop: feeds inputs to the core one at a time and has its outputs performed. Contains no protocol
+// logic.
 import { type CoreState, type Input, type Output, type RestoredHeight, step } from '../../consensus/index.ts'
 import type { BatchId } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
@@ -9,13 +10,13 @@ import type { PendingWrites } from './pending-writes.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface LoopOptions {
-  /** Only the loop changes it, by `step`. */
+  /** Modified only by the loop, through `step`. */
   readonly core: CoreState
   readonly inputs: InputQueue
   readonly outputs: Pick<Outputs, 'perform'>
-  /** Called after each step, for metrics. It must neither change anything nor throw. */
+  /** Called after each step, for metrics. It must not modify anything or throw. */
   readonly observe?: StepObserver | undefined
-  /** Ends the loop and the process. */
+  /** Stops the loop and the process. */
   readonly fail: (error: unknown) => void
 }
 
@@ -23,18 +24,18 @@ export interface DriverOptions extends Omit<LoopOptions, 'fail'> {
   readonly timers: Pick<CoreTimers, 'cancelAll'>
   readonly pendingWrites: Pick<PendingWrites, 'onFinal'>
   readonly proofs: Pick<VrfProofs, 'proveAhead'>
-  /** Undefined if the node is no validator. */
+  /** Undefined if the node is not a validator. */
   readonly signing: object | undefined
   readonly head: Pick<ChainHead, 'state' | 'context'>
-  /** Passes inputs to the core until their queue is closed. By default `runInRounds`. */
+  /** Feeds inputs to the core until the queue is closed. Defaults to `runInRounds`. */
   readonly run?: ((options: LoopOptions) => Promise<void>) | undefined
-  /** Called after a broken invariant or a failed disk. The process has to stop. */
+  /** Called on an invariant violation or a disk failure. The process must stop. */
   readonly onFatal: (error: unknown) => void
 }
 
 export type StepObserver = (input: Input, outputs: readonly Output[], core: CoreState) => void
 
-/** Most inputs that are taken together, so that one synced write serves all of them. */
+/** Maximum number of inputs processed together, so that they share one fsync. */
 export const inputsPerRound = 256
 
 export class Driver {
@@ -45,7 +46,7 @@ export class Driver {
     this.#options = options
   }
 
-  /** Begins the height after the tip, with the data that the disk has of it. */
+  /** Starts the height after the tip, with its state restored from disk. */
   start(restored: RestoredHeight): void {
     const { inputs, head, run = runInRounds, onFatal } = this.#options
     inputs.add({ kind: 'start-height', context: head.context(), restored })
@@ -56,9 +57,9 @@ export class Driver {
     this.#running = run({ ...this.#options, fail }).catch(fail)
   }
 
-  /** Call when a block is in the chain. The next height begins before any other waiting input.
-   *  @param goneBatches batches of the block, and those that left the pool with it.
-   *  @param restored what this validator signed for the next height before the core could know. */
+  /** Call when a block has been appended. The next height starts before any queued input.
+   *  @param goneBatches the block's batches, and those that left the pool with it.
+   *  @param restored this validator's signatures for the next height that the core does not know of. */
   onFinal(goneBatches: Iterable<BatchId>, restored?: RestoredHeight): void {
     const { pendingWrites, head, timers, inputs, proofs, signing } = this.#options
     pendingWrites.onFinal(head.state.height, goneBatches)
@@ -68,14 +69,14 @@ export class Driver {
     if (signing !== undefined && context.leaders[0] === context.voters.self) proofs.proveAhead(context)
   }
 
-  /** Begins the present height again, because this validator may sign now, or no longer. */
+  /** Restarts the current height, because this validator has gained or lost permission to sign. */
   beginAgain(restored: RestoredHeight): void {
     const { head, timers, inputs } = this.#options
     timers.cancelAll()
     inputs.beginHeight(head.context(), restored)
   }
 
-  /** Resolves when running work is done. Nothing new begins afterwards. */
+  /** Resolves when work in progress has finished. No new work starts afterwards. */
   async stop(): Promise<void> {
     const { inputs, timers } = this.#options
     inputs.close()
@@ -84,7 +85,7 @@ export class Driver {
   }
 }
 
-/** Performs the outputs of all inputs that wait, then takes the next ones. */
+/** Processes all queued inputs and performs their outputs before taking more. */
 async function runInRounds({ core, inputs, outputs, observe }: LoopOptions): Promise<void> {
   while (!inputs.isClosed) {
     await inputs.ready()

@@ -1,4 +1,4 @@
-// Inputs that wait for the core, in order. Everybody adds; only the driver takes.
+// The core's input queue: many producers, with the driver as the only consumer.
 import type { HeightContext, Input, RestoredHeight } from '../../consensus/index.ts'
 
 export class InputQueue {
@@ -16,22 +16,22 @@ export class InputQueue {
     this.#wake()
   }
 
-  /** Adds inputs before all others: this validator counts its own votes first. */
+  /** Adds inputs at the front of the queue, so that this validator counts its own votes first. */
   addFirst(...inputs: Input[]): void {
     if (this.#isClosed) return
     this.#waiting.unshift(...inputs)
     this.#wake()
   }
 
-  /** Begins the next height before any other waiting input.
-   *  @param restored what this validator signed for it before the core could know. */
+  /** Starts the next height before any queued input.
+   *  @param restored this validator's signatures for that height that the core does not know of. */
   beginHeight(context: HeightContext, restored?: RestoredHeight): void {
-    // Block sync can append several blocks while signatures are written. Heights that have not begun are over then.
+    // Block sync can append several blocks during one signing write. Heights that are still queued are then obsolete.
     this.#waiting = this.#waiting.filter((input) => input.kind !== 'start-height')
     this.addFirst({ kind: 'start-height', context, ...(restored && { restored }) })
   }
 
-  /** Resolves when an input waits, and after `close`. Inputs that arrive in the same turn come together. */
+  /** Resolves when an input is queued, or after `close`. Inputs that arrive in the same turn are delivered together. */
   async ready(): Promise<void> {
     await Promise.resolve()
     while (this.#waiting.length === 0 && !this.#isClosed) {
@@ -41,13 +41,13 @@ export class InputQueue {
     }
   }
 
-  /** Takes the oldest inputs. Pass them to the core before anything is awaited: otherwise a block could become final
-   *  between, and the next height would not begin before them. */
+  /** Dequeues the oldest inputs. Pass them to the core before any await: otherwise a block could be finalized in
+   *  between, and the next height would not start ahead of them. */
   take(countMax: number): readonly Input[] {
     return this.#waiting.splice(0, countMax)
   }
 
-  /** Drops all waiting inputs and accepts no more. */
+  /** Drops all queued inputs and accepts no more. */
   close(): void {
     this.#isClosed = true
     this.#waiting = []

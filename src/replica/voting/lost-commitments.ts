@@ -1,5 +1,6 @@
-// An own pool commitment whose batches went with the database is not sent: a leader could not make a block of it (protocol
-// D11). If nobody turns out to have it or its batches, the record forgets it, and this validator signs another one.
+// Withholds this validator's pool commitment if its batches were lost with the database, because no leader could build
+// a block from it (protocol D11). If no one turns out to have the commitment or its batches, it is discarded from the
+// signing record and the validator signs a new one.
 import type { ChainState } from '../../chain/index.ts'
 import type { CoreState, RestoredHeight } from '../../consensus/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
@@ -10,24 +11,24 @@ import type { Clock, Transport } from '../ports.ts'
 export interface LostCommitmentsOptions {
   readonly batches: Pick<BatchesInHand, 'get'>
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
-  /** Asks others for a batch of a height. */
+  /** Requests a batch from peers. */
   readonly fetch: (id: BatchId, height: Height) => void
   readonly head: { readonly state: Pick<ChainState, 'height' | 'lastBlock'> }
-  /** Whether the core works on this height, and lacks this validator's commitment. */
+  /** Whether the core is at this height and lacks this validator's commitment. */
   readonly isWanted: (height: Height) => boolean
-  /** Whether others with whom this validator makes a quorum are there, to tell what they have. */
+  /** Whether enough validators are online to form a quorum with this one and report what they hold. */
   readonly areOthersThere: () => boolean
   readonly signing: { strike(signature: Uint8Array): Promise<void> }
-  /** Called when the height has to begin again. */
+  /** Called when the height must be restarted. */
   readonly onChange: () => void
   readonly onFatal: (error: unknown) => void
 }
 
-/** No frame with the commitment is on its way for so long. */
+/** Quiet period: no frame with the commitment is still in flight after this long. */
 const quietMs = 60_000
 const lookEveryMs = 500
 
-/** The two conditions of `LostCommitmentsOptions`, as the core and the connections tell them. */
+/** Implements the two predicates of `LostCommitmentsOptions` from the core's state and the connections. */
 export function waitingOf(
   core: CoreState,
   transport: Pick<Transport, 'peers'>,
@@ -41,7 +42,7 @@ export function waitingOf(
     areOthersThere: () => {
       const { self, powers, thresholds } = core.context.voters
       const connected = transport.peers().map(({ validator }) => validator)
-      // Frames of a validator without a connection may come through others.
+      // Frames from a validator that is not connected may be relayed by others.
       const there = [self, ...connected, ...core.commitments.keys()].flatMap((each) => each ?? [])
       return isQuorum(thresholds, powerOf(powers, new Set(there)))
     },
@@ -62,12 +63,12 @@ export class LostCommitments {
     return this.#lost.has(height)
   }
 
-  /** Whether the present height lacks this validator's commitment for that reason. */
+  /** Whether this validator's commitment for the current height is being withheld. */
   get isHeldBack(): boolean {
     return [...this.#lost.keys()].some(this.#options.isWanted)
   }
 
-  /** Returns the height without own commitments that cannot be sent. */
+  /** Returns the restored height without the own commitments that cannot be sent. */
   leaveOut(restored: RestoredHeight): RestoredHeight {
     return { ...restored, commitments: restored.commitments.filter((each) => !this.isLost(each)) }
   }
@@ -88,7 +89,7 @@ export class LostCommitments {
 
   #missingOf({ entries }: PoolCommitment): BatchId[] {
     const { batches, head } = this.#options
-    // A commitment that was made ahead may list batches of the block before it (O3). Nobody needs those.
+    // A commitment made ahead may list batches of the previous block (O3). Those are not needed.
     const final = new Set(head.state.lastBlock.batchIds)
     return entries
       .map(({ batchId }) => batchId)
@@ -105,7 +106,8 @@ export class LostCommitments {
         this.#lost.delete(height)
         onChange()
       } else if (!isWanted(height) || !areOthersThere()) {
-        // A validator that is away may have the commitment, and a second one would convict this validator.
+        // An offline validator may hold the commitment, in which case signing a second one would be provable
+        // equivocation.
         lost.sinceMs = clock.elapsedMs()
       } else if (clock.elapsedMs() - sinceMs > quietMs) {
         this.#lost.delete(height)

@@ -1,6 +1,6 @@
-// Performs the outputs of the core in a fixed order: save, sign, send, then timers and work that answers later with an
-// input. pending-writes.ts keeps the data to save before a signature, pool-commitments.ts makes commitments, and
-// core-timers.ts sets timers.
+// Performs the core's outputs in a fixed order: persist, sign, send, then timers and asynchronous work whose result
+// returns as an input. pending-writes.ts buffers the data to persist before signing, pool-commitments.ts builds
+// commitments, and core-timers.ts sets timers.
 import type { Output } from '../../consensus/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
 import type { ChainStore } from '../../storage/index.ts'
@@ -25,9 +25,9 @@ export interface OutputsOptions {
   readonly commitments: PoolCommitments
   readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable' | 'isReplacement'>
   readonly proofs: VrfProofs
-  /** Undefined if the node is no validator. */
+  /** Undefined if the node is not a validator. */
   readonly signing: AnySigning | undefined
-  /** Returns the statements that may be signed now. By default all. */
+  /** Returns the statements that may be signed now. Defaults to all of them. */
   readonly allowed?: ((wanted: readonly Unsigned[]) => readonly Unsigned[]) | undefined
   readonly transport: Pick<Transport, 'publish'>
   readonly store: Pick<ChainStore, 'noteSigningNumber'>
@@ -36,13 +36,13 @@ export interface OutputsOptions {
   /** Requests for frames and blocks of the height that this node lacks. */
   readonly gossipRepair: {
     fetchBlock(blockId: BlockId, holders: readonly ValidatorIndex[]): void
-    /** Requests missing frames of the height soon, and pushes own ones. */
+    /** Schedules a request for the height's missing frames, which also pushes this node's own. */
     soon(): void
   }
   readonly submissions: { onVote(): void }
   readonly admission: { settled(): Promise<void> }
   readonly evidence: { report(pair: readonly [Statement, Statement]): void }
-  /** Called after a broken invariant or a failed disk. The process has to stop. */
+  /** Called on an invariant violation or a disk failure. The process must stop. */
   readonly onFatal: (error: unknown) => void
 }
 
@@ -53,10 +53,10 @@ export class Outputs {
     this.#options = options
   }
 
-  /** Resolves when everything is saved and sent. Timers and work have then begun. */
+  /** Resolves when everything is persisted and sent. Timers and asynchronous work have been started by then. */
   async perform(outputs: readonly Output[]): Promise<void> {
     const { transport, pendingWrites, commitments, submissions, admission } = this.#options
-    // Batches that came with the last votes are listed too.
+    // Wait for admission, so that batches that arrived with the last votes are listed too.
     if (outputs.some(({ kind }) => kind === 'make-commitment')) await admission.settled()
     const unsigned: Unsigned[] = []
     const later: Output[] = []
@@ -111,7 +111,7 @@ export class Outputs {
         gossipRepair.soon()
         return
       case 'append-block':
-        // Without its content or signature the block has to be fetched. Block sync may be sooner.
+        // A block without content or signature must be fetched, unless block sync gets it first.
         if (output.block === undefined || isUnsigned(output.block)) gossipRepair.soon()
         else work.appendFinal(output.finalization, output.block).catch(onFatal)
         return
@@ -120,14 +120,15 @@ export class Outputs {
     }
   }
 
-  /** D1: first the data that the signatures depend on is saved, then the record signs, then the frames are sent. The
-   *  core counts its own votes last. */
+  /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the record, then send
+   *  the frames. The core counts its own votes last. */
   async #sign(unsigned: readonly Unsigned[]): Promise<void> {
     const { signing, pendingWrites, allowed, onFatal } = this.#options
     if (unsigned.length === 0 || signing === undefined) return
     if (pendingWrites.isUnsaved) await pendingWrites.save()
     const signed = signing.signAll(allowed?.(unsigned) ?? unsigned)
-    // A signer apart may be away. The node follows the chain meanwhile, and the core takes its own votes at any time.
+    // A remote signer may be offline. The node keeps following the chain, and the core accepts its own votes at any
+    // time.
     if (signing.answersLater === true) signed.then((late) => this.#send(late, signing)).catch(onFatal)
     else this.#send(await signed, signing)
   }
@@ -135,7 +136,7 @@ export class Outputs {
   #send(signed: readonly Statement[], signing: AnySigning): void {
     const { store, transport, inputs, onFatal } = this.#options
     if (inputs.isClosed) return
-    // Not awaited: the write only has to begin before the next save, and the record itself is on disk.
+    // Not awaited: the write only needs to start before the next save, and the record itself is already on disk.
     store.noteSigningNumber(signing.number).catch(onFatal)
     for (const item of signed) {
       if (item.kind === 'proposal') fillBlockSignature(item)
@@ -144,10 +145,10 @@ export class Outputs {
     inputs.addFirst(...signed.map(trustedFrame))
   }
 
-  /** D1: a vote for the block, or its proposal, depends on it. */
+  /** D1: the block must be on disk before it is voted for or proposed. */
   #saveBlock(block: Block): void {
     const { head, work, pendingWrites } = this.#options
-    // Nobody asks for data of a height that became final meanwhile.
+    // No peer will request data for a height that has been finalized in the meantime.
     if (block.header.height <= head.state.height) return
     const batches = work.batchesOf(block.id)
     if (batches === undefined) throw new InvariantBroken(`would sign block ${block.id} without its batches`)

@@ -1,6 +1,6 @@
-// Data that must be on disk before a signature is sent (protocol D1): certificates and blocks of the current height,
-// and the batches that blocks and commitments name. The driver saves all of it in one write before it signs. This file
-// remembers which batches are on disk, so that they are not written with every vote.
+// Write-ahead buffer for the data that must be on disk before a signature is sent (protocol D1): the current height's
+// certificates and blocks, and the batches that blocks and commitments refer to. The driver flushes it in one write
+// before signing. Tracks which batches are already on disk, so that they are not rewritten with every vote.
 import { heightOf } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import type { ChainStore, HeightFrame, PoolBatch } from '../../storage/index.ts'
@@ -17,8 +17,7 @@ export class PendingWrites {
   readonly #options: PendingWritesOptions
   /** Batches on disk: those of the pool, and those that votes of this height depend on. */
   readonly #stored = new Set<BatchId>()
-  /** Stored batches that were saved for a block and are not in the pool, so that the pool does not report their
-   *  removal. */
+  /** Batches that were saved for a block but are not in the pool, which therefore does not report their removal. */
   readonly #unpooled = new Set<BatchId>()
   /** Frames to save with the next signature. */
   #frames: HeightFrame[] = []
@@ -33,7 +32,7 @@ export class PendingWrites {
     return this.#stored.size
   }
 
-  /** Whether data has to be saved before the next signature. */
+  /** Whether data must be saved before the next signature. */
   get isUnsaved(): boolean {
     return this.#frames.length + this.#batches.size > 0
   }
@@ -54,36 +53,35 @@ export class PendingWrites {
     }
   }
 
-  /** Adds a batch. If it has messages of this node's clients, it stays marked as pinned. Otherwise it would not be sent
-   *  to others after a restart. */
+  /** Adds a batch, preserving its pinned flag. Otherwise a batch from this node's clients would not be retransmitted
+   *  after a restart. */
   addBatch(batch: Batch, receivedAt: TimeMs): void {
     if (this.#stored.has(batch.id)) return
     const pinned = this.#options.mempool.isPinned(batch.id)
     this.#batches.set(batch.id, { batch, receivedAt, pinned })
   }
 
-  /** Call when a batch is in the pool's part of the database. */
+  /** Call when a batch has been persisted with the pool. */
   markStored(id: BatchId): void {
     this.#stored.add(id)
   }
 
-  /** Saves the added data in one synced write. Durable when it resolves. */
+  /** Flushes the buffer in one fsynced write. Durable when it resolves. */
   save(): Promise<void> {
     const frames = this.#frames
     const batches = [...this.#batches.values()]
     this.#frames = []
     this.#batches = new Map()
-    // Noted before the write, because a block that becomes final meanwhile removes its batches from the disk and from
-    // this set.
+    // Mark before the write, because a block finalized during it removes its batches from both the disk and this set.
     for (const { batch } of batches) this.#stored.add(batch.id)
     return this.#options.store.saveStep({ frames, batches })
   }
 
-  /** Call when a block is in the chain.
-   *  @param goneBatches batches of the block, and those that left the pool with it. */
+  /** Call when a block has been appended.
+   *  @param goneBatches the block's batches, and those that left the pool with it. */
   onFinal(height: Height, goneBatches: Iterable<BatchId>): void {
     for (const id of goneBatches) this.#forget(id)
-    // These belong to blocks that did not become final. If another block needs one, it is written again.
+    // These belong to blocks that were not finalized. If another block needs one, it is written again.
     for (const id of this.#unpooled) if (!this.#options.mempool.held().has(id)) this.#forget(id)
     this.#unpooled.clear()
     this.#frames = this.#frames.filter((frame) => heightOf(frame) > height)

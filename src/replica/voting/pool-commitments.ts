@@ -1,10 +1,10 @@
-// Makes this validator's pool commitments (protocol K1, K2): one a height, and none for a height that is over. Listed
-// batches are kept and saved with the signature. The driver calls it when the core wants a commitment;
-// sequencing/listing.ts chooses the batches.
+// Builds this validator's pool commitments (protocol K1, K2): one per height, and none for a height that has ended.
+// Listed batches are retained and persisted with the signature. The driver calls this when the core requests a
+// commitment; sequencing/listing.ts selects the batches.
 //
-// Two limits were tried and gained nothing. At least 40 ms between two commitments saves a quarter of the processor
-// time at 1,000 messages a second, but each message waits 6 to 9 ms longer. Listing fewer bytes on long chains avoids
-// failed views, but its smaller blocks cost as much as those views.
+// Commitments are deliberately not throttled. A 40 ms minimum interval would save a quarter of the CPU time at 1,000
+// messages/s, but add 6 to 9 ms of latency. Listing fewer bytes on long chains would avoid failed views, but the
+// smaller blocks cost as much as those views.
 import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -27,8 +27,7 @@ export interface PoolCommitmentsOptions {
   readonly pendingWrites: PendingWrites
   readonly clock: Clock
   readonly sets: Pick<ValidatorSets, 'at' | 'newest'>
-  /** `believable`: height that is surely final, by the claims of validators. No batches are listed for heights up to
-   *  it. */
+  /** Provides the highest height known to be final from validators' claims. Nothing is listed up to that height. */
   readonly heights: { readonly believable: Height }
   readonly work: Pick<BlockWork, 'executed'>
   readonly lost: Pick<LostCommitments, 'has'> | undefined
@@ -43,13 +42,13 @@ export class PoolCommitments {
     this.#options = options
   }
 
-  /** Call when a height begins again: its last commitment may not have been signed. */
+  /** Call when a height restarts, because its last commitment may not have been signed. */
   beginAgain(): void {
     this.#lastHeight = 0
   }
 
-  /** Content of the next commitment; undefined if none is due.
-   *  @param assuming lists the pool as it would be with that block in the chain, and nothing if it would be empty. */
+  /** Returns the content of the next commitment; undefined if none is due.
+   *  @param assuming list the pool as it would be with this block appended, and nothing if it would be empty. */
   make(wanted: {
     readonly height: Height
     readonly assuming?: BlockId
@@ -57,17 +56,17 @@ export class PoolCommitments {
   }): Pick<PoolCommitment, 'height' | 'time' | 'entries'> | undefined {
     const { height, assuming, evenIfEmpty } = wanted
     const { mempool, batches, head, core, pendingWrites, clock, sets, heights } = this.#options
-    // K1: one a height. The core asks again if the pool emptied and filled before it heard of the last commitment.
+    // K1: one per height. The core asks again if the pool drains and refills before it sees the last commitment.
     if (height <= this.#lastHeight || this.#options.lost?.has(height) === true) return undefined
-    // A node that fetches the chain would otherwise write and sign one for each block, without use.
+    // A syncing node would otherwise write and sign a useless commitment for every block.
     if (height <= heights.believable) return undefined
     const rules = sets.at(height)
     assert(rules !== undefined, 'commits to a height whose validators are not known')
-    // Whatever waits now may be in the block before. The core wants such a commitment only to be counted as present.
+    // Anything pending now may end up in the previous block. The core needs such a commitment only to show presence.
     const isEarly = assuming === undefined && height > head.state.height + 1
     const leaving = this.#leavingWith(assuming)
     if (leaving === undefined) return undefined
-    // Just before limits rise or eras begin, the pool may have batches that only the next heights can take.
+    // Just before limits rise or eras start, the pool may hold batches that are valid only at later heights.
     const pool = [...(isEarly ? [] : mempool.inOrder())].filter(
       ({ batch, isWithheld }) => !isWithheld && (rules === sets.newest || isListable(rules.set, batch)),
     )

@@ -1,6 +1,6 @@
-// If no validator may fail, a block needs every commitment and every batch that one lists. So one commitment whose batches
-// went with a database would stop the chain. Each validator forgets such a commitment (protocol D12), and its signer then
-// replaces it (D11, lost-commitments.ts).
+// When no validator may fail (f = 0), a block needs every commitment and every listed batch, so one commitment whose
+// batches were lost with a database would halt the chain. Each validator drops such a commitment (protocol D12), and
+// the validator that signed it then replaces it (D11, lost-commitments.ts).
 import type { CoreState } from '../../consensus/index.ts'
 import type { BatchId, Height, PoolCommitment, Statement } from '../../types/index.ts'
 import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
@@ -16,33 +16,34 @@ interface UnbackedCommitmentsOptions {
   readonly log: Log
 }
 
-/** Well below the minute of D11, so that the others take the second commitment when it comes. */
+/** Well below the one minute of D11, so that the others accept the replacement when it arrives. */
 const patienceMs = 15_000
-/** The minute of D11, less what the clocks of a validator's nodes may differ by. */
+/** The one minute of D11, minus an allowance for clock skew between a validator's nodes. */
 const replacedAfterMs = 50_000
 
 export class UnbackedCommitments {
   readonly #options: UnbackedCommitmentsOptions
-  /** The last height at which batches stayed away for too long. */
+  /** The last height at which the wait for batches timed out. */
   #height: Height = 0
 
   constructor(options: UnbackedCommitmentsOptions) {
     this.#options = options
   }
 
-  /** Call when this validator, as the leader, could not make a block. */
+  /** Call when this validator, as leader, could not build a block. */
   onUnbuildable(height: Height): void {
     const { clock } = this.#options
     if (this.#needsAll) clock.schedule(patienceMs, () => this.#forget(height))
   }
 
-  /** Whether the core has to do without this commitment. It counts again as soon as its batches are there. */
+  /** Whether the core must ignore this commitment. It counts again as soon as its batches arrive. */
   has({ height, entries }: PoolCommitment): boolean {
     return height === this.#height && entries.some(({ batchId }) => this.#isMissing(batchId))
   }
 
-  /** Whether two statements are a commitment and the one that took its place (D11). Nobody reports these: followers and
-   *  nodes that were away have not forgotten the first one. Two processes with one key sign at about the same time. */
+  /** Whether two statements are a commitment and its replacement (D11). Such a pair is not reported as evidence,
+   *  because followers and nodes that were offline still hold the first one. Two processes with one key, by contrast,
+   *  sign at about the same time. */
   isReplacement([first, second]: readonly [Statement, Statement]): boolean {
     if (first.kind !== 'pool-commitment' || second.kind !== 'pool-commitment') return false
     return this.#needsAll && Math.abs(first.commitment.time - second.commitment.time) >= replacedAfterMs

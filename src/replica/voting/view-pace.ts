@@ -1,11 +1,11 @@
-// Time limit of a height's first view (protocol V9). It follows the measured duration of views, within the operator's
-// bounds, so that a leader that is down costs little. The estimate is that of TCP's retransmission timer (RFC 6298): a
-// smoothed mean and deviation, doubled with every view that ends without a block until a view is measured again. A timer
-// only decides when a validator gives up a view, so a wrong estimate costs time and never safety.
+// Adaptive timeout for a height's first view (protocol V9). It tracks measured view durations, within the operator's
+// bounds, so that an offline leader costs little. The estimator is TCP's retransmission timer (RFC 6298): a smoothed
+// mean and deviation, doubled for every view that ends without a block until a view is measured again. The timeout
+// only decides when a validator abandons a view, so a bad estimate costs time, never safety.
 //
-// Blocks that take long to compute do not extend the first view. Such an extension saves a second view where nodes are slow
-// and the chain is long, but expensive blocks would raise the limit for every leader: one that sends pool commitments and
-// never proposes then costs 12 s at each of its turns instead of 1.5 s. Bounds that prevent this remove the gain too.
+// Blocks that are slow to execute do not extend the first view. That would save a second view on slow nodes with a
+// long chain, but expensive blocks would raise the timeout for every leader: one that sends pool commitments and never
+// proposes would cost 12 s per turn instead of 1.5 s. Bounds that prevent this also remove the gain.
 
 /** RFC 6298, section 2. */
 const meanGain = 1 / 8
@@ -23,32 +23,32 @@ export class ViewPace {
   /** The current view, and when its timer was armed. */
   #current: { readonly height: number; readonly view: number; readonly sinceMs: number } | undefined
 
-  /** Time limit of the current height's first view. */
+  /** Timeout of the current height's first view. */
   #due: { readonly height: number; readonly ms: number } | undefined
 
-  /** @param minMs shortest first view. If it is not below `maxMs`, every first view lasts `maxMs`.
-   *  @param maxMs longest first view, and the limit until a view was measured. */
+  /** @param minMs lower bound of the timeout. If it is not below `maxMs`, the timeout is always `maxMs`.
+   *  @param maxMs upper bound of the timeout, and its value until a view has been measured. */
   constructor({ minMs, maxMs }: { minMs: number; maxMs: number }) {
     this.#minMs = Math.min(minMs, maxMs)
     this.#maxMs = maxMs
   }
 
-  /** Time limit of the next height's first view. */
+  /** Timeout of the next height's first view. */
   get timeoutMs(): number {
     // Failures double the minimum too: doubling an estimate far below it, or one of 0, would change nothing.
     return Math.min(this.#maxMs, this.#measuredMs * 2 ** this.#failures)
   }
 
-  /** Time limit without failures, at least the allowed minimum. */
+  /** The timeout before backoff, no less than the minimum. */
   get #measuredMs(): number {
     if (this.#estimate === undefined) return this.#maxMs
     const { meanMs, deviationMs } = this.#estimate
     return Math.max(this.#minMs, margin * (meanMs + deviations * deviationMs))
   }
 
-  /** Call when a view's timer is armed: the first view's with enough commitments for a block, a later view's after the
-   *  views before it failed. Returns the time limit of this height's first view in milliseconds. Later views double that
-   *  value, which does not grow with the failures of the same height. */
+  /** Call when a view's timer is armed: for the first view once there are enough commitments for a block, for a later
+   *  view once the previous ones have failed. Returns this height's first-view timeout in milliseconds. Later views
+   *  double that value, which itself stays fixed for the height. */
   onViewTimer({ height, view, nowMs }: { height: number; view: number; nowMs: number }): number {
     if (this.#due?.height !== height) this.#due = { height, ms: this.timeoutMs }
     this.#current = { height, view, sinceMs: nowMs }
@@ -56,15 +56,15 @@ export class ViewPace {
     return this.#due.ms
   }
 
-  /** A block of the height is notarized. */
+  /** Call when a block of the height is notarized. */
   onNotarized({ height, view, nowMs }: { height: number; view: number; nowMs: number }): void {
     const current = this.#current
     this.#current = undefined
     if (current?.height !== height || view !== current.view) return
     const tookMs = Math.min(nowMs - current.sinceMs, this.#maxMs)
     if (view === 0) this.#failures = 0
-    // If first views are too short for some blocks, only the quicker blocks are measured in them, which would keep the limit
-    // too short. So a later view counts if it took longer than the estimate.
+    // If the timeout is too short for some blocks, first views sample only the fast ones, which would keep it too
+    // short. So a later view counts if it took longer than the estimate.
     else if (tookMs <= this.#measuredMs) return
     if (this.#estimate === undefined) {
       this.#estimate = { meanMs: tookMs, deviationMs: tookMs / 2 }

@@ -1,4 +1,4 @@
-// VRF proofs of this validator as a leader (protocol §3.5). One proof serves every view of a height.
+// Creates and caches this validator's VRF proofs as leader (protocol §3.5). One proof serves every view of a height.
 import type { HeightContext } from '../../consensus/index.ts'
 import { vrfInput } from '../../crypto/native/index.ts'
 import type { Genesis, Hash } from '../../types/index.ts'
@@ -20,8 +20,8 @@ export class VrfProofs {
     this.#options = options
   }
 
-  /** Proof for the height after the tip. A caller's own height may be over already, and a proof that mixes it with the
-   *  new beacon would make this validator's next blocks invalid. */
+  /** Returns the proof for the height after the tip. The caller's height may already have ended, and combining it with
+   *  the new beacon would invalidate this validator's next blocks. */
   prove(): Uint8Array | Promise<Uint8Array> {
     const { head, genesis, keys } = this.#options
     const { height, beacon } = head.state
@@ -29,7 +29,7 @@ export class VrfProofs {
       const alpha = vrfInput({ genesisHash: genesis.hash, height: height + 1, beacon })
       const last = { beacon, proof: keys.proveVrf(alpha) }
       this.#last = last
-      // A signer apart that was away is asked again. Who waits for the proof gets the error too.
+      // Do not cache a failure, so that an offline remote signer is asked again. Callers still get the error.
       if (last.proof instanceof Promise)
         last.proof.catch(() => {
           if (this.#last === last) this.#last = undefined
@@ -38,8 +38,8 @@ export class VrfProofs {
     return this.#last.proof
   }
 
-  /** Proves soon. The first leader of a height is known with the block before, so the first message of an idle network
-   *  need not wait for the proof. */
+  /** Precomputes the proof. A height's first leader is known from the previous block, so the first message on an idle
+   *  network need not wait for it. */
   proveAhead({ height }: HeightContext): void {
     const { clock, head } = this.#options
     clock.schedule(0, () => {
