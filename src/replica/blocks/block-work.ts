@@ -63,8 +63,8 @@ export class BlockWork {
    *  `#batches`, because a later view may propose such a block again. */
   readonly #executions = new Map<BlockId, Promise<Executed | 'invalid' | undefined>>()
   readonly #executed = new Map<BlockId, Executed>()
-  /** Batches of every executed block. Most blocks of a height share them, because a validator commits only once per
-   *  height. */
+  /** Batches of every executed block. Most blocks of a height share them, because each validator signs only one pool
+   *  commitment per height. */
   readonly #batches = new Map<BlockId, readonly Batch[]>()
   readonly #waiters = new Set<BatchWaiter>()
   #appending: Promise<unknown> = Promise.resolve()

@@ -39,7 +39,7 @@ export function leavingOf({
   readonly mempool: Pick<Mempool, 'stats'>
 }): Leaving | undefined {
   const from = sets.leftAt(keys.votingKey)
-  // Until then it votes like everybody.
+  // Until then it votes like any other validator.
   if (from === undefined || head.state.height + 1 < from) return undefined
   const power = heights.powerAt(from - 1)
   const needed = sets.newest.thresholds.faultyMax + 1

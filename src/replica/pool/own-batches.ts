@@ -89,7 +89,7 @@ export class OwnBatches {
       .map(({ batch }) => batch)
   }
 
-  /** Releases every batch that stays first in its chain from one tick to the next. */
+  /** Releases every batch that has had no pending predecessor for two consecutive ticks. */
   #startTimer(): void {
     const { clock, mempool } = this.#options
     if (this.#cancelTimer !== undefined || this.#isStopped || mempool.pinnedBytes === 0) return

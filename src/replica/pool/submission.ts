@@ -92,8 +92,8 @@ export class Submissions {
     const known = new Set<MessageId>()
     for (const item of prepared) {
       if (this.#waiters.has(item.id) || this.#options.mempool.hasMessage(item.id)) known.add(item.id)
-      // A pinned message that nobody waits for is on disk; otherwise it is still being written. The chain is searched
-      // later, together with the other messages of the batch.
+      // A pinned message is on disk unless a request is still waiting for its write. The chain lookup happens later,
+      // together with the rest of the batch.
       const isStored = !this.#waiters.has(item.id) && this.#options.mempool.pinnedHasMessage(item.id)
       if (!isStored) fresh.set(item.id, item)
     }

@@ -45,7 +45,7 @@ class BlockRepair {
 
   async #mend(height: Height): Promise<boolean> {
     const { genesis, transport, store, log } = this.#options
-    // Its validators may have left long ago.
+    // The block's validators may have left the set long ago.
     const rules = (await storedRules(genesis, store))(height)
     for (const { peerId: peer } of transport.peers().slice(0, peersMax)) {
       const final = await askPeer(this.#options, { peer, what: `block ${height} again` }, async () => {

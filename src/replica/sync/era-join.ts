@@ -148,7 +148,7 @@ export class EraJoin {
     this.#sets.push({ from: read.from, set: read.set, link: { header, finalization } })
   }
 
-  /** Former validators could sign links to other sets. */
+  /** Guards against a long-range attack: former validators could sign links to other sets. */
   #demandTrustedSet(): void {
     const { checkpoint, genesis } = this.#options
     if (checkpoint === undefined || this.#newest.from < checkpoint.from) return
