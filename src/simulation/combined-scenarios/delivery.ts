@@ -1,9 +1,8 @@
 // Runs that test what a client is promised: order, a bounded wait, and that every accepted message becomes final. All nodes are
 // honest. Each run is a script whose sizes and times the seed varies. Without load it also keeps the seed's transient faults.
-import { newestProtocol } from '../node.ts'
 import type { Fault, Scenario, Submission } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
-import { isTransient, type CombinedScenario } from './combined-scenario.ts'
+import { enableEras, isTransient, type CombinedScenario } from './combined-scenario.ts'
 
 /** By then every validator has asked the others what it signed before (protocol D6). */
 const startMs = 1_500
@@ -239,7 +238,7 @@ const withAcceptedBehind: CombinedScenario = (given, random) => {
     settings: { ...scenario.settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
     // A change request has to fit a message.
     limits: { ...scenario.limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 },
-    setWishes: [{ atMs: 100, powers: [1, 1, 1, 1, 0], protocol: newestProtocol, eraBlocks }],
+    ...enableEras(scenario, eraBlocks),
     submissions: submissionsOf([
       { node: 0, fromMs: 200, untilMs: 5_500, everyMs: 80 },
       { node, fromMs: 4_500, untilMs: 5_600, everyMs: 50 },

@@ -3,13 +3,12 @@
 // again. Each is made of an ordinary scenario, so that validators, limits and rules change meanwhile.
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { FaultModel } from '../../types/index.ts'
-import { newestProtocol } from '../node.ts'
-import type { Fault, Scenario, SetWish } from '../scenario.ts'
+import type { Fault, Scenario } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 import { deliveryScenarios } from './delivery.ts'
 import { withFork } from './fork.ts'
 import { withLateVotes } from './late-votes.ts'
-import { isTransient, type CombinedScenario } from './combined-scenario.ts'
+import { enableEras, isTransient, type CombinedScenario } from './combined-scenario.ts'
 import { signingCases, withSigningCase } from './signing-again.ts'
 
 /** Share of the seeds that have one of the first kind, and of the rest that have one of the second. */
@@ -111,7 +110,6 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
   const total = late + 1
   // Only an era longer than the blocks that are kept before it can be joined as soon as it has begun.
   const eraBlocks = eraLeadBlocks + random.between(2, 6)
-  const wish: SetWish = { atMs: 100, powers: [...powers, 0], protocol: newestProtocol, eraBlocks }
   const upMs = Math.floor(healMs * random.within(0.5, 0.9))
   const away: Fault = {
     kind: 'crash',
@@ -139,7 +137,8 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
   const eraNodes = [...Array(total).keys()].filter((node) => node === late || random.chance(0.5))
   return {
     ...scenario,
-    ...{ observers: 1, newcomers: 0, leaversGo: false, lateUpgrades: [], setWishes: [wish], healMs },
+    ...{ observers: 1, newcomers: 0, leaversGo: false, lateUpgrades: [], healMs },
+    ...enableEras(scenario, eraBlocks),
     distance: { kind: 'uniform', minMs: 0.1, maxMs: 5 },
     settings: { ...scenario.settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
     // A request has to fit a message.
