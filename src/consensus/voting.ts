@@ -70,7 +70,7 @@ export function signFinalize(
   return true
 }
 
-/** V3, V4: votes to nullify the current view if it timed out without N, its leader abandoned it, or at least one honest
+/** V3, V4: votes to nullify the current view if it expired without N, its leader abandoned it, or at least one honest
  *  validator has nullified it. Never after voting to finalize. */
 export function nullify(state: CoreState, outputs: Output[]): boolean {
   const view = state.views.get(state.view)
