@@ -1,5 +1,5 @@
-// The file with the cards and signed lists of attesters that a node keeps (docs/attesting.md). It is apart from the database,
-// which a repair or a new era replaces. Other nodes have the same, so a lost or damaged file stops nothing.
+// Persists the attesters' address bindings and signed lists (docs/attesting.md). They are stored outside the database,
+// which repair and state sync replace. Peers have the same data, so a missing or corrupted file is not fatal.
 import { readFile } from 'node:fs/promises'
 import { type CardsAndLists, decodeCardsAndLists, encodeCardsAndLists } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'

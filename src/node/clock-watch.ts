@@ -1,40 +1,39 @@
-// Compares this machine's clock with the clocks of the validators, by the times in their pool commitments on arrival,
-// and with the time of the last block. A message takes time to arrive, so a commitment shows only by how much the own
-// clock is ahead at most. The smallest value of several heights is close to the truth. On a starved node or link
-// all recent ones are late, so the clock counts as ahead only if no earlier commitment or heartbeat contradicts that.
+// Detects clock skew by comparing the local clock with the timestamps of arriving pool commitments and with the latest
+// block time. Because of network delay, one commitment only gives an upper bound on how far the local clock is ahead;
+// the minimum over several heights is a good estimate. On an overloaded node or link all recent samples are late, so
+// the clock is reported as ahead only if no earlier commitment or heartbeat contradicts that.
 import type { WarningView } from '../api/index.ts'
 import type { Height, PoolCommitment, TimeMs, ValidatorIndex } from '../types/index.ts'
 
-/** Clocks set by NTP differ by milliseconds, neglected ones by seconds. */
+/** NTP-synchronized clocks differ by milliseconds, unsynchronized ones by seconds. */
 const clockMaxMs = 10_000
-/** Commitments by which a validator's clock is judged: a single one may have been delayed for long. */
+/** Samples needed to estimate a validator's clock: a single commitment may have been badly delayed. */
 const samplesMin = 3
 const samplesMax = 8
-/** Most drift between two clocks, twice what NTP corrects. An old sample loses its weight at this rate. */
+/** Maximum drift rate between two clocks, twice what NTP corrects. Old samples lose weight at this rate. */
 const driftMax = 0.001
 
 interface Sample {
   readonly height: Height
-  /** Monotonic time of the arrival minus the time in the commitment. It stays correct if somebody sets the own clock
-   *  meanwhile. */
+  /** Monotonic arrival time minus the commitment's timestamp. Unaffected by later adjustments of the local clock. */
   readonly offsetMs: number
 }
 
 interface Clocks {
   /** Wall time. */
   readonly nowMs: () => TimeMs
-  /** Time that never goes back and goes on while the machine sleeps, counted from any moment. */
+  /** Monotonic time that includes system suspend, from an arbitrary origin. */
   readonly monotonicMs: () => number
 }
 
 export class ClockWatch {
   readonly #clocks: Clocks
   readonly #samples = new Map<ValidatorIndex, Sample[]>()
-  /** For each validator the smallest offset so far, less the drift that was possible up to its arrival. */
+  /** Per validator, the smallest offset so far, minus the maximum drift up to its arrival. */
   readonly #best = new Map<ValidatorIndex, number>()
   readonly #selfOf: () => ValidatorIndex | undefined
 
-  /** @param selfOf returns this node's own index. Its own commitments show nothing when they come back. */
+  /** @param selfOf returns this node's validator index, so that its own commitments are ignored. */
   constructor(clocks: Clocks, selfOf: () => ValidatorIndex | undefined = () => undefined) {
     this.#clocks = clocks
     this.#selfOf = selfOf
@@ -45,7 +44,7 @@ export class ClockWatch {
     if (validator === this.#selfOf()) return
     const offsetMs = this.#noteTime(validator, time)
     const samples = this.#samples.get(validator) ?? []
-    // A repeated commitment is older than on its first arrival.
+    // A retransmitted commitment would overstate the offset.
     if (samples.some((sample) => sample.height === height)) return
     this.#samples.set(validator, [...samples, { height, offsetMs }].slice(-samplesMax))
   }
@@ -63,7 +62,7 @@ export class ClockWatch {
     return nowMs - time
   }
 
-  /** Time by which the own clock is ahead of the validators' median; negative if it is behind; undefined without enough
+  /** How far the local clock is ahead of the validators' median; negative if behind, undefined without enough
    *  samples. */
   get aheadMs(): number | undefined {
     const monotonicMs = this.#clocks.monotonicMs()

@@ -1,7 +1,7 @@
 import { uptime } from 'node:os'
 import type { Clock } from '../replica/ports.ts'
 
-/** The machine's clock and this process's timers. */
+/** The real system clock and timers. */
 export const systemClock: Clock = {
   nowMs: () => Date.now(),
   elapsedMs: () => performance.now(),
@@ -11,13 +11,13 @@ export const systemClock: Clock = {
   },
 }
 
-/** Time between two looks at the machine's own count, which is read from a file. */
+/** Interval between reads of the system uptime, which comes from a file. */
 const lookEveryMs = 1_000
-/** Differences of the two counts below this are rounding. */
+/** Smaller differences between the two clocks are rounding errors. */
 const sleepMinMs = 2_000
 
-/** Milliseconds that never go back, and go on while the machine sleeps, unlike those of `performance.now`.
- *  @param machine for tests: milliseconds without and with its sleep. */
+/** Returns a monotonic clock in milliseconds that, unlike `performance.now`, includes system suspend.
+ *  @param machine for tests: elapsed milliseconds excluding and including suspend. */
 export function wakelessClock(
   machine = { awakeMs: () => performance.now(), allMs: () => uptime() * 1_000 },
 ): () => number {

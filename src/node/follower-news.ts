@@ -1,7 +1,7 @@
-// Brings final blocks to nodes without a vote (protocol §4). Validators reach each other by direct streams, so gossip
-// has no votes from which a follower could see that a block is final. The validator that made the block sends it. All
-// others send a finalization now and then: a follower may reach one validator only, which seldom leads, and nobody can
-// hide the last block before a pause.
+// Announces final blocks to followers (protocol §4). Validators vote over direct streams, so followers cannot infer
+// finality from gossip. The leader sends its block, and every other validator periodically sends a finalization: a
+// follower may be connected to a single validator that rarely leads, and no one can withhold the last block before an
+// idle period.
 import type { SentFrame } from '../network/index.ts'
 import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
@@ -12,18 +12,18 @@ interface FollowerNewsOptions {
   readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'> & {
     readonly sets: Pick<ValidatorSets, 'voterAt'>
   }
-  /** Names this node in validator sets, if it is in any. */
+  /** Identifies this node in validator sets, if it is a member. */
   readonly votingKey: PublicKey
   readonly clock: Pick<Clock, 'schedule' | 'elapsedMs'>
 }
 
-/** Least age of a finalization of somebody else's block. A follower that got one before its block would have to ask for
- *  the block. */
+/** Minimum delay before announcing the finalization of another leader's block. A follower that received it before the
+ *  block would have to fetch the block. */
 const ageMs = 60
-/** Least time between two of them. */
+/** Minimum interval between such announcements. */
 const intervalMs = 300
 
-/** Tells followers of every final block from now on. The returned function ends that. */
+/** Starts announcing final blocks to followers. Returns a function that stops it. */
 export function tellFollowers({ network, replica, votingKey, clock }: FollowerNewsOptions): () => void {
   let untold: SentFrame | undefined
   let cancel: (() => void) | undefined
@@ -42,7 +42,7 @@ export function tellFollowers({ network, replica, votingKey, clock }: FollowerNe
   }
   const forget = replica.onFinal(({ height, final: { block, finalization } }) => {
     const self = replica.sets.voterAt(height, votingKey)
-    // Nobody needs news of old blocks, which this node fetches itself.
+    // Blocks obtained while catching up are not announced.
     if (self === undefined || height < replica.bestKnownHeight) return
     const end = { kind: 'certificate', certificate: finalization } as const
     if (block.header.leader === self) {
@@ -59,7 +59,7 @@ export function tellFollowers({ network, replica, votingKey, clock }: FollowerNe
   }
 }
 
-/** The block's own signature is that of its first proposal. */
+/** A block's signature is the signature of its first proposal. */
 function proposalOf(block: Block): SentFrame {
   const { id, header, signature } = block
   const { height, view, leader } = header

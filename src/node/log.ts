@@ -1,19 +1,19 @@
-// The logger of a node process. It writes to standard error, so that standard output has only results.
+// The node's logger. It writes to stderr, leaving stdout for results.
 import { type Logger, pino, stdSerializers } from 'pino'
 import { prettyFactory } from 'pino-pretty'
 import type { NodeConfig } from '../home/options.ts'
 
 const standardError = 2
-/** Lines that wait for a reader who pauses. More are dropped. */
+/** Buffer limit for a slow reader. Further lines are dropped. */
 const waitingBytesMax = 256 * 1024
-/** Time that a process gives its reader for the last lines when it ends. */
+/** How long an exiting process waits for the reader to consume the remaining lines. */
 const lastLinesMs = 2_000
 
-/** One for all loggers of the process, because each waits for the end of the process. */
+/** Shared by all loggers in the process, because each destination registers an exit handler. */
 let output: ReturnType<typeof openOutput> | undefined
 
-/** Makes a logger as configured. It writes synchronously, because a worker thread would lose the last lines before a
- *  crash, which matter most. */
+/** Creates a logger. Writes are synchronous, because a worker thread would lose the last lines before a crash, which
+ *  matter most. */
 export function createLogger({ logLevel, logFormat }: Pick<NodeConfig, 'logLevel' | 'logFormat'>): Logger {
   const { err } = stdSerializers
   const options = { level: logLevel, base: null, serializers: { err, error: err } }
@@ -29,8 +29,9 @@ export function createLogger({ logLevel, logFormat }: Pick<NodeConfig, 'logLevel
   return pino(options, { write: (line: string) => destination.write(pretty(line)) })
 }
 
-/** Never waits for a reader while the process runs. A pipe that nobody reads (`diseq start 2>&1 | less`) would otherwise
- *  hold the whole node, and no signal would end it. Node has made the pipe non-blocking by then (`process.stderr`). */
+/** Opens a destination that never blocks while the process runs. Otherwise an unread pipe (`diseq start 2>&1 | less`)
+ *  would freeze the node, and no signal would stop it. Node has already made the pipe non-blocking
+ *  (`process.stderr`). */
 function openOutput(): ReturnType<typeof pino.destination> {
   let waitUntilMs = 0
   const output = pino.destination({
@@ -39,9 +40,9 @@ function openOutput(): ReturnType<typeof pino.destination> {
     maxLength: waitingBytesMax,
     retryEAGAIN: () => performance.now() < waitUntilMs,
   })
-  // The pipe is full, or its reader is gone. The node continues, because lost log lines are no reason to stop.
+  // The pipe is full or closed. Lost log lines are no reason to stop the node.
   output.on('error', () => undefined)
-  // A destination whose buffer is full does not look whether its reader is back.
+  // Once its buffer is full, the destination does not retry on its own.
   let isTryingAgain = false
   output.on('drop', (line: string) => {
     if (isTryingAgain) return

@@ -1,4 +1,4 @@
-// Connects a replica with the network: implements the ports of each with the other.
+// Adapters between the replica and the network: each implements the other's ports.
 import type { Network, NetworkHandler, VerifiedFrame } from '../network/index.ts'
 import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Log, Transport } from '../replica/ports.ts'
@@ -7,9 +7,9 @@ import type { PeerId } from '../types/index.ts'
 import type { ClockWatch } from './clock-watch.ts'
 import type { Presence } from './views/presence.ts'
 
-/** The network's handler on the node's side.
- *  @param options.replica undefined until the replica exists, because the network is made first and started after
- *  it. */
+/** Creates the handler for network events.
+ *  @param options.replica returns undefined until the replica exists: the network is created before it and started
+ *  after it. */
 export function networkHandlerOf(options: {
   readonly sets: Pick<ValidatorSets, 'members'>
   readonly store: ChainStore
@@ -33,7 +33,7 @@ export function networkHandlerOf(options: {
     log,
     onFrame: (frame, from) => {
       if (frame.kind === 'pool-commitment') clocks.onCommitment(frame.commitment)
-      // Followers see no others.
+      // Followers see commitments only inside proposals.
       if (frame.kind === 'proposal')
         for (const commitment of frame.proposal.block?.commitments ?? []) clocks.onCommitment(commitment)
       take([frame], from)
@@ -60,7 +60,7 @@ export function networkHandlerOf(options: {
   }
 }
 
-/** Followers hear of each block once (follower-news.ts). The end of the next height shows that one was lost. */
+/** Each block is announced to followers only once, so a finalization for a later height means that one was missed. */
 function lacksBlockBefore(frame: VerifiedFrame, { context, finalization }: Replica['core']): boolean {
   if (frame.kind !== 'certificate' || frame.certificate.kind !== 'finalization') return false
   return (
@@ -70,7 +70,7 @@ function lacksBlockBefore(frame: VerifiedFrame, { context, finalization }: Repli
   )
 }
 
-/** The other nodes, for a replica. */
+/** Adapts the network to the replica's transport port. */
 export function transportOf(network: Network): Transport {
   return {
     publish: (frame, withinMs) => network.publish(frame, withinMs),

@@ -1,4 +1,4 @@
-// Runs a node: opens its home and its chain, starts them, and serves what others read.
+// Node lifecycle: opens the home and the chain, starts all components and serves the APIs.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ApiServer } from '../api/index.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
@@ -17,7 +17,7 @@ import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
 import { viewsOf } from './views/node-views.ts'
 
-/** A start that is told to stop comes to its end first where that takes no longer, and is stopped in order. */
+/** If aborted during startup, the node gets this long to finish starting, so that it can shut down cleanly. */
 const startGraceMs = 2_000
 
 export interface RunningNode {
@@ -28,13 +28,13 @@ export interface RunningNode {
   readonly blobApiAddress: string | undefined
   /** Multiaddrs with the peer id. */
   readonly p2pAddresses: readonly string[]
-  /** Resolves when the node has stopped, with the error if it stopped by itself. */
+  /** Resolves when the node has stopped, with the error if it stopped on its own. */
   readonly stopped: Promise<Error | undefined>
   stop(): Promise<void>
 }
 
-/** Runs the node of a home. @throws HomeError, StorageError, what listening throws, or an `AbortError` where it was told
- *  to stop before it had started; nothing keeps running then. */
+/** Starts the node in a home. If it throws, nothing is left running.
+ *  @throws HomeError, StorageError, listen errors, or an `AbortError` if aborted during startup. */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const node = new Node(options)
   try {
@@ -113,7 +113,7 @@ class Node implements RunningNode {
     this.#parts.add(watch(addresses.httpAddress))
   }
 
-  /** Starts replica, network, news for followers, and the work on history. */
+  /** Starts the replica, the network, follower announcements and history maintenance. */
   async #startAll(home: OpenHome, { network, replica, synchrony }: OpenChain): Promise<void> {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts

@@ -1,4 +1,4 @@
-// Builds the network and the replica of an open home. Neither runs yet.
+// Creates the network and the replica for an open home, without starting them.
 import { availableParallelism } from 'node:os'
 import { prometheusMetrics } from '@libp2p/prometheus-metrics'
 import { Network } from '../network/index.ts'
@@ -25,11 +25,11 @@ import { Presence } from './views/presence.ts'
 export interface OpenChain {
   readonly network: Network
   readonly replica: Replica
-  /** Undefined unless the network is of the synchronous model. */
+  /** Undefined unless the fault model is synchronous. */
   readonly synchrony: NodeSynchrony | undefined
   readonly clocks: ClockWatch
   readonly heights: HeightLog
-  /** The signers of the last blocks. */
+  /** Which validators signed the recent blocks. */
   readonly attendance: Attendance
   readonly presence: Presence
 }
@@ -40,7 +40,7 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
   const clocks = new ClockWatch({ nowMs: () => Date.now(), monotonicMs: wakelessClock() }, () =>
     sets.indexOf(keys.votingKey),
   )
-  // The network is made first, and started after the replica.
+  // The network is created before the replica and started after it.
   let replica: Replica | undefined
   const presence: Presence = new Presence({
     connected: () =>
@@ -109,12 +109,12 @@ function openNetwork(
       untrustedMessagesPerSecond: config.untrustedMessagesPerSecond,
       untrustedCpuPercent: config.untrustedCpuPercent,
     },
-    // NodeMetrics already collects the figures of the process.
+    // NodeMetrics already collects the process metrics.
     metrics: prometheusMetrics({ registry: metrics.registry, collectDefaultMetrics: false }),
   })
 }
 
-/** Threads of their own for the trie and for signatures, where the machine has cores for them. */
+/** Worker threads for the trie and for signature verification, if the machine has enough cores. */
 function threadsOf(
   { genesis, sets, paths, config, parts, log, fail }: OpenHome,
   { verifier }: Network,
@@ -127,7 +127,7 @@ function threadsOf(
   const directory = pagesDirectory(paths.database)
   return {
     schemes: ahead.schemes,
-    // With one core the two threads would only take turns.
+    // On a single core a second thread gains nothing.
     ...(cores > 1 ? { verifyAhead: (received, previous) => ahead.verify(received, previous) } : {}),
     ...(wantsTrieThread(config.trieThread, cores)
       ? {

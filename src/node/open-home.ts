@@ -1,4 +1,4 @@
-// Opens everything that a node reads from its home: database, validator sets, and the right to sign.
+// Opens the state in a node's home: the database, the validator sets and the signing keys.
 import { readGenesisFile } from '../home/genesis.ts'
 import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
@@ -26,17 +26,17 @@ import { reachSigner } from './signing/remote-signer.ts'
 export interface NodeOptions {
   readonly home: string
   readonly config: NodeConfig
-  /** A logger with a `level`, as pino has. The operator may change it while the node runs. */
+  /** A logger with a pino-style `level`, which the operator may change at runtime. */
   readonly log: Log & { level?: string }
-  /** Stops the node when it is aborted, whether it has started or not. */
+  /** Aborting it stops the node, even during startup. */
   readonly signal?: AbortSignal
 }
 
-/** The node, for the functions that start its parts. */
+/** Context passed to the functions that start the node's components. */
 interface NodeContext extends NodeOptions {
   readonly metrics: NodeMetrics
   readonly parts: Parts
-  /** Stops the process after an error that must not happen, before it does harm. */
+  /** Shuts down after a fatal error, before it can cause harm. */
   readonly fail: (error: unknown) => void
 }
 
@@ -46,14 +46,14 @@ export interface OpenHome extends NodeContext {
   readonly genesis: Genesis
   readonly genesisText: string
   readonly store: ChainStore
-  /** The database that is being repaired, if there is one. */
+  /** The corrupted database under repair, if any. */
   readonly old: OldDatabase | undefined
   readonly peerFile: PeerFile
   readonly namespaces: NamespaceIndex
   readonly checkpoint: Checkpoint | undefined
   readonly sets: ValidatorSets
   readonly role: Role
-  /** Most files that the process may have open. */
+  /** The process's open file limit. */
   readonly fileLimit: number
 }
 
@@ -83,7 +83,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   }
 }
 
-/** With a signer, keys and signing record are there. */
+/** If a remote signer is configured, it holds the keys and the signing record. */
 function openRole(
   { home, config, log, metrics, parts }: NodeContext,
   { path, ...known }: Pick<OpenHome, 'basis' | 'store' | 'sets'> & { readonly path: string },

@@ -1,5 +1,6 @@
-// Answers calls for sealed messages with this validator's key shares (docs/protocol.md, Z4 to Z6). It keeps nothing on disk and
-// never reads its own clock: a call carries the whole message, and its block's time says whether the deadline has passed.
+// Answers calls to open sealed messages with this validator's key shares (docs/protocol.md, Z4 to Z6). It persists
+// nothing and never reads the wall clock: a call carries the whole message, and its block's time determines whether
+// the deadline has passed.
 import { decodeCall, encodeAnswer, encodeMessage, setOfGenesis } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { FinalEvent, Replica } from '../replica/index.ts'
@@ -23,7 +24,7 @@ export interface OpenerOptions {
 }
 
 interface Call {
-  /** Of the sealed message. */
+  /** Id of the sealed message. */
   readonly id: MessageId
   readonly namespace: string
   readonly data: Uint8Array
@@ -35,16 +36,16 @@ const behindMax = 64
 const queuedMaxBytes = 16 * 1024 * 1024
 /** Charged for each queued call, so that small ones are bounded too. */
 const entryBytes = 512
-/** Of all validators together. */
+/** Rate limit for all validators combined. */
 const answersPerSecond = 2_000
-/** Calls in one question to the key. Votes wait behind it at a remote signer. */
+/** Calls per request to the opening key. On a remote signer, votes queue behind that request. */
 const callsPerStep = 16
 const retryMs = 1_000
 const warnEveryMs = 60_000
 
 export class Opener {
   readonly #options: OpenerOptions
-  /** By namespace. They take turns, so a flood in one does not hold up the auctions of the others. */
+  /** One queue per namespace, served round-robin so that a flood in one cannot delay auctions in the others. */
   readonly #queues = new Map<string, Map<MessageId, Call>>()
   #queuedBytes = 0
   /** By set number. */
@@ -58,13 +59,13 @@ export class Opener {
     this.#options = options
   }
 
-  /** Only queues, because consensus waits for this. Signatures are checked later, at a bounded rate. */
+  /** Only enqueues, because consensus waits for this. Signatures are verified later, at a bounded rate. */
   onFinal({ height, final: { block }, messages }: Pick<FinalEvent, 'height' | 'final' | 'messages'>): void {
     const { replica, votingKey, onFatal } = this.#options
     if (replica.sets.indexOf(votingKey) === undefined || height + behindMax < replica.bestKnownHeight) return
     for (const { message } of messages) {
       const called = decodeCall(message.data)
-      // Checked before queueing: otherwise a call that does not count would replace one that does.
+      // Check before enqueueing, or an invalid call could replace a valid one.
       if (called?.namespace === undefined || called.namespace !== message.namespace) continue
       if ((peekSealed(called)?.opensAt ?? Infinity) > block.header.time) continue
       const id = sha256Hex(encodeMessage(called)) as string as MessageId
@@ -133,7 +134,7 @@ export class Opener {
     })
   }
 
-  /** Competes for the pool as one more client, and waits while it is full. */
+  /** Submits to the pool like any other client, retrying while it is full. */
   async #submit(answers: readonly Message[]): Promise<void> {
     while (answers.length > 0 && !this.#isStopped) {
       const result = await this.#options.replica.submit(answers, { client: 'sealed messages' })
@@ -142,7 +143,7 @@ export class Opener {
     }
   }
 
-  /** `ValidatorSets` forgets old validator sets, and a bid may name any. */
+  /** Reads from the store, because `ValidatorSets` evicts old sets and a bid may refer to any set. */
   async #loadCommittees(): Promise<void> {
     const { genesis, replica, store } = this.#options
     if (this.#committees.has(replica.sets.next.set.number)) return
@@ -150,7 +151,7 @@ export class Opener {
     this.#committees = new Map(sets.map((set) => [set.number, committeeOf(set, genesis.faultModel)]))
   }
 
-  /** The oldest call of each namespace in turn. */
+  /** Dequeues the oldest call of each namespace, round-robin. */
   #take(): Call[] {
     const calls: Call[] = []
     // The iteration also visits the entries that it moves to the end.
@@ -165,7 +166,7 @@ export class Opener {
     return calls
   }
 
-  /** Drops the oldest calls of the busiest namespaces. Readers repeat theirs. */
+  /** Drops the oldest calls of the busiest namespaces. Readers will retry. */
   #trim(): void {
     if (this.#queuedBytes <= queuedMaxBytes) return
     for (const queue of [...this.#queues.values()].sort((a, b) => b.size - a.size))
@@ -183,7 +184,7 @@ export class Opener {
     this.#queuedBytes -= data.length + entryBytes
   }
 
-  /** Never resolves once this has stopped. */
+  /** Never resolves after `stop`. */
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       if (!this.#isStopped) this.#cancelPause = this.#options.clock.schedule(Math.max(0, ms), resolve)

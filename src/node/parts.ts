@@ -1,16 +1,16 @@
-// Starts the parts of a node in their order, and stops them in reverse.
+// Starts a node's components in order and stops them in reverse order.
 import type { Log } from '../replica/ports.ts'
 
-/** A part that has not stopped by then is not going to: `stopped` resolves without it, and the process can end. */
+/** Shutdown timeout. After it, `stopped` resolves despite a hung component, so the process can exit. */
 const stopTimeoutMs = 10_000
 
 type Stop = () => Promise<void> | void
 
 export class Parts {
-  /** Resolves when all have stopped, with the error if the node stopped by itself. */
+  /** Resolves when all components have stopped, with the error if the node stopped on its own. */
   readonly stopped: Promise<Error | undefined>
   readonly #log: Log
-  /** Functions that stop the started parts, in the order of their start. */
+  /** Stop functions of the started components, in start order. */
   readonly #started: Stop[] = []
   #resolveStopped: (error: Error | undefined) => void = () => undefined
   #stopping: Promise<void> | undefined
@@ -28,30 +28,30 @@ export class Parts {
     return this.#stopping !== undefined
   }
 
-  /** Notes how to stop a part that runs. If the others have stopped already, it stops now. */
+  /** Registers a running component's stop function. Calls it immediately if shutdown has already finished. */
   add(stop: Stop): void {
     if (this.#isEmpty) void this.#stopPart(stop)
     else this.#started.push(stop)
   }
 
-  /** Starts a part and notes how to stop it. If the node has to stop meanwhile, throws the cause without waiting for a
-   *  part that may never start. */
+  /** Starts a component and registers its stop function. If shutdown begins meanwhile, throws the cause without waiting
+   *  for a component that may never start. */
   async start(start: () => Promise<void>, stop: () => Promise<void>): Promise<void> {
     this.assertWanted()
     this.add(stop)
     const starting = start()
     await Promise.race([starting, this.stopped])
     if (!this.isStopping) return
-    // It may have been stopped before it had started, so it is stopped again.
+    // `stop` may have run before startup completed, so call it again.
     starting.then(stop).catch((error: unknown) => this.#log.debug({ error }, 'a component failed to start'))
     this.assertWanted()
   }
 
-  /** Waits for the start of all parts. If the node has to stop meanwhile, throws without waiting for what may never come
-   *  back. */
+  /** Waits for startup to complete. If shutdown begins meanwhile, throws without waiting, since startup may never
+   *  settle. */
   async untilStarted(starting: Promise<void>): Promise<void> {
     await Promise.race([starting, this.stopped]).catch((error: unknown) => {
-      // Whatever waits when the node is stopped fails for that reason.
+      // Failures during shutdown are a consequence of it.
       if (!this.isStopping) throw error
     })
     if (!this.isStopping) return
@@ -59,13 +59,13 @@ export class Parts {
     this.assertWanted()
   }
 
-  /** @throws the reason of the stop, once the node has to stop. */
+  /** @throws the shutdown reason once shutdown has begun. */
   assertWanted(): void {
     if (this.isStopping)
       throw this.#reason ?? new DOMException('the node was stopped during startup', 'AbortError')
   }
 
-  /** Stops all parts. @param reason if the node stops by itself. */
+  /** Stops all components. @param reason set if the node is stopping on its own. */
   stop(reason?: Error): Promise<void> {
     this.#reason ??= reason
     this.#stopping ??= this.#stop()

@@ -1,5 +1,5 @@
-// Opens the node's HTTP servers: the API, its internal part if that has an address of its own, and the blob API. They share
-// the connections that the limit of open files leaves for HTTP.
+// Starts the node's HTTP servers: the API, the internal API if it has its own address, and the blob API. They share
+// the connection budget that the open file limit leaves for HTTP.
 import {
   type ApiOptions,
   type ApiPorts,
@@ -18,25 +18,25 @@ interface ServerOptions {
   readonly config: NodeConfig
   readonly ports: ApiPorts
   readonly log: Log
-  /** Gets each API server as it is made. */
+  /** Each API server is appended here when created. */
   readonly servers: ApiServer[]
-  /** Connections for all servers together. */
+  /** Connection limit for all servers combined. */
   readonly maxConnections: () => number
-  /** Calls `listener` when there may be more or fewer, because other validators need some. */
+  /** Calls `listener` when the limit may have changed, because the validator set did. */
   readonly onShareChange: (listener: () => void) => void
   readonly onReply: (reply: ReplyTime) => void
-  /** Starts a part of the node, which stops with it. */
+  /** Starts a component that is stopped with the node. */
   readonly startPart: (start: () => Promise<void>, stop: () => Promise<void>) => Promise<void>
 }
 
-/** `http://host:port` of each. */
+/** `http://host:port` of each server. */
 interface ServerAddresses {
   readonly httpAddress: string
   readonly internalHttpAddress: string | undefined
   readonly blobApiAddress: string | undefined
 }
 
-/** Share of the connections for each server besides the API. */
+/** Share of the connections for each server other than the main API. */
 const smallShare = 1 / 8
 type Share = 'large' | 'small'
 
@@ -96,7 +96,7 @@ function apiOptionsOf({ config, log, onReply }: ServerOptions): Partial<ApiOptio
   }
 }
 
-/** Sums the stream readers of all servers. */
+/** Sums the stream statistics of all servers. */
 export function totalOf(servers: readonly ApiServer[]): ReturnType<ApiServer['streamFigures']> {
   const total = { readers: 0, letGo: 0, bufferedBytes: 0 }
   for (const server of servers) {

@@ -1,5 +1,5 @@
-// Admits signed statements of validators that arrive over HTTP (`/commit`, `/propose`). Verifies them like gossip, then
-// passes them to the core and gossips them. A refusal explains its reason to the sender.
+// Admission of signed validator statements received over HTTP (`/commit`, `/propose`). They are verified like gossip,
+// then passed to the core and gossiped. A rejection includes the reason.
 import type { SignedKindOfRoute, SignedOutcome, SignedSubmission } from '../api/index.ts'
 import {
   bodyTags,
@@ -20,7 +20,7 @@ interface SignedAdmissionOptions {
   readonly sets: Pick<ValidatorSets, 'indexOf'>
   readonly verifier: Pick<FrameVerifier, 'verifyFrame'>
   readonly finalHeight: Height
-  /** Takes a valid frame. */
+  /** Called with each valid frame. */
   readonly take: (frame: VerifiedFrame) => void
 }
 

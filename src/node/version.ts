@@ -1,5 +1,4 @@
-// Finds the package's own files beside the code: its version, and the page that the build made. package.json is two
-// levels up, both in src/ and in dist/.
+// Locates the package's version and the built explorer. package.json is two levels up from both src/ and dist/.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
@@ -12,7 +11,7 @@ export function softwareVersion(): string {
   return version
 }
 
-/** Folder of the built page (`readPage`). */
+/** Directory of the built explorer (`readPage`). */
 export function pageFolder(): string {
   return fileURLToPath(new URL('../../dist/explorer', import.meta.url))
 }

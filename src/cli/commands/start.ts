@@ -90,7 +90,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
   }
 }
 
-/** Resolves when the node has stopped, with the error if it stopped by itself. */
+/** Resolves when the node has stopped, with the error if it stopped on its own. */
 async function serve(
   node: RunningNode,
   { home, json }: Options,

@@ -23,7 +23,7 @@ export class TinyPieces {
   #allowed = tinyMax
   #at: number
 
-  /** @param now milliseconds of a monotonic clock. */
+  /** @param now monotonic time in milliseconds. */
   constructor(now: () => number) {
     this.#now = now
     this.#at = now()

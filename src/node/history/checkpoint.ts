@@ -1,5 +1,6 @@
-// The checkpoint in a node's home: a block that its operator trusts from elsewhere, such as another operator's `diseq
-// checkpoint`. Who begins at genesis is then safe from keys of validators that left long ago.
+// Loads the checkpoint in a node's home: a block that the operator trusts out of band, such as from another operator's
+// `diseq checkpoint`. It protects a node that syncs from genesis against long-range attacks with former validators'
+// keys.
 import { HomeError } from '../../home/home-error.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { isThere } from '../../home/text.ts'
@@ -7,7 +8,8 @@ import { trustCheckpoint, trustGenesis } from '../../proofs/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Checkpoint } from '../../types/index.ts'
 
-/** Reads a checkpoint of the chain with this genesis. @throws HomeError `wrong-file` or `missing`, with the file. */
+/** Reads a checkpoint and verifies that it belongs to this genesis.
+ *  @throws HomeError `wrong-file` or `missing`, naming the file. */
 export function readCheckpoint(path: string, genesisText: string): Checkpoint {
   const wrong = (reason: string) => new HomeError('wrong-file', `${path}: ${reason}`)
   const trust = trustGenesis(genesisText)
@@ -27,8 +29,8 @@ export function readCheckpoint(path: string, genesisText: string): Checkpoint {
   return { height, blockId: id, from: first.from, set: first.set }
 }
 
-/** That of a home, if it has one. @throws HomeError `wrong-file`; `contradiction` if the chain in this home has another
- *  block there. */
+/** Returns the home's checkpoint, if any.
+ *  @throws HomeError `wrong-file`; `contradiction` if the local chain has a different block at that height. */
 export function checkpointOf(
   { path, genesisText }: { readonly path: string; readonly genesisText: string },
   store: Pick<ChainStore, 'blockIdAt'>,

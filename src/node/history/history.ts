@@ -1,4 +1,5 @@
-// The option `history`. With `eras` a node that is far behind joins the newest era, and prunes former ones.
+// Implements the `history` option. With `eras`, a node that is far behind uses state sync to join the latest era, and
+// prunes earlier ones.
 import { rm } from 'node:fs/promises'
 import { homePaths } from '../../home/home-paths.ts'
 import type { Network } from '../../network/index.ts'
@@ -8,7 +9,7 @@ import type { Height } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
 import { transportOf } from '../network-ports.ts'
 
-/** Ends a node that has to start again with the database that it collected. */
+/** Stops the node so that it restarts on the database that state sync downloaded. */
 export class JoinedEra extends Error {
   readonly code = 'joined-era'
 
@@ -25,11 +26,11 @@ interface HistoryOptions
   readonly network: Network
   readonly replica: Replica
   readonly store: ChainStore
-  /** Called when a database that begins at an era is complete. The node has to stop. */
+  /** Called when state sync has completed its database. The node must then stop. */
   readonly onJoined: (joined: JoinedEra) => void
 }
 
-/** Starts everything that the option asks for. The returned function ends it. */
+/** Starts state sync and pruning as configured. Returns a function that stops them. */
 export function keepHistory(options: HistoryOptions): () => Promise<void> {
   const { home, history, old, network, onJoined } = options
   const directory = homePaths(home).joiningDatabase

@@ -1,6 +1,6 @@
-// Puts a collected database (state-sync.ts) in the place of the node's own before a start. Messages that wait, evidence and the
-// number of the last signature come along, because no peer has them. The order of steps makes up for a crash at any moment:
-// the new database takes its place only when it has everything, and the old one goes last.
+// At startup, replaces the node's database with the one that state sync downloaded (state-sync.ts). Pending messages,
+// evidence and the latest signing number are carried over, because peers cannot supply them. The sequence is
+// crash-safe: the new database is moved into place only when complete, and the old one is deleted last.
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -22,7 +22,7 @@ export async function takeJoinedDatabase({
   const { database, joiningDatabase, leftDatabase } = paths
   const isInterrupted = existsSync(leftDatabase) && !existsSync(database) && existsSync(joiningDatabase)
   if (!isInterrupted && existsSync(joiningDatabase)) {
-    // Opening the old one takes the home's lock.
+    // Opening the old database acquires the home's lock.
     const level = await LevelStore.open(database)
     try {
       if (!(await complete(level, paths, genesis))) {
@@ -43,7 +43,7 @@ export async function takeJoinedDatabase({
   await rm(leftDatabase, { recursive: true, force: true })
 }
 
-/** Adds to the new database everything that no peer has. @returns false if it is unfinished. */
+/** Copies local-only data into the new database. @returns false if the new database is incomplete. */
 async function complete(
   old: LevelStore,
   { joiningDatabase }: Pick<HomePaths, 'joiningDatabase'>,

@@ -4,12 +4,12 @@ import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 
-/** A block that cannot be read now may be repaired by then. */
+/** An unreadable block may have been repaired by the next retry. */
 const retryMs = 10_000
-/** Further behind than a crash leaves the index. */
+/** More than the index can lag after a crash. */
 const farBehindBlocks = 2_048
 
-/** Starts the work. The returned function stops it. */
+/** Starts indexing. Returns a function that stops it. */
 export function indexNamespaces({
   index,
   store,
@@ -67,7 +67,7 @@ export function indexNamespaces({
     unsubscribe()
     stopping.abort()
     await running
-    // After a failed write the database takes no more, and the next start catches up.
+    // After a failed write the database rejects further writes; the index catches up on the next start.
     await index.flush().catch(() => undefined)
   }
 }

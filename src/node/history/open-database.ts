@@ -1,4 +1,4 @@
-// Opens the database of a node's home, after it took the place of an older one or was repaired where that is due.
+// Opens a node's database, first completing any pending state sync switch, and resumes repair if one is in progress.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type HomePaths, homePaths } from '../../home/home-paths.ts'
@@ -26,11 +26,11 @@ interface OpenDatabaseOptions {
   readonly onWrite: OnWrite
   /** Called when the first write fails. */
   readonly onFailure: (error: StorageError) => void
-  /** Called with a function that closes what was just opened. */
+  /** Registers a function that closes the resource just opened. */
   readonly onOpen: (close: () => Promise<void>) => void
 }
 
-/** @returns `old`: the database that is being repaired, if there is one. @throws StorageError. */
+/** @returns `old`: the corrupted database under repair, if any. @throws StorageError. */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   readonly store: ChainStore
   readonly old: OldDatabase | undefined
@@ -57,7 +57,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
     genesis,
     onMigration: (percent) => log.info({ percent }, 'migrating the database; it resumes if interrupted'),
   })
-  // The next start makes a new database of its blocks.
+  // The next start rebuilds the database from its blocks.
   store.onLost = onFailure
   const old = await openOldDatabase({ home, basis, store, log })
   if (old !== undefined) onOpen(() => old.close())
@@ -69,7 +69,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   return { store, old, peerFile, namespaces: new NamespaceIndex(level, store) }
 }
 
-/** A link to a disk that is not mounted would otherwise begin a new chain on the disk below.
+/** Rejects a symlink to an unmounted disk, which would otherwise start a new chain on the underlying file system.
  *  @throws StorageError 'open-failed'. */
 function demandDisk(home: string, paths: HomePaths): void {
   const { database, damagedDatabase, joiningDatabase } = paths

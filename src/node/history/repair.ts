@@ -1,6 +1,6 @@
-// Repairs a damaged database without its operator. The trie's pages are made again from the blocks. Anything else makes a
-// new database from the blocks of the old one, each checked as if a peer had sent it; only the damaged ones come from
-// peers. The signing record is another file, which nothing here touches.
+// Automatic repair of a corrupted database. Corrupted trie pages are rebuilt from the blocks. For any other
+// corruption, a new database is built from the old one's blocks, each verified as if received from a peer; only
+// corrupted blocks are fetched from peers. The signing record is a separate file and is never touched.
 import { existsSync } from 'node:fs'
 import { readdir, rename, rm, statfs } from 'node:fs/promises'
 import { homePaths } from '../../home/home.ts'
@@ -10,7 +10,7 @@ import { type ChainStore, OldDatabase, pagesDirectory } from '../../storage/inde
 import { sizeOfFolder } from '../metrics/node-metrics.ts'
 import type { NodeBasis } from '../signing/own-keys.ts'
 
-/** Errors of the storage and the trie that mean damage. Those of the signing record have other codes. */
+/** Storage and trie error codes that indicate corruption. The signing record uses different codes. */
 const damageCodes: readonly unknown[] = [
   'corrupted',
   'missing-page',
@@ -19,8 +19,9 @@ const damageCodes: readonly unknown[] = [
   'missing-data',
 ]
 
-/** Prepares the home of a stopped node for a start that repairs it.
- *  @returns false if the error is no damage, or a repair needs somebody; the log says why then. */
+/** Prepares a stopped node's home for repair on the next start.
+ *  @returns false if the error is not corruption, or if repair needs the operator, in which case the reason is
+ *  logged. */
 export async function prepareRepair({
   home,
   error,
@@ -34,7 +35,7 @@ export async function prepareRepair({
   const paths = homePaths(home)
   if (!damageCodes.includes(code) || !existsSync(paths.database)) return false
   const pages = pagesDirectory(paths.database)
-  // By the sentence, because errors of the trie's thread come as text.
+  // Match on the message, because errors from the trie thread arrive as text.
   if (/\btrie page \d+/.test(message) && (await readdir(pages).catch(() => [])).length > 0) {
     log.warn({ reason: message }, 'trie pages are corrupted; rebuilding them from the blocks')
     await rm(pages, { recursive: true })
@@ -68,7 +69,7 @@ export async function prepareRepair({
   return true
 }
 
-/** Opens the database that is being repaired, if there is one, and saves from it what no peer has. */
+/** Opens the database under repair, if any, and salvages the data that peers cannot supply. */
 export async function openOldDatabase(options: {
   readonly home: string
   readonly basis: NodeBasis
@@ -79,7 +80,7 @@ export async function openOldDatabase(options: {
   const path = homePaths(home).damagedDatabase
   if (!existsSync(path)) return undefined
   const old = await OldDatabase.open(path, basis.genesis)
-  // A database of which nothing can be read may have known of signatures.
+  // An unreadable database may have recorded signatures.
   await store.noteSigningNumber(old?.signingNumber ?? 1)
   if (old === undefined) {
     log.warn({ path }, 'the corrupted database is unreadable; syncing the chain from peers')

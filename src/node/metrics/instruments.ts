@@ -1,5 +1,5 @@
-// All of our own metrics by name, with their meaning, unit and labels. Labels have a bounded number of values, such as
-// validators, kinds and reasons, never text of peers or clients.
+// Defines DISEQ's Prometheus metrics: names, help texts, units and labels. Labels have bounded cardinality
+// (validators, kinds, reasons) and never contain text from peers or clients.
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client'
 import { type NetworkFamily, networkFamilies } from './network-figures.ts'
 

@@ -1,5 +1,4 @@
-// Turns the network's counters, which have plain names, into families with labels: `frames_in_vote` is an incoming
-// frame of kind vote.
+// Maps the network's flat counters to labeled metric families: `frames_in_vote` becomes direction `in`, kind `vote`.
 
 interface Figure {
   readonly family: NetworkFamily
@@ -7,7 +6,7 @@ interface Figure {
   readonly value: number
 }
 
-/** The families with their labels and meaning. */
+/** The metric families, with their labels and help texts. */
 export const networkFamilies = {
   diseq_network_frames_total: {
     labels: ['direction', 'kind'],

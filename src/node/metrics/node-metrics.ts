@@ -1,5 +1,5 @@
-// The metrics of a node. It is informed of events, and asks for other figures when Prometheus scrapes. Nothing else
-// reads it.
+// Collects a node's Prometheus metrics. Some are updated by events; the rest are sampled on each scrape. Nothing else
+// reads them.
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Counter, collectDefaultMetrics, Registry } from 'prom-client'
@@ -26,17 +26,17 @@ interface MetricsSources {
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
   readonly version: string
-  /** Whether this node's validator signs now. */
+  /** Whether this node's validator is currently signing. */
   readonly ownSigning: () => SigningView
   readonly clockAheadMs: () => number | undefined
   readonly warnings: () => readonly WarningView[]
   readonly isReady: () => boolean
-  /** Undefined unless the network is of the synchronous model. */
+  /** Undefined unless the fault model is synchronous. */
   readonly synchrony: Pick<NodeSynchrony, 'view' | 'delays'> | undefined
   readonly streamFigures: () => { readers: number; letGo: number; bufferedBytes: number }
 }
 
-/** Least time between two measurements of the database's size. */
+/** Minimum interval between measurements of the database size. */
 const databaseSizeMs = 15_000
 
 export class NodeMetrics {
@@ -46,7 +46,7 @@ export class NodeMetrics {
   #databaseSize = { bytes: 0, lookedUpAt: -databaseSizeMs }
   #sources: MetricsSources | undefined
 
-  /** Not called for nodes without metrics, whose `/metrics` has no process figures either. */
+  /** Starts collecting the default process metrics. Not called for nodes without metrics. */
   start(): void {
     collectDefaultMetrics({ register: this.registry })
   }
@@ -55,7 +55,7 @@ export class NodeMetrics {
     this.#sources = sources
     const { replica } = sources
     sources.replica.onFinal((event) => this.#onFinal(event, sources))
-    // Begins at 0, so that a rate exists before the first miss.
+    // Initialize to 0, so that a rate exists before the first miss.
     for (const name of validatorNames(replica.sets.next).values()) {
       this.#instruments.missedCommitments.inc({ validator: name }, 0)
       this.#instruments.missedVotes.inc({ validator: name }, 0)
@@ -66,7 +66,7 @@ export class NodeMetrics {
     for (const outcome of ['final', 'failed']) this.#instruments.views.inc({ outcome }, 0)
   }
 
-  /** A node may become a validator while it runs, or leave. */
+  /** Refreshes the info labels: a running node may join or leave the validator set. */
   #nameNode({ genesis, network, replica: { validator }, version }: MetricsSources): void {
     const labels = {
       version,
@@ -78,7 +78,7 @@ export class NodeMetrics {
     this.#instruments.info.set(labels, 1)
   }
 
-  /** Text of `/metrics`. */
+  /** Renders the body of `/metrics`. */
   async text(): Promise<string> {
     if (this.#sources !== undefined) await this.#look(this.#sources)
     return this.registry.metrics()
@@ -111,7 +111,7 @@ export class NodeMetrics {
     return ({ isSynced, ms }) => write.observe({ file, sync: String(isSynced) }, ms / 1000)
   }
 
-  /** Returns a function that counts calls for sealed messages. */
+  /** Returns a function that counts calls to open sealed messages. */
   countSealedCalls(): (outcome: string, count: number) => void {
     const { sealedCalls } = this.#instruments
     for (const outcome of ['shares', 'complaint', 'ignored', 'dropped']) sealedCalls.inc({ outcome }, 0)
@@ -121,7 +121,7 @@ export class NodeMetrics {
   onReply({ method, route, status, seconds }: ReplyTime): void {
     const { requests, requestTime } = this.#instruments
     requests.inc({ method, route, status: String(status) })
-    // A stream lasts as long as its reader likes, so its time has no meaning.
+    // A stream stays open as long as its client wants, so its duration is meaningless.
     if (route !== '/v1/stream' && route !== '/v1/live') requestTime.observe({ route }, seconds)
   }
 
@@ -147,7 +147,7 @@ export class NodeMetrics {
     this.#observeFinality(final, replica.validator)
   }
 
-  /** Uses this validator's own times of reception, which are in the block. */
+  /** Measures from this validator's receive times, which the block records. */
   #observeFinality({ block, batches }: FinalEvent['final'], validator: ValidatorIndex | undefined): void {
     const own = block.commitments.find((commitment) => commitment.validator === validator)
     if (own === undefined) return
@@ -273,13 +273,13 @@ export class NodeMetrics {
   }
 }
 
-/** Sets a counter to a total that other code counts. */
+/** Sets a counter to a total maintained elsewhere. */
 function setTotal(counter: Counter, value: number): void {
   counter.reset()
   counter.inc(value)
 }
 
-/** Each validator's index, and its label: index and name, because names may be equal. */
+/** Maps each validator's index to its label, which includes the index because names need not be unique. */
 function validatorNames({ set }: SetRules): Map<ValidatorIndex, string> {
   const members = [...set.validators.entries()].filter(([, { power }]) => power > 0)
   return new Map(
@@ -287,10 +287,10 @@ function validatorNames({ set }: SetRules): Map<ValidatorIndex, string> {
   )
 }
 
-/** Size of all files in a folder and its subfolders; 0 if it does not exist. */
+/** Total size of the files under a directory; 0 if it does not exist. */
 export async function sizeOfFolder(path: string): Promise<number> {
   const names = await readdir(path, { recursive: true }).catch(() => [])
-  // Files may be deleted at any time. A missing one counts as empty.
+  // Files may be deleted concurrently; a missing one counts as empty.
   const sizes = await Promise.all(
     names.map((name) =>
       stat(join(path, name)).then(

@@ -1,7 +1,7 @@
-// Wraps storage to measure the time of each durable write. Otherwise the store and file behave the same.
+// Transparent storage wrappers that measure write latency.
 import type { KeyValueStore, PageLog, RecordFile } from '../../storage/index.ts'
 
-/** Called after each write, also after a failed one. */
+/** Called after each write, including failed ones. */
 export type OnWrite = (write: { readonly isSynced: boolean; readonly ms: number }) => void
 
 export function timedStore(store: KeyValueStore, onWrite: OnWrite): KeyValueStore {
@@ -20,7 +20,7 @@ export function timedStore(store: KeyValueStore, onWrite: OnWrite): KeyValueStor
   }
 }
 
-/** Only the log's sync is measured, because checkpoints wait for it. Nothing waits for appended pages. */
+/** Only fsync is measured, because checkpoints wait for it. Nothing waits for appends. */
 function timedPages(pages: PageLog, onWrite: OnWrite): PageLog {
   return {
     get: (id) => pages.get(id),

@@ -1,5 +1,5 @@
-// The key by which a validator signs for contracts on Ethereum (docs/ethereum.md). It follows from the voting seed, and stays
-// in the process that has that seed.
+// The key with which a validator signs attestations for Ethereum contracts (docs/ethereum.md). It is derived from the
+// voting seed and never leaves the process that holds the seed.
 import { createSigner, signingInput } from '../../crypto/native/index.ts'
 import { createEthereumSigner, statementHash } from '../../crypto/portable/ethereum.ts'
 import type { AttestingKey } from '../../replica/ports.ts'
@@ -16,14 +16,14 @@ export function attestingKeyOf(votingSeed: Uint8Array, genesisHash: Hash): Attes
   }
 }
 
-/** The key of a signer apart. */
+/** Returns the attesting key held by a remote signer. */
 export async function attestingKeyAt(
   signer: Pick<SignerClient, 'ask' | 'awayReason'>,
 ): Promise<AttestingKey> {
   return {
     ...(await signer.ask('card', {})),
     sign: async (kind, bytes) => {
-      // Strangers cause these questions, and must not fill the line in which votes wait for the signer.
+      // Untrusted peers trigger these requests, so they must not fill the queue in which votes wait for the signer.
       if (signer.awayReason !== undefined) throw new Error(signer.awayReason)
       return signer.ask('attest', { kind, bytes })
     },

@@ -1,16 +1,16 @@
-// A validator's voting key in its role for sealed messages. It stays in the process that has the voting seed.
+// Uses a validator's voting key to open sealed messages. The key never leaves the process that holds the voting seed.
 import { decodeCall, type SharesOrComplaint } from '../../codec/index.ts'
 import { createSigner, sha256, verifySignature, x25519 } from '../../crypto/native/index.ts'
 import { answerFor, type Points, verifySealed } from '../../sealed/scheme.ts'
 import type { Hash } from '../../types/index.ts'
 
-/** Answers each call for these points; null if its message is not a validly signed sealed one. Rejects if a remote signer is
- *  unreachable or too old. */
+/** Answers each call for the given points, or with null if its message is not a validly signed sealed message. Rejects
+ *  if the remote signer is unreachable or outdated. */
 export type OpeningKey = (
   requests: readonly (Points & { readonly call: Uint8Array })[],
 ) => Promise<readonly (SharesOrComplaint | null)[]>
 
-/** @param mayOpen a further condition on the deadline. */
+/** @param mayOpen an additional check of the deadline. */
 export function openingKeyOf(
   votingSeed: Uint8Array,
   hash: Hash,

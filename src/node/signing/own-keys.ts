@@ -1,5 +1,5 @@
-// Uses a node's own keys: signs batches and receipts as a node, and votes and proves randomness as a validator. The
-// seeds stay in this file and its closures; the rest of the node gets functions.
+// Local keys: the node key signs batches and receipts, and the validator keys sign votes and VRF proofs. The seeds
+// stay in this file's closures; the rest of the node only gets functions.
 import { createSigner, createVrfProver, publicKeyOf, signingInput } from '../../crypto/native/index.ts'
 import { HomeError, type NodeIdentity, readIdentity } from '../../home/home.ts'
 import type { NodeKeys } from '../../home/keys.ts'
@@ -19,25 +19,26 @@ import type { ReceiptSigner } from '../views/proof-maker.ts'
 import { attestingKeyOf } from './attesting-key.ts'
 import { type OpeningKey, openingKeyOf } from './opening-key.ts'
 
-/** The part of an identity that every node has in its own process. */
+/** The part of an identity that every node holds locally, even with a remote signer. */
 export interface NodeBasis {
   readonly genesis: Genesis
   readonly keys: Pick<NodeKeys, 'nodeSeed'>
 }
 
-/** A node's right to sign, and its keys as functions for a replica. */
+/** A node's signing capability, with its keys wrapped as functions for the replica. */
 export interface Role {
   readonly keys: Keys
-  /** Gets the key for contracts on Ethereum; undefined if a signer refuses that. */
+  /** Returns the key for Ethereum attestations; undefined if the remote signer refuses to attest. */
   readonly attestingKey: () => Promise<AttestingKey | undefined>
   readonly open: OpeningKey
   readonly signing?: AnySigning
   readonly problem?: SigningProblem
-  /** Shows other nodes that this one works for a validator whose node key is another. Returns the end of that. */
+  /** Announces to peers that this node acts for a validator with a different node key. Returns a function that stops
+   *  it. */
   readonly present?: (network: Pick<Network, 'present' | 'peerId'>) => () => void
 }
 
-/** Functions of the node's own key. */
+/** Wraps the node key as functions. */
 export function nodeKeysOf({ genesis, keys }: NodeBasis): Pick<Keys, 'nodeKey' | 'signBatch'> {
   const signer = createSigner(keys.nodeSeed)
   return {
@@ -55,7 +56,7 @@ function keysOf({ genesis, keys }: NodeIdentity): Keys {
   }
 }
 
-/** Signs receipts with the node's key, whether or not it is a validator's. */
+/** Signs receipts with the node key, whether or not the node is a validator. */
 export function receiptSignerOf({ genesis, keys }: NodeBasis): ReceiptSigner {
   const signer = createSigner(keys.nodeSeed)
   const sign = (bytes: Uint8Array) =>
@@ -63,11 +64,12 @@ export function receiptSignerOf({ genesis, keys }: NodeBasis): ReceiptSigner {
   return { node: signer.publicKey, sign }
 }
 
-/** The reason why a validator's node signs nothing as long as it runs. */
+/** Why a validator's node will not sign until it is restarted. */
 export type SigningProblem = NonNullable<ReturnType<typeof checkAgainstDatabase>>
 
-/** Gives a node the right to sign wherever it is a validator, if its record is at least as new as its database. Otherwise
- *  it follows the chain and reports the reason. @throws HomeError `exported` */
+/** Enables signing at the heights where the node is a validator. For double-sign protection, the signing record must be
+ *  at least as recent as the database; otherwise the node only follows the chain and reports why.
+ *  @throws HomeError `exported` */
 export async function openSigning(options: {
   home: string
   path: string
@@ -75,7 +77,7 @@ export async function openSigning(options: {
   store: ChainStore
   sets: ValidatorSets
   log: Log
-  /** Called with the function that ends the use of the record and its lock. */
+  /** Registers the function that closes the record and releases its lock. */
   onLocked: (end: () => Promise<void>) => void
 }): Promise<Role> {
   const { home, path, file, onLocked, store, sets, log } = options
@@ -118,7 +120,7 @@ export async function openSigning(options: {
   return { keys: own, attestingKey, open, signing: new Signing({ record, votingKey, sets, log }) }
 }
 
-/** The error of a home that was exported. */
+/** The error for a home whose signing record was exported. */
 export function exportedElsewhere(home: string): HomeError {
   const why = 'its signing record was exported, so its key may be in use on another machine'
   const command = (name: string) => `"diseq signing ${name} --home ${home}"`

@@ -1,4 +1,5 @@
-// Connects a node with the signer that holds its validator's keys. Which validator it is, only the signer can tell.
+// Connects a node to the remote signer that holds its validator's keys. The node learns from the signer which
+// validator it is.
 import { connect } from 'node:net'
 import { decodingLimits } from '../../codec/index.ts'
 import { HomeError } from '../../home/home.ts'
@@ -10,19 +11,19 @@ import type { ChainStore } from '../../storage/index.ts'
 import { attestingKeyAt } from './attesting-key.ts'
 import { type NodeBasis, nodeKeysOf, type Role } from './own-keys.ts'
 
-/** Much less than the life of a voucher, so that a signer may be away for hours. */
+/** Renewal interval. Far shorter than a delegation's lifetime, so the signer can be offline for hours. */
 const voucherEveryMs = 3_600_000
-/** A node with a new database learns from the chain that its validator has joined. */
+/** Polling interval until a node with a fresh database has synced the block in which its validator joined. */
 const placeEveryMs = 1_000
 
-/** Resolves when the signer was reached. @throws HomeError in the synchronous fault model. */
+/** Resolves once connected to the signer. @throws HomeError in the synchronous fault model. */
 export async function reachSigner(options: {
   readonly address: SignerAddress
   readonly basis: NodeBasis
   readonly store: Pick<ChainStore, 'signingNumber'>
   readonly sets: ValidatorSets
   readonly log: Log
-  /** Called with the function that ends the connection. */
+  /** Registers the function that closes the connection. */
   readonly onOpen: (close: () => void) => void
 }): Promise<Role> {
   const { address, basis, store, sets, log, onOpen } = options
@@ -44,7 +45,7 @@ export async function reachSigner(options: {
   })
   onOpen(() => signer.close())
   const { votingKey, entries } = await signer.met
-  // With a new database the node has to follow the chain first, to learn who joined.
+  // A node with a fresh database must sync first to learn which validators have joined.
   if (sets.indexOf(votingKey) === undefined)
     log.warn({ votingKey }, "the signer's key is not in the known validator set; running as a follower")
   const { entriesMax } = decodingLimits(genesis)

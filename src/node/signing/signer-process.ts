@@ -1,5 +1,5 @@
-// The process of a signer: opens keys and signing record of a home, and serves the validator's nodes on a socket of this
-// machine and, where wanted, over TLS.
+// The remote signer process. It opens a home's keys and signing record, and serves the validator's nodes on a Unix
+// socket and optionally over TLS.
 import { hkdfSync } from 'node:crypto'
 import { existsSync, lstatSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -32,37 +32,37 @@ import { attestingKeyOf } from './attesting-key.ts'
 import { openingKeyOf } from './opening-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
 
-/** Nodes ask for another one in time (remote-signer.ts). */
+/** Lifetime of a delegation. Nodes renew it well before expiry (remote-signer.ts). */
 const voucherMs = 86_400_000
-/** Refused nodes that the log names, once each: they try again four times a second. */
+/** Maximum number of rejected nodes to log. Each is logged once, because they retry four times per second. */
 const strangersMax = 100
 /** Block time may be this far ahead of the signer's clock without delaying sealed messages. */
 const clockSkewMaxMs = 2_000
 
 export interface SignerOptions {
   readonly home: string
-  /** Path of the socket on this machine. */
+  /** Path of the Unix socket. */
   readonly socket: string
-  /** Address for nodes on other machines. */
+  /** TLS listen address for remote nodes. */
   readonly listen?: HostPort
-  /** Node keys that are served there. */
+  /** Node keys allowed to connect over TLS. */
   readonly nodes: readonly PublicKey[]
-  /** Whether it signs for contracts on Ethereum. No record guards these signatures, so the operator has to allow them. */
+  /** Whether to sign Ethereum attestations. The signing record does not cover them, so the operator must opt in. */
   readonly attests?: boolean
   readonly log: Log
-  /** File of the signing record. Only tests set it. */
+  /** Overrides the signing record's file, for tests. */
   readonly file?: RecordFile
 }
 
 interface RunningSigner {
-  /** Values for the option `signer` of nodes. */
+  /** Values for the nodes' `signer` option. */
   readonly addresses: readonly string[]
-  /** Resolves when the signer has stopped, with the error if it stopped by itself. */
+  /** Resolves when the signer has stopped, with the error if it stopped on its own. */
   readonly stopped: Promise<Error | undefined>
   stop(): void
 }
 
-/** @throws HomeError, StorageError, or what listening throws. */
+/** @throws HomeError, StorageError, or listen errors. */
 export async function startSigner(options: SignerOptions): Promise<RunningSigner> {
   const { home, socket, listen, nodes, log } = options
   const paths = homePaths(home)
@@ -71,7 +71,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
   const votingKey = publicKeyOf(votingSeed)
   const vrf = createVrfProver(vrfSeed)
   const validator = genesis.validators.find((each) => each.votingKey === votingKey)
-  // A validator that joined later is not in genesis, but has signed.
+  // A validator that joined later is not in the genesis file, but has a signing record.
   if (validator === undefined ? !existsSync(paths.signingRecord) : validator.vrfKey !== vrf.publicKey) {
     const reason = `${paths.keys}: these keys do not belong to a validator of "${genesis.chainId}"`
     throw new HomeError(
@@ -80,8 +80,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
     )
   }
   await assertFree(socket, home)
-  // Before the record is opened: a second signer would repair what the first one is writing. And before the socket is made:
-  // it would take that of the first one away.
+  // Lock first. Otherwise a second signer would "repair" a record that the first is writing, and replace its socket.
   const unlock = await lockRecord(paths.signingRecord)
   const local = await listenLocally(socket).catch(async (error: unknown) => {
     await unlock()
@@ -116,7 +115,8 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       votingKey,
       vrfKey: vrf.publicKey,
       ...(options.attests === true ? { attestingKey: attestingKeyOf(votingSeed, genesisHash) } : {}),
-      // The signer has no blocks. Its own clock keeps a compromised node from reading bids long before their deadline.
+      // The signer has no blocks, so it uses its own clock to stop a compromised node from opening bids long before
+      // their deadline.
       open: openingKeyOf(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
@@ -180,9 +180,9 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
   }
 }
 
-/** @throws HomeError if a signer answers at this path, or no socket can be made there. */
+/** @throws HomeError if a signer is already listening on this path, or a socket cannot be created there. */
 async function assertFree(path: string, home: string): Promise<void> {
-  // The system's errors would be an invalid argument, and a lack of permission.
+  // The OS would report these cases as a misleading "invalid argument" and "permission denied".
   const sizeBytes = Buffer.byteLength(path)
   const problem =
     sizeBytes > socketPathBytesMax
@@ -202,7 +202,7 @@ async function assertFree(path: string, home: string): Promise<void> {
     throw new HomeError('exists', `${path}: a signer for ${home} is already running; stop it first`)
 }
 
-/** Listens on a socket that only this user can open. A signer that was killed leaves its socket behind. */
+/** Listens on a socket accessible only to this user, replacing any stale socket left by a killed signer. */
 async function listenLocally(path: string): Promise<Server> {
   rmSync(path, { force: true })
   const server = createServer()

@@ -1,6 +1,6 @@
-// Measures the times on which the synchronous model's safety depends: round trips of small frames to each validator, which
-// bound the way there, and pauses of this node. It sends little frames often, to know whom this node reaches, and
-// large ones seldom. Warnings name the validators before delays exceed D, and when they did (docs/run/models.md).
+// Measures the delays on which the synchronous model's safety depends: round-trip times of small frames to each
+// validator, which bound the one-way delay, and pauses of this process. Frequent tiny probes check reachability;
+// larger probes are rare. Warnings name the validators whose delay approaches or exceeds D (docs/run/models.md).
 import type { WarningView } from '../../api/index.ts'
 import { type SetRules, smallFrameMaxBytes } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
@@ -13,28 +13,28 @@ interface DelaysOptions {
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
   /** The validators of the next height, by index. */
   readonly rules: () => Pick<SetRules, 'set' | 'powers' | 'thresholds'>
-  /** This node's index there; undefined if it has no power. */
+  /** This node's index in that set; undefined if it has no voting power. */
   readonly self: () => ValidatorIndex | undefined
   /** Connected validators. */
   readonly connected: () => readonly { readonly peerId: PeerId; readonly validator: ValidatorIndex }[]
-  /** Resolves when the peer has taken in so many bytes and said so. */
+  /** Resolves when the peer has acknowledged a probe of `sizeBytes`. */
   readonly echo: (peer: PeerId, sizeBytes: number) => Promise<void>
 }
 
-/** Time between two large frames, and the longest time after which each validator gets another one. */
+/** Interval between large probes, and the maximum time until each validator gets another. */
 const largeEveryMs = 10_000
 const eachWithinMs = 60_000
-/** Least time between two frames of any size, for each connected validator: a frame costs half a millisecond. */
+/** Minimum probe interval per connected validator; a frame costs about 0.5 ms. */
 const frameCostMs = 25
 
-/** A process that has just started is slow and votes for nothing, so its first answers tell nothing about the network. */
+/** A freshly started process is slow and not yet voting, so its first replies say nothing about the network. */
 const settledAfterMs = 15_000
 
 interface Reach {
   readonly worst: RecentWorst
-  /** Since when it is connected; undefined if it is not. */
+  /** When it connected; undefined if disconnected. */
   connectedAtMs: number | undefined
-  /** Start of a question that is not answered yet. */
+  /** When the outstanding probe was sent. */
   askedAtMs: number | undefined
   lastMs: number | undefined
 }
@@ -80,7 +80,7 @@ export class Delays {
     return this.#pauses.value ?? 0
   }
 
-  /** Power of this validator and those that answer within D. */
+  /** Voting power of this validator plus those that respond within D. */
   get reachedPower(): number {
     const { connected, self, rules } = this.#options
     const reached = connected().flatMap(({ validator }) => (this.#isReached(validator) ? [validator] : []))
@@ -118,7 +118,7 @@ export class Delays {
     return waitedMs <= deltaMs && (lastMs === undefined || lastMs <= deltaMs)
   }
 
-  /** Returns the number of connected validators. */
+  /** Sends a round of probes. Returns the number of connected validators. */
   #ask(): number {
     const { clock } = this.#options
     const connected = this.#options.connected()
@@ -139,7 +139,7 @@ export class Delays {
     return connected.length
   }
 
-  /** A refusal is an answer as well. A peer that left is no longer among the connected ones. */
+  /** A rejection counts as a reply, unless the peer has disconnected. */
   async #measure(reach: Reach, peer: PeerId, sizeBytes: number): Promise<void> {
     const { clock, echo, connected } = this.#options
     const askedAtMs = clock.elapsedMs()
@@ -164,7 +164,7 @@ function newReach(clock: Pick<Clock, 'elapsedMs'>): Reach {
 const bucketMs = 60_000
 const bucketsMax = 10
 
-/** The greatest of the values of the last ten minutes. */
+/** Sliding-window maximum over the last ten minutes. */
 class RecentWorst {
   readonly #clock: Pick<Clock, 'elapsedMs'>
   readonly #byMinute = new Map<number, number>()

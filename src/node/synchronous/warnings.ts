@@ -1,5 +1,5 @@
-// Brings to the synchronous model what a replica cannot see: measured delays, and forks on disk. It also tells operators
-// about them.
+// Node-side support for the synchronous model: supplies the replica with measured delays and persisted forks, and
+// reports them to the operator.
 import type { SynchronyView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { Replica, ValidatorSets } from '../../replica/index.ts'
@@ -11,15 +11,15 @@ import { Delays } from './delays.ts'
 interface NodeSynchronyOptions {
   readonly genesis: Genesis
   readonly sets: ValidatorSets
-  /** This validator's index at the next height; undefined if it has no power there. */
+  /** This validator's index at the next height; undefined if it has no voting power there. */
   readonly self: () => ValidatorIndex | undefined
   readonly network: () => Network | undefined
   readonly replica: () => Replica | undefined
-  /** File of the forks. */
+  /** File in which forks are persisted. */
   readonly path: string
 }
 
-/** Time between two looks at the node's own pauses. */
+/** Polling interval for this process's pauses. */
 const lookMs = 1_000
 
 export class NodeSynchrony {
@@ -30,7 +30,7 @@ export class NodeSynchrony {
   readonly #known: Awaited<ReturnType<ForkFile['load']>>
   #cancel: () => void = () => undefined
 
-  /** Undefined for the other models. @throws StorageError for a file of forks that cannot be read. */
+  /** Returns undefined for other fault models. @throws StorageError if the fork file is unreadable. */
   static async open(options: NodeSynchronyOptions): Promise<NodeSynchrony | undefined> {
     const { deltaMs } = options.genesis
     if (deltaMs === undefined) return undefined
@@ -64,7 +64,7 @@ export class NodeSynchrony {
     })
   }
 
-  /** Options of a replica. */
+  /** Options to pass to the replica. */
   get ports(): Pick<Parameters<typeof Replica.open>[0], 'forks' | 'reachesQuorum'> {
     return {
       forks: { known: this.#known, save: (forks) => this.#file.save(forks) },

@@ -1,5 +1,5 @@
-// Alarms of docs/run/watch.md that one look at a running node can detect. Prometheus also has those that need time
-// series. Each alarm has its remedy from that page, and a test compares the two.
+// The alarms in docs/run/watch.md that can be evaluated from a snapshot of a running node. Those that need time series
+// exist only as Prometheus rules. The remedies match that page, which a test verifies.
 import type { WarningView } from '../../api/index.ts'
 
 export interface Alarm {
@@ -40,7 +40,7 @@ const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
   outdated: 'DiseqOutdated',
 }
 
-/** Reasons to sign nothing that are none, or have an alarm of their own. */
+/** Reasons for not signing that are benign or have their own alarm. */
 const toldElsewhere = ['follows', 'catching-up', 'away', 'forked', 'outdated']
 
 const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefined> = {
@@ -52,7 +52,7 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'delays-near-bound': 'DiseqDelaysNearBound',
   'delays-above-bound': 'DiseqDelaysAboveBound',
   'open-peer': 'DiseqPeerOpen',
-  // It may stay on as a follower.
+  // A former validator may legitimately remain as a follower.
   'former-validator-allowed': undefined,
 }
 
@@ -60,10 +60,10 @@ interface AlarmFacts {
   readonly readiness: { readonly isReady: boolean; readonly code?: string; readonly reason?: string }
   readonly signing: { readonly isSigning: boolean; readonly code: string; readonly reason: string }
   readonly warnings: readonly WarningView[]
-  /** Names of validators that contradicted themselves. */
+  /** Names of validators that double-signed. */
   readonly caught: readonly string[]
   readonly pool: { readonly messageCount: number; readonly sizeBytes: number; readonly maxBytes: number }
-  /** Time since the last final block, or since the start. */
+  /** Time since the latest final block, or since startup. */
   readonly idleMs: number
   readonly disk: { readonly freeBytes: number; readonly daysLeft: number | null }
 }

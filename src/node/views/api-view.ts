@@ -1,5 +1,5 @@
-// Implements the API's ports with the replica, the network and the store. It only reads, except that it submits
-// messages and validators' signed statements.
+// Implements the API's ports on top of the replica, the network and the store. Read-only, except for submitting
+// messages and signed validator statements.
 
 import type { ApiPorts, CommitmentsView, MembershipView, ProgressView, WarningView } from '../../api/index.ts'
 import { isLoopback } from '../../api/index.ts'
@@ -46,7 +46,7 @@ export interface ApiViewOptions extends OperatorSources, Omit<HealthSources, 're
   readonly attendance: Attendance
   readonly warnings: () => readonly WarningView[]
   readonly membership: () => MembershipView | undefined
-  /** Undefined unless the network is of the synchronous model. */
+  /** Undefined unless the fault model is synchronous. */
   readonly synchrony: Pick<NodeSynchrony, 'view' | 'delays'> | undefined
   readonly version: string
   readonly proofs: ProofMaker

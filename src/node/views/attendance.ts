@@ -1,12 +1,12 @@
-// Notes which validators signed something of the last final blocks: a pool commitment that the block carries, the block
-// itself, or a vote in its finalization. A finalization holds the votes of a quorum, so one validator's vote is often
-// missing there. It is unusual that all three are missing. Blocks at which a validator had no power do not count for it.
+// Tracks validator participation in recent final blocks. A validator participated if it signed a pool commitment in
+// the block, the block itself, or a vote in its finalization. A finalization needs only a quorum, so a missing vote is
+// common; missing all three is not. Blocks at which a validator had no voting power do not count against it.
 import type { NetworkRules } from '../../codec/index.ts'
 import { storedRules } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Block, Finalization, Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 
-/** Final blocks looked at. */
+/** Size of the window, in final blocks. */
 export const attendanceBlocksMax = 100
 
 interface Attended extends Pick<NetworkRules, 'powers'> {
@@ -17,7 +17,7 @@ export class Attendance {
   /** By height, oldest first. */
   readonly #blocks = new Map<Height, Attended>()
 
-  /** With the last blocks of the store. */
+  /** Creates an instance from the latest stored blocks. */
   static async of(
     genesis: Genesis,
     store: Pick<ChainStore, 'tip' | 'readCertified' | 'readSets'>,
@@ -32,12 +32,12 @@ export class Attendance {
     return attendance
   }
 
-  /** Blocks looked at, at most `attendanceBlocksMax`. */
+  /** Number of blocks in the window, at most `attendanceBlocksMax`. */
   get blockCount(): number {
     return this.#blocks.size
   }
 
-  /** Blocks come in order. @param rules of the block's height. */
+  /** Call in height order. @param rules the rules at the block's height. */
   note(
     { header, commitments }: Block,
     { signatures }: Finalization,
@@ -50,12 +50,12 @@ export class Attendance {
     this.#blocks.delete(header.height - attendanceBlocksMax)
   }
 
-  /** Blocks that carry no signature of the validator. */
+  /** Number of blocks without any signature from the validator. */
   missedBy(validator: ValidatorIndex): number {
     return [...this.#blocks.values()].filter((block) => isMissed(block, validator)).length
   }
 
-  /** The same since the last block that carries one. */
+  /** Number of blocks missed since the validator last signed one. */
   missedInARow(validator: ValidatorIndex): number {
     let count = 0
     for (const block of this.#blocks.values()) {
@@ -65,7 +65,7 @@ export class Attendance {
     return count
   }
 
-  /** The last block that carries one. */
+  /** Height of the latest block with a signature from the validator. */
   lastSignedBy(validator: ValidatorIndex): Height | undefined {
     let last: Height | undefined
     for (const [height, { signers }] of this.#blocks) if (signers.has(validator)) last = height

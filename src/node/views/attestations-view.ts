@@ -1,4 +1,4 @@
-// Implements the API's port for signatures that contracts on Ethereum take.
+// Implements the API's port for the attestations that Ethereum contracts verify.
 import type { ApiPorts } from '../../api/index.ts'
 import { type AttestSubject, attestingThreshold, encodeHeader } from '../../codec/index.ts'
 import type { Replica } from '../../replica/index.ts'

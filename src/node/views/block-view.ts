@@ -1,4 +1,4 @@
-// Final blocks and their messages for the API.
+// Implements the API's ports for final blocks and their messages.
 import type { ApiPorts, BlockOrderView, BlockView, MessageState, NamespacePort } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
@@ -31,12 +31,12 @@ type BlockPorts = Pick<
   | 'heightSummaries'
 >
 
-/** Most messages of a block that is kept in memory until the next: about 4 MB (`chargeOf` in mempool). */
+/** The latest block is cached only up to this many messages, about 4 MB (see `chargeOf` in the mempool). */
 const latestMessagesMax = 10_000
 
 export function blockPorts(options: BlockOptions): BlockPorts {
   const { genesis, replica, store, heights } = options
-  // Readers of the stream ask for each block when it becomes final, so it is kept to spare the read.
+  // Stream clients request each block as soon as it is final, so caching it saves a read.
   let latest: (BlockView & { readonly kind: 'final' }) | undefined
   replica.onFinal(({ final: { block, finalization }, messages }) => {
     const isSmall = messages.length <= latestMessagesMax
@@ -106,7 +106,7 @@ async function messageStates(options: BlockOptions, ids: readonly MessageId[]): 
   const oldest = oldestThatCounts(set, height + 1)
   return ids.map((id, at) => {
     const place = places[at]
-    // With eras it may have been sent again, long after its first time.
+    // With eras, the message may have been resubmitted long after its first inclusion.
     const isAgain = place !== undefined && place.height < oldest && replica.mempool.hasMessage(id)
     if (place !== undefined && !isAgain) return { state: 'final', ...place }
     if (replica.mempool.hasMessage(id)) return { state: 'pending' }

@@ -1,9 +1,9 @@
-// Free space on the disks of a node, and the number of days until one is full at the present rate.
+// Tracks free disk space and forecasts the days until a disk is full at the current rate.
 import { statfs } from 'node:fs/promises'
 
 export interface DiskForecast {
   readonly freeBytes: number
-  /** Null while the free space does not fall, and in the first minutes. */
+  /** Null if free space is not shrinking, and during the first minutes. */
   readonly daysLeft: number | null
 }
 
@@ -25,7 +25,7 @@ export class Disk {
   readonly #samples: Sample[] = []
   #timer: NodeJS.Timeout | undefined
 
-  /** @param now milliseconds of a monotonic clock. */
+  /** @param now monotonic time in milliseconds. */
   constructor(freeBytes: () => Promise<number>, now: () => number = () => performance.now()) {
     this.#freeBytes = freeBytes
     this.#now = now
@@ -60,7 +60,7 @@ export class Disk {
   }
 }
 
-/** The disks of several folders. Operators put the database on one of its own, and either may fill up. */
+/** Tracks the disks of several directories. The database may be on its own disk, and either one can fill up. */
 export class Disks {
   readonly #disks: readonly Disk[]
 
@@ -84,7 +84,7 @@ export class Disks {
     for (const disk of this.#disks) disk.stop()
   }
 
-  /** The least free space of any, and the least time that any has left. */
+  /** The minimum free space and the minimum time left across all disks. */
   get forecast(): DiskForecast {
     const forecasts = this.#disks.map(({ forecast }) => forecast)
     const days = forecasts.flatMap(({ daysLeft }) => daysLeft ?? [])

@@ -1,4 +1,4 @@
-// Gathers the facts that decide how the network is and which alarms a node raises.
+// Gathers the inputs for the network health summary and the node's alarms.
 import type { HealthView, Readiness, SigningView, WarningView } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
@@ -17,7 +17,7 @@ export interface HealthSources {
   readonly startedAt: number
 }
 
-/** Words that were found for this node and its validators. */
+/** Status already computed for this node and the validators. */
 export interface Findings {
   readonly readiness: Readiness
   readonly signing: SigningView

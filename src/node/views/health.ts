@@ -1,5 +1,5 @@
-// The state of the network in a few sentences, as this node sees it. `diseq status`, `/v1/status`, the page and the log
-// all show these words.
+// Summarizes network health in a few sentences, from this node's perspective. `diseq status`, `/v1/status`, the
+// explorer and the log all show this text.
 import type { HealthView, Readiness, WarningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import type { Height } from '../../types/index.ts'
@@ -9,26 +9,26 @@ export interface HealthFacts {
   readonly readiness: Readiness
   readonly finalHeight: Height
   readonly warnings: readonly Pick<WarningView, 'code'>[]
-  /** Those with power, this node's own among them. */
+  /** Validators with voting power, including this node's. */
   readonly validators: readonly {
     readonly name: string
     readonly power: number
-    /** Time for which the validator has been away; undefined if it is here. */
+    /** How long the validator has been offline; undefined if online. */
     readonly awayMs?: number | undefined
-    /** Whether it is here and does not sign. */
+    /** Whether it is online but not signing. */
     readonly isSilent?: boolean
-    /** For one that is not away; `connected` by default. */
+    /** Applies unless the validator is offline. Defaults to `connected`. */
     readonly contact?: Contact['kind']
   }[]
   readonly quorum: number
-  /** Milliseconds from the first commitment to the block on disk, for recent blocks. */
+  /** Time to finality of recent blocks: milliseconds from the first commitment until the block is on disk. */
   readonly timesToFinal: readonly number[]
   readonly lastBlockAgeMs: number
-  /** Time for which messages have waited without a new block; 0 if none wait. */
+  /** How long messages have been pending without a new block; 0 if none are pending. */
   readonly waitingMs: number
 }
 
-/** Blocks take less, even under load and after a failed view. */
+/** Stall threshold. Blocks take less, even under load and after a failed view. */
 const standsStillAfterMs = 10_000
 
 export function healthOf(facts: HealthFacts): HealthView {
@@ -55,7 +55,7 @@ export function healthOf(facts: HealthFacts): HealthView {
     return { state: 'halted', sentence: [since, ...missing].join(' ') }
   }
   const pace = paceOf(facts)
-  // The synchronous model is safe only while messages are in time.
+  // The synchronous model is safe only while the delay bound holds.
   if (facts.warnings.some(({ code }) => code === 'delays-above-bound')) {
     const late = "Delays exceed this network's bound; do not rely on new blocks until they recover."
     return { state: 'weak', sentence: `${pace} ${late}` }
@@ -63,7 +63,7 @@ export function healthOf(facts: HealthFacts): HealthView {
   const unseen = validators.filter(
     ({ awayMs, isSilent, contact }) => awayMs === undefined && isSilent !== true && contact === 'unseen',
   )
-  // A node that only follows need not reach every validator, so it cannot count them.
+  // A follower need not be connected to every validator, so it cannot tell how many are online.
   if (unseen.length > 0) {
     const sentence = [pace, ...missing, `This node has not heard from ${namesOf(unseen)}.`].join(' ')
     return { state: missing.length === 0 ? 'well' : 'weak', sentence }
@@ -73,7 +73,7 @@ export function healthOf(facts: HealthFacts): HealthView {
     return { state: 'well', sentence: `${pace} All validators online${spare}.` }
   }
   const spare = present - powerOf(silent) - quorum
-  // The pace of the last blocks would promise more of them.
+  // Omit the recent finality time, which would suggest that blocks are still coming.
   if (spare < 0)
     return {
       state: 'weak',
@@ -105,7 +105,7 @@ function silenceOf(silent: HealthFacts['validators']): string {
   return `${namesOf(silent)} ${are} connected, but ${their} signatures are missing.`
 }
 
-/** Number of further validators that may fail, if all have the same power; otherwise the power that may fail. */
+/** Describes the remaining fault tolerance: in validators if all have equal voting power, otherwise in power. */
 function spareOf(validators: HealthFacts['validators'], spare: number): string {
   const [first] = validators
   if (spare === 0) return 'One more failure halts the chain.'

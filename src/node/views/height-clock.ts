@@ -1,4 +1,4 @@
-// Measures the phases of a height on one node. Observes the core's steps from outside, for people only.
+// Times the consensus phases of a height on this node. It only observes the core's steps, for diagnostics.
 import { type Phase, phases } from '../../api/ports.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
@@ -10,19 +10,19 @@ export interface PhaseTime {
   readonly ms: number
 }
 
-/** Absent validators commit before there is anything to do (protocol K3). */
+/** Ignores absent validators, which commit even when there is nothing to order (protocol K3). */
 function isCollecting({ commitments, context }: CoreState): boolean {
   return [...commitments.keys()].some((validator) => !context.demoted.has(validator))
 }
 
 export class HeightClock {
   #height: Height = -1
-  /** Start of the present phase. The first phase begins with a commitment. */
+  /** Start of the current phase. The first phase begins with a commitment. */
   #startedAt: number | undefined
   #phaseIndex = 0
 
-  /** Call after a step. Returns the phases that ended, in order. A node that learns several things at once sees phases
-   *  of no length, and none for a block of block sync. */
+  /** Call after each step. Returns the phases that ended, in order. Phases have zero length if several complete in one
+   *  step, and none are reported for blocks from block sync. */
   onStep(step: {
     readonly input: Input
     readonly outputs: readonly Output[]
@@ -46,7 +46,7 @@ export class HeightClock {
     return ended
   }
 
-  /** The present phase and its start; undefined if nothing is collected yet. */
+  /** The current phase and its start time; undefined if nothing has been collected yet. */
   get current(): { readonly phase: Phase; readonly startedAt: number } | undefined {
     return this.#startedAt === undefined ? undefined : { phase: this.#running, startedAt: this.#startedAt }
   }

@@ -1,5 +1,5 @@
-// Summaries of recent final blocks, with the time that each phase took on this node. Pages and programs use them to
-// show the network live. Older blocks come from the store.
+// Summaries of recent final blocks with this node's phase timings, for live views of the network. Older blocks are
+// read from the store.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type HeightSummary, type Phase, phases } from '../../api/ports.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
@@ -10,11 +10,11 @@ import { HeightClock, type PhaseTime } from './height-clock.ts'
 
 type PhaseTimes = Partial<Record<Phase, number>>
 
-/** Heights kept: the last minutes of a busy chain. */
+/** Heights to retain: a few minutes of a busy chain. */
 const heightsMax = 4_096
-/** Blocks that tell how fast the chain is now. */
+/** Number of recent blocks used to estimate time to finality. */
 const timedBlocksMax = 50
-/** Blocks read from the store in one turn of the event loop: each has up to some hundred kilobytes of commitments. */
+/** Blocks read per event loop turn; each has up to a few hundred kilobytes of commitments. */
 const readsPerTurn = 10
 
 export class HeightLog {
@@ -22,7 +22,7 @@ export class HeightLog {
   readonly #times = new Map<Height, PhaseTimes>()
   readonly #summaries = new Map<Height, HeightSummary>()
 
-  /** Call after each step of the core. Returns the phases that it ended. */
+  /** Call after each step of the core. Returns the phases that ended. */
   onStep(input: Input, outputs: readonly Output[], core: CoreState): readonly PhaseTime[] {
     const ended = this.#clock.onStep({ input, outputs, core, nowMs: performance.now() })
     for (const { height, phase, ms } of ended) {
@@ -37,7 +37,7 @@ export class HeightLog {
     remember(this.#summaries, height, summaryOf(final))
   }
 
-  /** Milliseconds from the first commitment to the block on disk, of the last blocks. */
+  /** For each recent block, milliseconds from the first commitment until the block was on disk. */
   timesToFinal(): readonly number[] {
     const last = [...this.#times.values()].slice(-timedBlocksMax)
     return last.flatMap((times) => {
@@ -47,14 +47,14 @@ export class HeightLog {
     })
   }
 
-  /** The present phase and its age in milliseconds; undefined while nothing waits for a block. */
+  /** The current phase and its elapsed milliseconds; undefined while the chain is idle. */
   get current(): { readonly phase: Phase; readonly sinceMs: number } | undefined {
     const current = this.#clock.current
     if (current === undefined) return undefined
     return { phase: current.phase, sinceMs: performance.now() - current.startedAt }
   }
 
-  /** Final blocks of `count` heights from `from` (1 or more) on, without those that the node has pruned. */
+  /** Summarizes up to `count` final blocks starting at `from` (at least 1), skipping pruned ones. */
   async summaries(
     store: Pick<ChainReader, 'firstHeight' | 'mended' | 'readCertified'>,
     { from, count }: { readonly from: Height; readonly count: number },

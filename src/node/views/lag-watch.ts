@@ -1,5 +1,5 @@
-// Measures how long the next block has been missing although validators have it. One block of lag is normal for a moment, but
-// not for long: the path to the peers may drop large packets, or be too slow for the chain.
+// Measures how long this node has lacked the next block while validators have it. A brief one-block lag is normal; a
+// lasting one suggests that the path to the peers drops large packets or is too slow for the chain.
 import type { Height } from '../../types/index.ts'
 
 export class LagWatch {
@@ -11,8 +11,9 @@ export class LagWatch {
     this.#elapsedMs = elapsedMs
   }
 
-  /** Call about once a second; the operator's log does. Returns 0 if no block is missing.
-   *  @param tip undefined while no validator is heard. The wait goes on then, because a broken path also breaks connections. */
+  /** Call about once per second, as the operator log does. Returns 0 if no block is missing.
+   *  @param tip undefined while no validator is reachable. The timer keeps running, because a broken path also drops
+   *  connections. */
   stuckMs(final: Height, tip: Height | undefined): number {
     const nowMs = this.#elapsedMs()
     if (this.#missing?.after !== final || (tip !== undefined && tip <= final)) this.#missing = undefined

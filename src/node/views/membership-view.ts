@@ -1,5 +1,5 @@
-// Tells the operator of a node that becomes a validator, or is none any more, from which height on, and when a leaver may
-// be switched off (protocol S12).
+// Reports the height at which this node joins or leaves the validator set, and when an outgoing validator can be shut
+// down (protocol S12).
 import type { MembershipView } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Height } from '../../types/index.ts'
@@ -11,11 +11,11 @@ export interface MembershipSources {
   readonly isValidator: boolean
   readonly finalHeight: Height
   readonly leaving: Replica['leaving']
-  /** Defined while contracts on Ethereum need this node's signature. */
+  /** Set while Ethereum contracts still need this node's signature. */
   readonly handover?: Replica['attesting']['lists']['handover']
 }
 
-/** Undefined for a node that is a validator and stays one, and for one that never was. */
+/** Returns undefined if the node remains a validator, or never was one. */
 export function membershipOf(sources: MembershipSources): MembershipView | undefined {
   const { sets, votingKey, isValidator, finalHeight, leaving, handover } = sources
   const place = sets.indexOf(votingKey)

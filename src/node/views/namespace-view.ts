@@ -1,4 +1,4 @@
-// Namespaces as logs for the API: positions from the index, messages from their blocks.
+// Serves namespaces as logs for the API: positions come from the index, messages from their blocks.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { LogMessage, LogQuery, NamespacePort } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
@@ -21,9 +21,10 @@ interface Sources {
   readonly tipHeight: () => Height
 }
 
-/** A page ends with the message that exceeds this much data, or this much read from disk: a message is read with its batch. */
+/** A page ends with the message that exceeds either limit: data returned, or bytes read from disk (reading a message
+ *  reads its whole batch). */
 const pageBytesMax = { data: 4 * 1024 * 1024, read: 16 * 1024 * 1024 }
-/** Reads are synchronous, so after this many blocks consensus gets a turn. */
+/** Reads are synchronous, so yield to consensus after this many blocks. */
 const blocksPerTurn = 100
 
 export function namespacePorts(sources: Sources): NamespacePort {
@@ -76,7 +77,7 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
   return { messages, next, isEnd: following === undefined && isComplete, height }
 }
 
-/** The first of these messages that fit a page; undefined if their block was pruned meanwhile. */
+/** Reads as many of these messages as fit in a page; undefined if a block was pruned in the meantime. */
 async function messagesAt({ store }: Sources, places: readonly MessagePlace[]) {
   const messages: LogMessage[] = []
   const left = { ...pageBytesMax }
@@ -99,7 +100,7 @@ async function messagesAt({ store }: Sources, places: readonly MessagePlace[]) {
   return messages
 }
 
-/** A binary search, because block times increase. It includes the last pruned block, whose header is kept. */
+/** Binary search over the increasing block times. Includes the last pruned block, whose header is retained. */
 async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Promise<Height> {
   let [low, high] = [Math.max(1, store.firstHeight - 1), tipHeight() + 1]
   while (low < high) {

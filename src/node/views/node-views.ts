@@ -1,4 +1,4 @@
-// Builds everything that the API, the metrics and the operator's log read from a running node.
+// Assembles the views of a running node that the API, the metrics and the operator log read.
 
 import type { ApiPorts, ApiServer, WarningView } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
@@ -22,11 +22,11 @@ import { reportingDamage } from './trie-view.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
-  /** Starts the operator's log. The returned function ends it. */
+  /** Starts the operator log. Returns a function that stops it. */
   readonly watch: (httpAddress: string) => () => void
 }
 
-/** @param servers the API's, as far as they run. */
+/** @param servers the API servers started so far. */
 export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
   const { genesis, genesisText, store, basis, role, config, paths, metrics, parts, log } = home
   const { replica, network, synchrony, clocks, heights, attendance, presence } = chain
@@ -106,10 +106,10 @@ function warningsOf(
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
   const { height, time } = replica.head.state
-  // A node that is not ready may not have heard of the blocks yet.
+  // A node that is not ready may simply not know of any blocks yet.
   const isUnused = height === 0 && isReady()
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
-  // A genesis of the future gives all blocks such times.
+  // A genesis time in the future pushes all block times into the future too.
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
   const ofPeers = permissionWarnings({ network, sets: replica.sets })
   const ofDelays = synchrony?.warnings() ?? []

@@ -1,28 +1,28 @@
-// Messages to the operator of a running node, at level info or above: connections to validators, readiness and its
-// reasons, alarms, a wrong clock, heights without progress and the missing validators, and a summary of final messages each
-// minute. It checks once a second, changes nothing, and logs nothing while nothing changes.
+// The operator log (level info and above): validator connections, readiness, alarms, clock skew, stalled heights with
+// the missing validators, and a per-minute summary of finalized messages. It polls once per second, is read-only, and
+// logs only changes.
 
 import type { AlarmView, HealthView } from '../../api/index.ts'
 import type { Clock, Log } from '../../replica/ports.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 
-/** Present state of the node. */
+/** A snapshot of the node's state. */
 export interface NodeGlance {
   readonly readiness: { readonly isReady: true } | { readonly isReady: false; readonly reason: string }
   readonly health: HealthView
   readonly alarms: readonly AlarmView[]
-  /** Other validators that are away or sign nothing. */
+  /** Other validators that are offline or not signing. */
   readonly absent: readonly ValidatorIndex[]
-  /** Other validators to which it is connected. */
+  /** Other validators that this node is connected to. */
   readonly connected: readonly ValidatorIndex[]
   readonly finalHeight: Height
   /** View of the current height. */
   readonly view: View
-  /** Whether any validator has something for the current height. */
+  /** Whether any validator has something to order at the current height. */
   readonly isUnderWay: boolean
   /** Problems that need the operator's attention, as /v1/status shows them. */
   readonly warnings: readonly { readonly code: string; readonly reason: string }[]
-  /** Set while the node becomes a validator or is none any more. */
+  /** Set if the node is joining, leaving or has left the validator set. */
   readonly membership?: { readonly reason: string } | undefined
   /** Validators that sent nothing for the current height. */
   readonly unheard: readonly ValidatorIndex[]
@@ -37,10 +37,10 @@ interface OperatorLogOptions {
 }
 
 const glanceMs = 1_000
-/** Shorter periods are not reported, because nodes start one after another, and a block in progress puts a node behind
- *  for a moment. */
+/** Debounce. Shorter periods are not reported, because nodes start at different times and a block in progress briefly
+ *  puts a node behind. */
 const unreadyAfterGlances = 10
-/** Well above the timers of a height's first views. */
+/** Well above the timeouts of a height's first views. */
 const stuckAfterMs = 15_000
 const summaryMs = 60_000
 
@@ -49,13 +49,13 @@ export class OperatorLog {
   #cancel: (() => void) | undefined
   #isReady: boolean | undefined
   #differsFor = 0
-  /** The state that was told last, with the absent validators. */
+  /** The last reported health state, including the absent validators. */
   #health = 'well'
   #healthDiffersFor = 0
-  /** Glances for which each alarm has held, by its name. */
+  /** Consecutive polls for which each alarm has been active, by name. */
   #alarms: ReadonlyMap<string, number> = new Map()
   #connected: ReadonlySet<ValidatorIndex> = new Set()
-  /** Codes of warnings that were told and hold. */
+  /** Codes of the active warnings that have already been logged. */
   #warned: ReadonlySet<string> = new Set()
   readonly #toldOfMembership = new Set<string>()
   #height: Height = -1
@@ -80,7 +80,7 @@ export class OperatorLog {
     this.#tellSummary()
   }
 
-  /** Call when a block became final. @param failedViews views that ended without it. */
+  /** Call when a block is finalized. @param failedViews number of views that failed at its height. */
   onFinal({ messageCount, failedViews }: { messageCount: number; failedViews: number }): void {
     this.#blocks += 1
     this.#messages += messageCount
@@ -129,7 +129,7 @@ export class OperatorLog {
     else log.warn({ height: finalHeight }, `not ready: ${readiness.reason}`)
   }
 
-  /** A node that is not ready has said so already. */
+  /** Skips the `behind` state, which the readiness message already covers. */
   #tellHealth({ health, absent, finalHeight }: NodeGlance): void {
     const { state, sentence } = health
     const news = [state, ...absent].join()
@@ -141,7 +141,7 @@ export class OperatorLog {
     else this.#options.log.warn({ height: finalHeight }, sentence)
   }
 
-  /** Tells an alarm once, in the words of the status, when it lasts. */
+  /** Logs each persistent alarm once, with the same text as the status. */
   #tellAlarms({ alarms }: NodeGlance): void {
     const { log } = this.#options
     const before = this.#alarms
@@ -172,7 +172,7 @@ export class OperatorLog {
       return
     }
     const { reason } = membership
-    // A leaver that still gets messages changes to and fro.
+    // The state of an outgoing validator that still receives messages can flap.
     if (this.#toldOfMembership.has(reason)) return
     this.#toldOfMembership.add(reason)
     this.#options.log.info({ height: finalHeight }, `this node ${reason}`)

@@ -12,7 +12,7 @@ export interface OperatorSources {
   readonly log: { level?: string }
 }
 
-/** @param ports the public view of the same node. */
+/** @param ports the same node's public API ports. */
 export function operatorView(
   { replica, network, disk, log }: OperatorSources,
   ports: Pick<ApiPorts, 'status'>,

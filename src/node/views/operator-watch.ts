@@ -1,4 +1,4 @@
-// Feeds the operator's log with the state of a running node.
+// Feeds a running node's state to the operator log.
 import type { ApiPorts } from '../../api/index.ts'
 import { isBegun } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
@@ -20,7 +20,7 @@ interface WatchedNode {
   readonly log: Log
 }
 
-/** Logs the node's identity, and from then on its events. The returned function ends that. */
+/** Logs the node's identity and starts the operator log. Returns a function that stops it. */
 export function watchForOperator(node: WatchedNode): () => void {
   const { genesis, replica, version, httpAddress, log } = node
   const { validator } = replica

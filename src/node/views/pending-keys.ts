@@ -1,5 +1,5 @@
-// Keys that the pool's messages will have in the trie, for requests that wait for one. A batch is hashed once, at the
-// first question after it came. Between two questions only added and removed batches cost anything.
+// Tracks the trie keys of pending messages, for requests that wait for a key. Each batch is hashed once, lazily, on
+// the first lookup after it arrives, so the cost between lookups depends only on the batches added and removed.
 
 import { isTrailer } from '../../codec/index.ts'
 import { toHex } from '../../crypto/native/index.ts'
@@ -7,17 +7,17 @@ import type { Mempool } from '../../mempool/index.ts'
 import { type Hasher, keyOf } from '../../trie/index.ts'
 import type { BatchId } from '../../types/index.ts'
 
-/** Its maps have an entry for each message of the pool, whose bounds limit them. */
+/** The maps hold one entry per pending message, so the mempool's limits bound them. */
 export class PendingKeys {
   readonly #mempool: Mempool
   readonly #hash: Hasher
-  /** Batches of the pool that are not hashed yet. */
+  /** Pending batches that have not been hashed yet. */
   readonly #new: Set<BatchId>
   readonly #keysOf = new Map<BatchId, ReadonlySet<string>>()
-  /** Number of batches that have a message with the key. */
+  /** For each key, the number of batches containing a message with it. */
   readonly #counts = new Map<string, number>()
 
-  /** Call `add` and `remove` from then on for batches that enter and leave the pool. */
+  /** Afterwards, call `add` and `remove` as batches enter and leave the pool. */
   constructor(mempool: Mempool, hash: Hasher) {
     this.#mempool = mempool
     this.#hash = hash

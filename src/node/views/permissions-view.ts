@@ -1,4 +1,4 @@
-// What a permissioned node reports to its operator: whom it allows, and what undermines its allowlist.
+// Status and warnings of a permissioned node: which peers it allows, and what undermines its allowlist.
 import type { Readiness, StatusView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
@@ -9,7 +9,7 @@ interface Sources {
   readonly sets: Pick<ValidatorSets, 'newest' | 'validatorPeers'>
 }
 
-/** Most peers that one warning names. */
+/** Maximum number of peers named in one warning. */
 const namedMax = 3
 
 export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 'permissioned' | 'allows'> {
@@ -46,7 +46,7 @@ export function permissionWarnings({ network, sets }: Sources): WarningView[] {
   return warnings
 }
 
-/** Adds the likely cause for a validator's second node: no validator set names it, so its peers have to list it. */
+/** Adds the likely cause for a validator's second node: it is in no validator set, so peers must allowlist it. */
 export function withAllowlistHint(readiness: Readiness, { network, sets }: Sources): Readiness {
   if (readiness.isReady || readiness.code !== 'no-quorum' || network.permissions() === undefined)
     return readiness

@@ -1,4 +1,4 @@
-// The pool for the API: messages that wait, and news of those that come.
+// Implements the API's mempool ports: pending messages and notifications of new ones.
 import type { ApiPorts, PoolMessage, PoolView } from '../../api/index.ts'
 import { isTrailer } from '../../codec/index.ts'
 import type { Replica } from '../../replica/index.ts'

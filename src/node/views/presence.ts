@@ -1,47 +1,48 @@
-// Tracks which other validators are online, and since when the rest have been offline. A validator is online if it responds on a
-// connection to this node, or if others relay its heartbeats. Earlier releases send none, so votes in new blocks count too.
+// Tracks which other validators are online, and how long the rest have been offline. A validator is online if it
+// responds on a connection to this node, or if peers relay its heartbeats. Earlier releases send no heartbeats, so
+// votes in new blocks also count.
 import { heartbeatIntervalMs } from '../../network/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 
 interface PresenceOptions {
-  /** Validators that are connected to this node and not silent. */
+  /** Validators that are connected to this node and responsive. */
   readonly connected: () => ReadonlySet<ValidatorIndex>
-  /** Whether this node votes. A node that only follows need not be connected to every validator. */
+  /** Whether this node votes. A follower need not be connected to every validator. */
   readonly isValidator: () => boolean
   readonly finalHeight: () => Height
-  /** Number of all validators' nodes. */
+  /** Total number of validator nodes. */
   readonly memberCount: () => number
   /** Monotonic time. */
   readonly elapsedMs: () => number
 }
 
-/** This node's link to a validator that is not away. */
+/** How this node is linked to a validator that is not offline. */
 export type Contact =
   /** @param since the final height at which the connection began. */
   | { readonly kind: 'connected'; readonly since: Height }
   | { readonly kind: 'through-others'; readonly since?: Height }
-  /** Only at a node that follows. */
+  /** Occurs only on a follower. */
   | { readonly kind: 'unseen' }
 
 const lookMs = 1_000
-/** Many validators are looked up at once. */
+/** Cache lifetime of a poll, since many validators are looked up at once. */
 const freshMs = 100
-/** Votes that arrive so long after the connection was lost came through others. */
+/** Votes that arrive this long after a disconnect must have been relayed. */
 const lateVotesMs = 10_000
-/** The same for heartbeats, which do not wait for a block. */
+/** The same threshold for heartbeats, which do not wait for a block. */
 const lateHeartbeatMs = 2_000
-/** Time for which a block shows that its voters are running. */
+/** How long a block counts as evidence that its voters are online. */
 const votesValidMs = 30_000
 
 export class Presence {
   readonly #options: PresenceOptions
   readonly #startedAt: number
   readonly #lastSeen = new Map<ValidatorIndex, number>()
-  /** Validators that are known only by their votes, with the time of the last one. */
+  /** Validators seen only through their votes, with the time of the latest one. */
   readonly #reachedByOthers = new Map<ValidatorIndex, number>()
-  /** The last relayed heartbeats, and the final height at which each unbroken series began. */
+  /** Each validator's latest relayed heartbeat, and the final height at which its unbroken series began. */
   readonly #beats = new Map<ValidatorIndex, { readonly atMs: number; readonly since: Height }>()
-  /** With the final height at which each connection began. */
+  /** Connected validators, with the final height at which each connection began. */
   #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
   #lookedAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
@@ -60,7 +61,7 @@ export class Presence {
     clearInterval(this.#timer)
   }
 
-  /** Call about once a second. */
+  /** Call about once per second. */
   look(): void {
     this.#lookedAt = this.#options.elapsedMs()
     const since = (validator: ValidatorIndex) => this.#connected.get(validator) ?? this.#options.finalHeight()
@@ -80,7 +81,7 @@ export class Presence {
     this.#reachedByOthers.delete(validator)
   }
 
-  /** Validators of which other nodes have recently relayed a heartbeat or a vote. */
+  /** Validators whose heartbeat or vote was recently relayed by peers. */
   relayed(): ValidatorIndex[] {
     const nowMs = this.#options.elapsedMs()
     const voters = [...this.#reachedByOthers].filter(([, atMs]) => nowMs - atMs <= votesValidMs)
@@ -88,7 +89,7 @@ export class Presence {
     return [...beating, ...voters.map(([validator]) => validator)]
   }
 
-  /** Call with the voters of each new block, unless it is older than this run or block sync brought it. */
+  /** Call with the voters of each new block, unless it predates this process or came from block sync. */
   noteVoters(voters: Iterable<ValidatorIndex>): void {
     for (const validator of voters) {
       if (this.#connected.has(validator) || this.#freshBeatOf(validator) !== undefined) continue
@@ -98,7 +99,7 @@ export class Presence {
     }
   }
 
-  /** Call after `awayMs`, for a validator that is not away. */
+  /** Call after `awayMs`, for a validator that is not offline. */
   contactOf(validator: ValidatorIndex): Contact {
     const since = this.#connected.get(validator)
     if (since !== undefined) return { kind: 'connected', since }
@@ -107,8 +108,8 @@ export class Presence {
     return { kind: this.#reachedByOthers.has(validator) ? 'through-others' : 'unseen' }
   }
 
-  /** Undefined if the validator is here, or if this node cannot know. Counts from this node's start if it never saw the
-   *  validator. */
+  /** How long the validator has been offline, counted from this node's start if it was never seen. Undefined if it is
+   *  online or this node cannot know. */
   awayMs(validator: ValidatorIndex): number | undefined {
     const { isValidator, elapsedMs } = this.#options
     if (elapsedMs() - this.#lookedAt > freshMs) this.look()
@@ -119,7 +120,7 @@ export class Presence {
     return seenAt === undefined ? undefined : elapsedMs() - seenAt
   }
 
-  /** The last heartbeat, unless four in a row are missing. */
+  /** The latest heartbeat, unless four in a row have been missed. */
   #freshBeatOf(validator: ValidatorIndex): { readonly since: Height } | undefined {
     const { elapsedMs, memberCount } = this.#options
     const beat = this.#beats.get(validator)

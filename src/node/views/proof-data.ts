@@ -1,5 +1,5 @@
-// Reads the parts of proofs from the chain, and checks each by what names it: nobody could verify a proof with a damaged
-// part. The store gets a damaged block again from peers.
+// Reads the parts of a proof from the chain and checks each against the hash that references it, since a proof with a
+// corrupted part would not verify. The store refetches corrupted blocks from peers.
 import type { Sha256 } from '../../codec/index.ts'
 import { type ChainReader, corrupted } from '../../storage/index.ts'
 import { keyOf, type LeafNode } from '../../trie/index.ts'
@@ -7,7 +7,7 @@ import type { BlockId, Finalization, Header, Height } from '../../types/index.ts
 
 export type ProofStore = Pick<ChainReader, 'mended' | 'dataOf' | 'readHeaders' | 'readFinalization'>
 
-/** Data of the message that a leaf of the trie names. The leaf's key is a hash of it.
+/** Returns the data of the message that a trie leaf references, checked against the leaf's key.
  *  @throws StorageError `corrupted` if no peer has the block. */
 export function leafData(store: ProofStore, leaf: LeafNode, sha256: Sha256): Promise<Uint8Array> {
   const { height } = leaf.reference
@@ -28,7 +28,7 @@ export function finalizationAt(store: ProofStore, height: Height): Promise<Final
   })
 }
 
-/** Headers of final blocks. The last one's finalization names it, and each names the one before it.
+/** Returns final block headers, verifying the hash chain back from the last one's finalization.
  *  @throws StorageError `corrupted` if no peer has one of the blocks. */
 export async function headersAt(
   store: ProofStore,
@@ -39,7 +39,7 @@ export async function headersAt(
   const found = await store.readHeaders(from, count).catch(() => [])
   const isLinked = found.every(({ id }, at) => id === (found[at + 1]?.header.previousBlockId ?? blockId))
   if (found.length === count && isLinked) return found.map(({ header }) => header)
-  // One by one, because the damaged ones are not known.
+  // Read one at a time to find the corrupted ones.
   const headers: Header[] = []
   for (let height = last; height >= from; height--) {
     const header = await headerOf(store, height, blockId)

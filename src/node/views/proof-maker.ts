@@ -1,5 +1,5 @@
-// Reads the stored chain and makes proofs for strangers (docs/proofs.md). `proofs` defines the proofs; this file finds
-// their data and limits how much is read for one request.
+// Builds proofs for third parties from the stored chain (docs/proofs.md). `proofs` defines the formats; this file
+// loads the data and limits how much one request can read.
 import type { Sha256 } from '../../codec/index.ts'
 import type {
   FinalityProofJson,
@@ -36,7 +36,7 @@ import { TrieProofs } from './trie-proofs.ts'
 export interface ReceiptSigner {
   /** The node's key. */
   readonly node: PublicKey
-  /** Signs in the domain of receipts. */
+  /** Signs with the receipt domain tag. */
   sign(bytes: Uint8Array): Uint8Array
 }
 
@@ -49,21 +49,21 @@ interface ProofMakerOptions {
   readonly clock: Pick<Clock, 'nowMs'>
 }
 
-/** Blocks from `from` on, at most `count`. */
+/** Up to `count` blocks starting at `from`. */
 interface BlockRange {
   readonly from: Height
   readonly count: number
 }
 
-/** Most headers in one reply; each has about 0.6 KB of base64. */
+/** Maximum headers per reply; each is about 0.6 KB of base64. */
 const maxHeadersPerReply = 1_000
-/** A namespace's range ends with the block that exceeds this amount of data. Each block with namespaces has to be read
- *  completely and may have megabytes. */
+/** A namespace proof ends with the block that exceeds this read budget. Every block that has namespaces must be read in
+ *  full and may be megabytes in size. */
 const maxReadBytes = 8 * 1024 * 1024
-/** Data that takes as long to read as a message without any. */
+/** Fixed cost of reading a message, expressed in bytes of data. */
 const messageBytes = 200
-/** Most blocks whose messages are kept for the next proof, because one request for a block's message is often followed
- *  by others. */
+/** Number of blocks whose messages are cached, because a proof request is often followed by others for the same
+ *  block. */
 const keptBlocksMax = 4
 
 export class ProofMaker {
@@ -76,8 +76,8 @@ export class ProofMaker {
     this.trie = new TrieProofs({ ...options, finalHeader: (height) => this.#header(height) })
   }
 
-  /** Proves the message's newest place, or that in the block at `height`. Undefined: it is not final there. On request it
-   *  includes a trie proof for the latest header's root, if that root covers the message's block. */
+  /** Proves the message's latest position, or its position in the block at `height`; undefined if it is not final
+   *  there. `withTrie` adds a trie proof against the latest header's root, if that root covers the message's block. */
   async finality(
     id: MessageId,
     { withTrie = false, height }: { readonly withTrie?: boolean; readonly height?: Height } = {},
@@ -94,7 +94,7 @@ export class ProofMaker {
     return makeFinalityProof(trie === undefined ? proof : { ...proof, trie })
   }
 
-  /** Undefined: block `from` is not final, or is genesis. */
+  /** Returns undefined if block `from` is not final or is the genesis block. */
   async namespace(namespace: string, range: BlockRange): Promise<NamespaceProofJson | undefined> {
     const headers: Header[] = []
     const blocks: NamespaceBlockJson[] = []
@@ -112,14 +112,14 @@ export class ProofMaker {
     return makeNamespaceProof(namespace, headers, finalization, blocks)
   }
 
-  /** Undefined: block `from` is not final, or is genesis. */
+  /** Returns undefined if block `from` is not final or is the genesis block. */
   async headers(range: BlockRange): Promise<HeaderChainJson | undefined> {
     const headers = await this.#headers(range)
     const finalization = await this.#finalizationOf(headers)
     return finalization === undefined ? undefined : makeHeaderChain(headers, finalization)
   }
 
-  /** Changes of the validators in blocks above a height. Undefined: there are none. */
+  /** Returns the validator set changes in blocks above a height, or undefined if there are none. */
   async sets(after: Height): Promise<SetChainJson | undefined> {
     const links = await this.#options.store.readSetLinks(after)
     return links.length === 0 ? undefined : makeSetChain(links)

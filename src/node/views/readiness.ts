@@ -1,5 +1,5 @@
-// Decides whether a node keeps up with the chain. If not, it gives the reason in words for people and as a code for
-// programs.
+// Readiness check: decides whether the node is keeping up with the chain, and if not, returns a human-readable reason
+// and a machine-readable code.
 import type { NotReadyCode, Readiness, WarningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import type { Network } from '../../network/index.ts'
@@ -10,7 +10,7 @@ import type { LagWatch } from './lag-watch.ts'
 import type { Presence } from './presence.ts'
 
 interface ReadinessSources {
-  /** `sets`: the newest one counts, since a node that is behind may know only validators that have left. */
+  /** `sets`: the newest set is used, since a lagging node's current set may contain only former validators. */
   readonly replica: Pick<Replica, 'sets' | 'bestKnownHeight' | 'head' | 'synchrony' | 'claimedHeights'>
   readonly network: Pick<Network, 'peers'>
   readonly presence: Pick<Presence, 'relayed'>
@@ -30,8 +30,8 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   const { powers, thresholds } = replica.sets.newest
   const power = powerOf(powers, new Set(validator === undefined ? heard : [...heard, validator]))
   const hasQuorum = isQuorum(thresholds, power)
-  // A follower has to know the chain, not to make it, so one validator is enough. But so few may be too few to make a height
-  // credible, and then the node goes by the highest that any of them claims.
+  // A follower only tracks the chain, so one validator is enough. That may be too little voting power to make a height
+  // credible, so the node then uses the highest height that any of them claims.
   const isFollowingFew = validator === undefined && !hasQuorum && power > 0
   const claims = isFollowingFew ? replica.claimedHeights : undefined
   const tip = Math.max(replica.bestKnownHeight, ...heard.map((each) => claims?.get(each) ?? 0))
@@ -55,19 +55,19 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   return notReady('no-quorum', `${reached}; a quorum needs ${thresholds.quorum}`)
 }
 
-/** Validators that are running and whose heights this node learns, directly or through its peers. */
+/** Online validators whose heights this node learns, directly or through its peers. */
 function heardValidators({ network, presence }: ReadinessSources): ValidatorIndex[] {
   const peers = network.peers().filter(({ greeted, isSilent }) => greeted && !isSilent)
   if (peers.length === 0) return []
   return [...peers.flatMap(({ validator }) => validator ?? []), ...presence.relayed()]
 }
 
-/** The sentence for a node that met a fork (protocol X1). */
+/** The message for a node that has detected a fork (protocol X1). */
 export function forkedAt(height: Height): string {
   return `fork detected: two blocks are final at height ${height}; stop this node, run "diseq fork" on its home, and coordinate with the other operators`
 }
 
-/** Warning of a node whose release does not know the rules that the chain has, or will have (protocol U4). */
+/** Warns if this release does not support the chain's current or scheduled protocol (protocol U4). */
 export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules'>): WarningView | undefined {
   if (newerRules === undefined) return undefined
   const { from, protocol, known } = newerRules
@@ -75,7 +75,7 @@ export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules
   return { code: 'outdated', reason }
 }
 
-/** Blocks by which this node is behind the credible claims of validators; 0 if it keeps up. */
+/** Number of blocks by which this node lags the validators' credible height; 0 if it is keeping up. */
 export function blocksBehind(replica: Pick<Replica, 'bestKnownHeight' | 'head'>): number {
   const behind = replica.bestKnownHeight - replica.head.state.height
   return behind > behindMax ? behind : 0

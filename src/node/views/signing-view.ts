@@ -1,5 +1,5 @@
-// Reports whether a validator signs, and the reason if it does not. For this node's own validator the signing record
-// tells, for others the last blocks.
+// Reports whether a validator is signing, and if not, why. This node's status comes from its signing record; other
+// validators' status is inferred from recent blocks.
 import type { SigningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
@@ -20,20 +20,20 @@ export interface SigningSources {
   readonly signing:
     | Pick<AnySigning, 'halted' | 'gap' | 'firstHeight' | 'signerState' | 'entries' | 'earlier'>
     | undefined
-  /** The reason why a validator has no `signing`. */
+  /** Why `signing` is undefined for a validator. */
   readonly signingProblem: SigningProblem | undefined
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
   readonly presence: Pick<Presence, 'awayMs' | 'contactOf'>
 }
 
-/** Number of consecutive blocks without a validator's signature after which it counts as absent. After so many it also
- *  stands last among the leaders (protocol L2). */
+/** Consecutive blocks without a validator's signature after which it counts as absent. At that point it also moves to
+ *  the end of the leader order (protocol L2). */
 const absentAfterBlocks = 16
 
-/** In fewer blocks even a validator that was only slow may be missing everywhere. */
+/** Over fewer blocks, even a merely slow validator may be missing from all of them. */
 const blocksToTell = 4
 
-/** A validator that runs is connected sooner after a start. */
+/** An online validator connects within this time after startup. */
 const awayForLongMs = 10_000
 
 const does: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
@@ -53,7 +53,7 @@ const leadsNoMore: SigningView = {
   reason: 'signing, but no longer chosen as leader: the chain holds evidence that it double-signed',
 }
 
-/** This node's own. */
+/** This node's own signing status. */
 export function ownSigning(sources: SigningSources): SigningView {
   const { replica, validator, signing } = sources
   const obstacle = obstacleOf(sources)
@@ -92,8 +92,8 @@ export function ownSigning(sources: SigningSources): SigningView {
   return signing.signerState === 'stands-by' ? standsBy : does
 }
 
-/** How the chain reaches the first height of a record. It never may: an earlier release set that height whether or not the
- *  validator was needed, and others can fail or leave while it waits. */
+/** Explains how the chain can reach the record's first signing height. It may never do so: an earlier release set that
+ *  height even if the validator was needed for a quorum, and other validators can fail or leave in the meantime. */
 function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
   const { powers, thresholds } = replica.sets.newest
   const running = [...powers.keys()].filter(
@@ -105,8 +105,8 @@ function wayToFirst({ replica, presence, signing }: SigningSources, self: Valida
   return `too few other validators are online and signing to produce the earlier blocks; if that will not change and no other process is using this key, ${remedy}`
 }
 
-/** The highest block that the signing record shows to be final. A validator votes only above a final block, and after the vote
- *  of one that is a quorum alone no other block of the height can become final. */
+/** The highest block that the signing record proves final. A validator votes only on top of a final block, and if it
+ *  forms a quorum by itself, its vote rules out any other block at that height. */
 function finalByRecord(
   { sets }: SigningSources['replica'],
   signing: NonNullable<SigningSources['signing']>,
@@ -114,14 +114,14 @@ function finalByRecord(
 ): Height {
   const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
   const voted = Math.max(0, ...votes.map(({ subject }) => subject.height))
-  // A vote of this run does not count: its block is on its way to the disk.
+  // Votes since startup do not count: their block is still being written to disk.
   const hasChosen = signing
     .earlier(voted)
     .some(({ subject: { kind } }) => kind === 'notarize' || kind === 'finalize')
   return hasChosen && isQuorum(sets.newest.thresholds, sets.newest.powers[validator] ?? 0) ? voted : voted - 1
 }
 
-/** Reason why a newcomer would not sign when its turn comes, three heights above its last block at the latest
+/** Why an incoming validator would not sign once it becomes active, at most three heights above its latest block
  *  (protocol S11). */
 function obstacleToJoin(
   height: Height,
@@ -131,7 +131,7 @@ function obstacleToJoin(
   return `its signing record allows signing only from height ${firstHeight}: wait for ${firstHeight - height - 3} more blocks (any message creates one)`
 }
 
-/** The part of the record, or of the signer, that keeps a node from signing wherever it is a validator. */
+/** The problem with the signing record or remote signer, if any, that prevents signing at every height. */
 function obstacleOf(sources: SigningSources): SigningView | undefined {
   const { signing, signingProblem } = sources
   const remedy = remedyOf(signing)
@@ -154,7 +154,8 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
   return waitOf(sources, signing)
 }
 
-/** The wait for others, whom a validator asks after each start and after the loss of its record (protocol D6 to D9). */
+/** Status while waiting for peers, which a validator queries after every start and after losing its signing record
+ *  (protocol D6 to D9). */
 function waitOf(
   { replica: { recovery, sets, head }, presence }: SigningSources,
   signing: NonNullable<SigningSources['signing']>,
@@ -166,7 +167,7 @@ function waitOf(
   const others = names.length === 0 ? 'the other validators' : new Intl.ListFormat('en').format(names)
   const asks = `it is asking ${others} for its previous signatures`
   if (gap === undefined) return not('awaits-others', asks)
-  // A node that reaches nobody has another problem, and must not be told to go on alone.
+  // A node that reaches no one has a different problem, and must not be advised to proceed alone.
   const hasAnswers = () =>
     awaited.length + 1 < sets.newest.set.validators.filter(({ power }) => power > 0).length
   const isDecided = isDecidedAt(gap, head.state.height + 1)
@@ -185,7 +186,7 @@ function waitOf(
   )
 }
 
-/** Any validator, as this node sees it. */
+/** Any validator's signing status, as seen by this node. */
 export function signingOf(validator: ValidatorIndex, sources: SigningSources): SigningView {
   if (validator === sources.validator) return ownSigning(sources)
   const { replica, attendance, presence } = sources
@@ -198,7 +199,7 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   const missed = attendance.missedInARow(validator)
   const isNew = attendance.lastSignedBy(validator) === undefined
   const contact = presence.contactOf(validator)
-  // Blocks that it missed while it was away say nothing about a validator that is back.
+  // Blocks missed while offline say nothing about a validator that has reconnected.
   const since = contact.kind === 'unseen' ? undefined : contact.since
   const chances = since === undefined ? missed : replica.head.state.height - since
   const isMissing = isNew || missed >= absentAfterBlocks
@@ -221,7 +222,7 @@ function isAway(presence: SigningSources['presence'], validator: ValidatorIndex)
   return (presence.awayMs(validator) ?? 0) > awayForLongMs
 }
 
-/** The command belongs to the home that has the record, which is the signer's if there is one. */
+/** The command must run on the home that holds the record: the remote signer's, if there is one. */
 function remedyOf(signing: SigningSources['signing'], flags = ''): string {
   const keeper = signing !== undefined && 'signerState' in signing ? 'the signer' : 'this node'
   return `stop ${keeper}, run "diseq signing resume${flags}" on its home, and restart it`

@@ -1,4 +1,4 @@
-// Makes proofs that the state has a key, or that it does not (docs/proofs.md), and bounds their size.
+// Builds size-bounded inclusion and absence proofs for keys in the state (docs/proofs.md).
 import { bytesToHex, type Sha256 } from '../../codec/index.ts'
 import type { TrieProofJson, TrieRangeProofJson } from '../../proofs/index.ts'
 import { type FinalHeader, makeTrieProof, makeTrieRangeProof } from '../../proofs/make.ts'
@@ -25,10 +25,10 @@ interface TrieProofsOptions {
   readonly finalHeader: (height: Height) => Promise<FinalHeader | undefined>
 }
 
-/** Each path of an absence proof ends at another message, whose data it carries. A proof ends once it has so much. */
+/** Each path in an absence proof ends at another message and carries its data. No paths are added beyond this size. */
 const leafDataBytesMax = 1024 * 1024
 
-/** Undefined: there is no such block, or it is genesis. `too-old`: the state after it is no longer kept. */
+/** Undefined: the block does not exist or is the genesis block. `too-old`: its state has been pruned. */
 type Found<T> = T | 'too-old' | undefined
 
 export class TrieProofs {
@@ -38,10 +38,10 @@ export class TrieProofs {
     this.#options = options
   }
 
-  /** Proof against the header at `height`, or the latest. `too-large`: the key is absent, from more tries than one proof
-   *  can cover. */
+  /** Proof against the header at `height`, or the latest header. `too-large`: the key is absent, and there are more
+   *  tries than one proof can cover. */
   async whole(key: Uint8Array, height?: Height): Promise<Found<TrieProofJson | 'too-large'>> {
-    // The first search collects no paths for absence, so that a refusal is cheap.
+    // The first search collects no absence paths, so that rejecting the request is cheap.
     let found = await this.#search(key, height, { pathsMax: 0 })
     if (typeof found !== 'object') return found
     const isAbsent = found.paths.length === 0
@@ -60,7 +60,7 @@ export class TrieProofs {
     return makeTrieProof(found.block, bytesToHex(key) as Hash, await this.#prove(key, found.paths))
   }
 
-  /** Proof for the tries that have a block of the range. Absence may end before `to`. */
+  /** Proof over the tries that overlap the block range. An absence proof may end before `to`. */
   async range(
     key: Uint8Array,
     {
@@ -85,7 +85,7 @@ export class TrieProofs {
     if (block === undefined) return undefined
     if (block.header.stateHeight < store.tip.height - provableRoots) return 'too-old'
     const found = await trie.search(key, block.header.stateHeight, scope)
-    // New blocks may have come during the search.
+    // New blocks may have evicted the state during the search.
     return found === undefined ? 'too-old' : { ...found, block }
   }
 

@@ -1,4 +1,4 @@
-// The trie of the last block for the API.
+// Implements the API's ports for the latest state trie.
 import type { ApiPorts } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
@@ -14,7 +14,8 @@ interface TrieOptions {
   readonly pendingKeys: PendingKeys
 }
 
-/** Only searches read closed tries, so nothing else would find their corruption and start the repair. */
+/** Reports corruption found by searches. Nothing else reads closed tries, so nothing else would trigger their
+ *  repair. */
 export function reportingDamage(
   trie: Pick<StateTrie, 'search'>,
   onDamage: (error: unknown) => void,
@@ -43,7 +44,7 @@ export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'm
   }
 }
 
-/** The path to a key in the state after the last block, if it is there.
+/** Finds the path to a key in the latest state, if present.
  *  @param from skips the tries that were closed before this height. */
 async function searchLatest(
   { trie, replica: { head } }: TrieOptions,
@@ -53,12 +54,12 @@ async function searchLatest(
   for (;;) {
     const { height } = head.state
     const found = await trie.search(key, height, { from, pathsMax: 0 })
-    // The state may have been dropped for newer blocks meanwhile. A node that joins at an era has none before its first block.
+    // Retry if newer blocks evicted the state meanwhile. After state sync, there is no state until the first block.
     if (found !== undefined || head.state.height === height) return { path: found?.paths[0], height }
   }
 }
 
-/** Checks after every final block. Ends when no pending message has the key. */
+/** Rechecks after every final block, and gives up once no pending message has the key. */
 async function waitForKey(options: TrieOptions, key: Uint8Array, signal: AbortSignal): Promise<boolean> {
   const { replica, pendingKeys } = options
   let blocks = 0
