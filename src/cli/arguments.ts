@@ -3,8 +3,8 @@
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 
-/** One sentence about the first such argument; undefined if there is none, or if the system does not tell.
- *  @param commandLine the process's command line, with a zero after each argument. */
+/** An error message for the first such argument; undefined if there is none or the raw command line is unavailable.
+ *  @param commandLine the process's command line, as NUL-terminated arguments. */
 export function refusalOfArguments(
   args: readonly string[],
   commandLine: () => Uint8Array | undefined = ownCommandLine,
@@ -21,7 +21,7 @@ function ownCommandLine(): Uint8Array | undefined {
   try {
     return readFileSync('/proc/self/cmdline')
   } catch {
-    // Only Linux has it. Terminals of macOS use UTF-8.
+    // Only Linux has this file. macOS terminals use UTF-8.
     return undefined
   }
 }

@@ -1,4 +1,4 @@
-// Parts that commands share: their context, common options, and readers of option values.
+// Code shared by all commands: the command context, common options and option parsers.
 import { existsSync } from 'node:fs'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { defaultDeltaMs, deltaMsBounds } from '../home/genesis.ts'
@@ -6,10 +6,10 @@ import { parseTime, plainHex, plainValue, withHomeFolder } from '../home/text.ts
 import { UsageError } from './errors.ts'
 import type { Terminal } from './terminal.ts'
 
-/** Passed to each command when it is added. */
+/** Passed to each command when it is registered. */
 export interface Context {
   readonly terminal: Terminal
-  /** Exit code of the process if nothing is thrown. */
+  /** The process's exit code, unless the command throws. */
   exitCode: number
 }
 
@@ -19,11 +19,11 @@ export interface CommonOptions {
 
 const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
 
-/** These commands get `--log-level` with the options of a node. */
+/** These commands get `--log-level` from the node's config flags instead. */
 const nodeCommands = ['start', 'devnet']
 
-/** Makes a command with the options that every command has.
- *  @param options.hidden the command works, and no help or manual names it. */
+/** Creates a command with the common options.
+ *  @param options.hidden omits the command from the help and the manual. */
 export function newCommand(
   program: Command,
   name: string,
@@ -39,9 +39,9 @@ export function newCommand(
   return command
 }
 
-/** Says which given options do nothing, because the call has none of those that they belong to. The command runs all the
- *  same: programs may have passed them for long.
- *  @param owners these, for each name as commander has it: `waitTimeout`. */
+/** Warns about options that have no effect because no option that they depend on was given. The command still runs, so
+ *  that existing scripts keep working.
+ *  @param owners the dependencies of each option, by commander's attribute names, such as `waitTimeout`. */
 export function noteIdleOptions(
   command: Command,
   { terminal }: Context,
@@ -57,7 +57,7 @@ export function noteIdleOptions(
   })
 }
 
-/** The commands below this one that help and manual name. */
+/** The subcommands that appear in the help and the manual. */
 export function shownCommands(command: Command): readonly Command[] {
   const shown = command.createHelp().visibleCommands(command)
   return command.commands.filter((child) => shown.includes(child))
@@ -68,7 +68,7 @@ export function homeOption(): Option {
   return option.env('DISEQ_HOME').makeOptionMandatory()
 }
 
-/** Option for the node to which a client command talks. */
+/** The `--node` option of client commands. */
 export function nodeOption(): Option {
   return new Option('--node <url>', "URL of a node's HTTP API")
     .env('DISEQ_NODE')
@@ -76,12 +76,12 @@ export function nodeOption(): Option {
     .argParser(nodeAddress)
 }
 
-/** For commands that take several nodes, and are given none. */
+/** The fallback for commands with a repeatable `--node`. */
 export function defaultNode(env: Terminal['env']): string {
   return nodeAddress(env.DISEQ_NODE || 'http://127.0.0.1:8080')
 }
 
-/** A folder's path, without the quotes that an env file left around it. */
+/** Parses a directory path, stripping any quotes left over from an env file. */
 export function folder(text: string): string {
   const path = existsSync(text) ? text : withHomeFolder(plainValue(text))
   if (path === '') throw new InvalidArgumentError('Expected a directory.')
@@ -95,7 +95,7 @@ export function nodeAddress(given: string): string {
   return text
 }
 
-/** Reads 64 hex digits, with or without 0x. @throws UsageError */
+/** Parses 64 hex digits, with or without 0x. @throws UsageError */
 export function hashOf(text: string, name: string): string {
   const hash = plainHex(text)
   if (!/^[0-9a-f]{64}$/.test(hash)) throw new UsageError(`${name}: expected 64 hex digits`)
@@ -108,7 +108,7 @@ export function heightOrLatest(text: string): number | 'latest' {
   return Number(text)
 }
 
-/** Reads a time with a zone, as milliseconds since the Unix epoch. */
+/** Parses a time with a time zone into milliseconds since the Unix epoch. */
 export function timeOption(text: string): number {
   const time = parseTime(text)
   if (!time.ok)
@@ -116,7 +116,7 @@ export function timeOption(text: string): number {
   return time.value
 }
 
-/** Reads an integer from `min` to `max`, inclusive. */
+/** Returns a parser for integers from `min` to `max`, inclusive. */
 export function integerOption({ min, max }: { min: number; max: number }): (text: string) => number {
   return (given) => {
     const text = given.trim()
@@ -136,7 +136,7 @@ export function faultModelOption(): Option {
   ])
 }
 
-/** The delay that the synchronous model needs. */
+/** The network delay bound of the synchronous fault model. */
 export function deltaOption(): Option {
   const [min, max] = deltaMsBounds
   const description = `for the synchronous model: maximum network delay between honest validators (default: ${defaultDeltaMs})`

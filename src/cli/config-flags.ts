@@ -1,4 +1,4 @@
-// Flags for config options, made from the table of options.
+// Command-line flags for config options, generated from the option table.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   environmentNameOf,
@@ -10,22 +10,22 @@ import {
 } from '../home/config.ts'
 import { type HostPort, hostPort } from '../home/option-types.ts'
 
-/** Adds a flag for each of these options. Values stay text, because the config checks them. */
+/** Adds a flag for each of these options. Values stay strings, because the config loader validates them. */
 export function addConfigFlags(command: Command, keys: readonly OptionKey[] = optionKeys): void {
   for (const key of keys) {
     const { type, description, default: value, group } = optionOf(key)
     const form = type.isList === true ? `<${type.form.toLowerCase()}...>` : `<${type.form.toLowerCase()}>`
     const shown = [type.toYaml(value)].flat().join(', ') || 'none'
-    // The flag has no default of its own, because the config file must win over options that nobody gave.
+    // The flag has no default, because that would override the config file.
     const option = new Option(`${flagNameOf(key)} ${form}`, `${description} (default: ${shown})`)
     command.addOption(option.helpGroup(`${group}:`))
   }
 }
 
-/** Options that all nodes of one machine may share. Their logs go into files, in JSON. */
+/** Options that all nodes on one machine can share. `logFormat` is excluded because their logs go to files as JSON. */
 export const sharedKeys = optionKeys.filter((key) => optionOf(key).isPerNode !== true && key !== 'logFormat')
 
-/** The same options as environment variables, for the nodes that the command starts. */
+/** Converts flags to environment variables for child nodes. */
 export function environmentOf(flags: Flags): Readonly<Record<string, string>> {
   return Object.fromEntries(
     optionKeys.flatMap((key) => {
@@ -35,7 +35,7 @@ export function environmentOf(flags: Flags): Readonly<Record<string, string>> {
   )
 }
 
-/** Config flags among a command's options. */
+/** Extracts the config flags from a command's options. */
 export function flagsGiven(options: object): Flags {
   const values = options as Record<string, unknown>
   const flags: Flags = {}
@@ -47,7 +47,7 @@ export function flagsGiven(options: object): Flags {
   return flags
 }
 
-/** Reads HOST:PORT as the config does, for commands that listen without being a node. */
+/** Parses HOST:PORT like the config loader, for servers other than the node. */
 export function listenAddress(text: string): HostPort {
   const read = hostPort.fromText(text)
   if ('value' in read) return read.value

@@ -1,9 +1,10 @@
-// Asks the person at the terminal before something that cannot be taken back.
+// Interactive confirmation prompts for irreversible actions.
 import { UsageError } from './errors.ts'
 import type { Terminal } from './terminal.ts'
 import { linesOf } from './text-lines.ts'
 
-/** Asks each question in turn. Resolves false at the first answer that is not yes. @throws UsageError if nobody answers */
+/** Asks each question in turn. Resolves to false at the first answer that is not yes. @throws UsageError at end of
+ *  input */
 export async function confirm(terminal: Terminal, questions: readonly string[]): Promise<boolean> {
   const answers = answersOf(terminal)
   for (const question of questions) {

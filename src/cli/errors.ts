@@ -1,28 +1,29 @@
-// Messages and exit codes of failed commands. A message is one line that says what was wrong, where, and what to do.
+// Error messages and exit codes of commands. Each message is one line that says what went wrong, where, and what to
+// do.
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
 
-/** Wrong usage: exit 2. */
+/** Incorrect usage: exit code 2. */
 export class UsageError extends Error {}
 
-/** The command could not do its work: exit 1. */
+/** The command failed: exit code 1. */
 export class Failure extends Error {}
 
 export const exitCodes = { done: 0, failed: 1, wrongUsage: 2 } as const
 
 interface Explanation {
   readonly exitCode: number
-  /** Undefined if the error was printed already. */
+  /** Undefined if the error has already been printed. */
   readonly line: string | undefined
 }
 
-/** Damage of the database or of the trie in it: missing data, or data that was never written. */
+/** Corruption of the database or its trie: missing data, or data that differs from what was written. */
 const damageCodes = ['corrupted', 'missing-page', 'bad-page', 'bad-checkpoint', 'missing-data']
 const damageHint =
   '; move the "database" directory (and nothing else) out of the home, then restart: the node will resync the chain'
 
-/** Errors of the home that need another command, command line or config; another start would fail in the same way. */
+/** Home errors that need a different command, arguments or config; a restart would fail the same way. */
 const usageCodes = [
   'wrong-config',
   'wrong-genesis',
@@ -35,13 +36,13 @@ const usageCodes = [
   'exported',
 ]
 
-/** Files of another network or validator in the home: another start would fail in the same way. */
+/** The home holds files of another network or validator; a restart would fail the same way. */
 const otherNetworkCodes = ['other-genesis', 'record-of-another']
 
 export function explain(error: unknown): Explanation {
   if (error instanceof CommanderError) {
     const isWrong = error.exitCode !== 0
-    // A call without a command has printed the help instead of an error.
+    // Without a command, commander has already printed the help instead of an error.
     const line = isWrong && error.code !== 'commander.help' ? commanderLine(error.message) : undefined
     return { exitCode: isWrong ? exitCodes.wrongUsage : exitCodes.done, line }
   }
@@ -54,17 +55,17 @@ export function explain(error: unknown): Explanation {
   return { exitCode: isOfOther ? exitCodes.wrongUsage : exitCodes.failed, line: lineOf(error) }
 }
 
-/** One line: the fault, and what to do. */
+/** Formats an error as one line: what went wrong and what to do. */
 export function lineOf(error: unknown): string {
   if (error instanceof Failure) return error.message
   if (error instanceof ClientError) return `${error.message}${hintFor(error)}`
   const { code, syscall, path, message } = (error ?? {}) as Partial<NodeJS.ErrnoException>
-  // Recognised by the text, because libraries that listen on several addresses wrap the system's errors.
+  // Match on the text, because libraries that listen on several addresses wrap the system error.
   const taken = /EADDRINUSE[^\n]*?(\S+:\d+)$/m.exec(message ?? '')
   if (taken !== null)
     return `${taken[1]}: address already in use; choose another port, or stop the program that is using it`
   if (code !== undefined && syscall !== undefined) return systemLine({ code, syscall, path, message })
-  // A typed error of another room, whose message already is a sentence.
+  // A typed error from another module, whose message is already fit for users.
   if (code !== undefined && message !== undefined)
     return `${oneLine(message)}${damageCodes.includes(code) ? damageHint : ''}`
   return `unexpected error: ${oneLine(message ?? String(error))} (use --log-level debug for a stack trace, and please report it)`
@@ -126,11 +127,11 @@ function systemLine({
 }
 
 function commanderLine(message: string): string {
-  // commander puts its suggestion on a line of its own.
+  // commander puts its suggestion on a separate line.
   return `${oneLine(message.replace(/^error: /, '')).replace(/\.$/, '')}; see --help`
 }
 
-/** Removes the stack that some libraries put into a message. */
+/** Strips the stack trace that some libraries append to a message, and joins the remaining lines. */
 function oneLine(text: string): string {
   return (text.split(/\n\s+at /)[0] ?? '').trim().replace(/\s*\n\s*/g, ' ')
 }

@@ -1,4 +1,4 @@
-// Formats values for people.
+// Formats values for terminal output.
 
 /** Rows of a label and a value, with the values aligned. */
 export function table(rows: readonly (readonly [string, string])[]): string {
@@ -35,7 +35,7 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** Text of others, with control characters, line separators and direction marks replaced, which could draw lines or
+/** Escapes control characters, line separators and bidi marks in untrusted text, which could otherwise forge lines or
  *  move the cursor. */
 export function formatText(text: string): string {
   return text.replace(
@@ -44,23 +44,23 @@ export function formatText(text: string): string {
   )
 }
 
-/** As `formatText`, for whole output: keeps line feeds and tabs. JSON has the other characters in strings only, where their
- *  escapes mean the same, and leaves many of them as they are. */
+/** Like `formatText`, but keeps line feeds and tabs. Also needed for JSON, which leaves many of these characters
+ *  unescaped. It stays valid: they occur only in strings, where the escapes are equivalent. */
 export function formatOutput(text: string): string {
   return text.replace(/[^\n\t]+/g, formatText)
 }
 
-/** A word as a shell takes it, for commands to copy. */
+/** Shell-quotes a word, for commands that users copy. */
 export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 
-/** Stands between a message's place and its data. */
+/** The namespace column, between a message's position and its data. */
 export function formatNamespace(namespace: string | undefined): string {
   return namespace === undefined ? '' : ` [${formatText(namespace)}]`
 }
 
-/** A message's data as text if it is valid UTF-8, otherwise as hex; cut to `maxLength` characters. */
+/** A message's data as text if it is printable UTF-8, otherwise as hex; truncated to `maxLength` characters. */
 export function formatData(data: Uint8Array, maxLength = 60): string {
   const text = printableText(data)
   const shown =
@@ -73,7 +73,7 @@ function printableText(data: Uint8Array): string | undefined {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(data)
     return /\p{Cc}/u.test(text.replace(/[\t\n\r]/g, '')) ? undefined : text
   } catch {
-    // Not UTF-8, which is what the caller asks.
+    // Not UTF-8.
     return undefined
   }
 }

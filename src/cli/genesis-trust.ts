@@ -1,18 +1,18 @@
-// Reads the genesis file that a command's user trusts, and the changes of the validators since.
+// Loads the user's trust root: the genesis file and any later validator set changes.
 import { readSentFile } from '../home/sent-json.ts'
 import { type Trust, trustCheckpoint, trustGenesis, verifySets } from '../proofs/index.ts'
 import { refusalSentences } from '../proofs/refusal-sentences.ts'
 import { Failure, UsageError } from './errors.ts'
 
-/** @throws UsageError if the file is not a genesis, and errors of reading it. */
+/** @throws UsageError if the file is not a genesis file; also throws read errors. */
 export function readTrust(path: string): Trust {
   const trust = trustGenesis(readSentFile(path, 'genesis'))
   if (!trust.ok) throw new UsageError(`${path}: ${trust.reason}`)
   return trust.value
 }
 
-/** Adds the validator sets of these files. A checkpoint is trusted; other changes need a proof by the sets known so
- *  far. @throws Failure if one does not fit. */
+/** Adds the validator sets in these files. A checkpoint is trusted as is; other changes must be proven by the sets
+ *  already known. @throws Failure if a file does not verify. */
 export function addSets(trust: Trust, paths: readonly string[]): Trust {
   let known = trust
   for (const path of paths) {
@@ -27,6 +27,7 @@ export function addSets(trust: Trust, paths: readonly string[]): Trust {
   return known
 }
 
-/** Warning for clients that begin at genesis, or were away, although former validators could forge the blocks since. */
+/** Long-range attack warning, for clients that start from genesis or have been offline across major validator set
+ *  changes. */
 export const outgrownWarning =
   'The validator set has changed so much that former validators could sign an alternative history (a long-range attack). Compare a recent block with a trusted operator, or start from their "diseq checkpoint".'

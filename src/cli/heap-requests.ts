@@ -1,6 +1,6 @@
-// How `diseq debug dump --heap` asks the running node for its heap: by a file in the home, which the node looks for and
-// takes away. A number in `node.pid` would not do: it may be old, and name another program by now, or come from another
-// container, and a signal ends a program that does not expect it.
+// Heap snapshot requests for `diseq debug dump --heap`. The command creates a file in the home, which the node polls
+// for and deletes. Signaling the pid in `node.pid` would be unsafe: it may be stale and reused, or belong to another
+// container, and the signal would terminate an unrelated process.
 import { chmodSync, existsSync, renameSync, rmSync, statSync, unwatchFile, watchFile } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { writeHeapSnapshot } from 'node:v8'
@@ -9,13 +9,13 @@ import type { Log } from '../replica/ports.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { Failure } from './errors.ts'
 
-/** The node looks for a request as often. */
+/** How often the node polls for a request. */
 const lookEveryMs = 500
-/** A busy node may take a while to look. */
+/** A busy node may be slow to poll. */
 const defaultTakenWithinMs = 5_000
 const writtenWithinMs = 120_000
 
-/** The node's side, until the function that it gives is called. */
+/** The node's side: serves requests until the returned function is called. */
 export function answerHeapRequests(home: string, log: Log): () => void {
   const { heapRequest } = homePaths(home)
   const write = () => writeHeap(home, log)
@@ -24,10 +24,10 @@ export function answerHeapRequests(home: string, log: Log): () => void {
     rmSync(heapRequest, { force: true })
     write()
   }
-  // A request that no node answered may be left from an earlier command.
+  // An earlier command may have left an unanswered request.
   rmSync(heapRequest, { force: true })
   watchFile(heapRequest, { interval: lookEveryMs, persistent: false }, look)
-  // Builds before this one asked by a signal, which would end the node if nobody took it.
+  // Earlier releases request a snapshot by this signal, which would terminate the node if unhandled.
   process.on('SIGUSR2', write)
   return () => {
     unwatchFile(heapRequest, look)
@@ -35,7 +35,7 @@ export function answerHeapRequests(home: string, log: Log): () => void {
   }
 }
 
-/** A heap that can't be written is no reason to stop a node. */
+/** Logs failures instead of throwing, so that they do not stop the node. */
 function writeHeap(home: string, log: Log): void {
   const { heap } = homePaths(home)
   const draft = `${heap}.part`
@@ -50,7 +50,7 @@ function writeHeap(home: string, log: Log): void {
   }
 }
 
-/** The command's side: the file of the heap. @throws Failure where no node of this home answers. */
+/** The command's side: returns the snapshot's path. @throws Failure if this home's node does not respond. */
 export async function requestHeap(
   home: string,
   onProgress: (what: string) => void,

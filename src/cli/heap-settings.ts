@@ -1,4 +1,4 @@
-// Garbage collector settings of a node. Unlike those of node-process.ts they work from inside the process.
+// Garbage collector settings for a node. Unlike those in node-process.ts, they can be set from inside the process.
 import { setFlagsFromString } from 'node:v8'
 
 /** Batches live in buffers outside the heap. By default V8 runs a full collection for every 64 MiB of them, which is a third
@@ -6,10 +6,10 @@ import { setFlagsFromString } from 'node:v8'
  *  four times the live data between collections, so the second flag bounds that. */
 const flags = ['--external-memory-accounted-in-global-limit', '--heap-growing-percent=150']
 
-/** V8's flags come and go, and it prints an error for an unknown one. This is the version of Node 26. */
+/** V8 flags change between versions, and an unknown flag prints an error. This is the V8 version of Node 26. */
 const testedVersion = '14.6.'
 
-/** The flags for a version of V8, except those that the operator has given to Node in any form. */
+/** The flags for a V8 version, except those that the operator has passed to Node in any spelling. */
 export function heapFlagsFor(version: string, nodeArguments: readonly string[]): string[] {
   if (!version.startsWith(testedVersion)) return []
   const nameOf = (flag: string) => flag.replaceAll('_', '-').replace(/^--(no-?)?|=.*$/g, '')

@@ -1,4 +1,4 @@
-// Refuses a folder that is not the home of a node, and names the home that is probably meant.
+// Checks that a directory is a node's home, and otherwise suggests the home that was probably meant.
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { homePaths } from '../home/home.ts'
@@ -6,7 +6,7 @@ import { isThere, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
 
-/** @param remedy for a folder in which nothing was found. @throws UsageError */
+/** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
 export function demandHome(home: string, remedy = ''): void {
   if (isHome(home, isThere)) return
   const meant = homeMeantBy(home)
@@ -16,7 +16,7 @@ export function demandHome(home: string, remedy = ''): void {
   throw new UsageError(`${home}: not a node's home${hint}`)
 }
 
-/** The home whose file this is, or the first one in this folder. */
+/** The home that contains this file, or the first home inside this directory. */
 function homeMeantBy(path: string): string | undefined {
   const there = statSync(path, { throwIfNoEntry: false })
   if (there === undefined) return undefined
@@ -27,7 +27,7 @@ function homeMeantBy(path: string): string | undefined {
     .find((folder) => isHome(folder))
 }
 
-/** A genesis alone lies in many folders, such as the one where the home is to be made. */
+/** A genesis file is not enough: many directories have one, such as the one where a home is about to be created. */
 function isHome(path: string, has: (path: string) => boolean = existsSync): boolean {
   const { genesis, keys, config, database } = homePaths(path)
   return has(genesis) && [keys, config, database].some((each) => has(each))

@@ -9,10 +9,11 @@ import { folder } from './command.ts'
 import { Failure } from './errors.ts'
 import { demandHome } from './home-folder.ts'
 
-/** The command itself reports a node that is slower. */
+/** A slower node is reported by the command itself. */
 const timeoutMs = 3_000
 
-/** Call for a command that has both options. It needs the home for its keys, so DISEQ_NODE may name any node. */
+/** For commands with both `--home` and `--node`. They need the home for its keys, so DISEQ_NODE may point to any
+ *  node. */
 export function askNodeOfHome(command: Command): Command {
   return command.hook('preAction', async (called) => {
     const { home } = called.opts<{ readonly home?: string }>()
@@ -21,7 +22,7 @@ export function askNodeOfHome(command: Command): Command {
   })
 }
 
-/** Adds `--home` to a command that needs a home only to find its node. DISEQ_HOME does not count, because scripts that set
+/** Adds `--home` to a command that needs a home only to find its node. DISEQ_HOME is ignored, because scripts that set
  *  it expect the default address. The flag overrides DISEQ_NODE, unless that is another address of the same node. */
 export function addHomeOfNode(command: Command): Command {
   const option = new Option('--home <dir>', 'query the node that runs in this home').argParser(folder)
@@ -35,8 +36,8 @@ export function addHomeOfNode(command: Command): Command {
   })
 }
 
-/** The address at which the node runs, or else that of its config.
- *  @param env by default none: a node's environment is that of its service, not of this shell. */
+/** The running node's address, or else the address in its config.
+ *  @param env empty by default, because a node runs with its service's environment, not this shell's. */
 export function addressOfHome(home: string, env: Readonly<Record<string, string | undefined>> = {}): string {
   const { address } = homePaths(home)
   const told = existsSync(address) ? readFileSync(address, 'utf8').trim() : ''
@@ -44,7 +45,7 @@ export function addressOfHome(home: string, env: Readonly<Record<string, string 
   return url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')
 }
 
-/** While a node is stopped, another one may have its port. @throws Failure */
+/** Also checks the node's identity, because another node may have taken the port of a stopped one. @throws Failure */
 async function useNodeOfHome(command: Command, home: string): Promise<void> {
   const address = addressOfHome(home)
   command.setOptionValue('node', address)
@@ -54,7 +55,7 @@ async function useNodeOfHome(command: Command, home: string): Promise<void> {
     )
 }
 
-/** Undefined if no node responds, and for a home in which no node ever ran, such as one with only keys. */
+/** Undefined if no node responds, or if no node has ever run in this home (one with only keys, say). */
 async function isNodeOf(home: string, address: string): Promise<boolean | undefined> {
   const { database, nodeSeed } = homePaths(home)
   if (!existsSync(database) || !existsSync(nodeSeed)) return undefined

@@ -7,7 +7,7 @@ import type { Terminal } from './terminal.ts'
 
 /** A failure that the node's next block or connection may resolve. */
 export class MaybeLagging extends Failure {}
-/** A failure that resolves by itself in a working network. */
+/** A transient failure that always resolves in a healthy network. */
 export class NotYet extends MaybeLagging {}
 
 /** A node can be one block behind without knowing it. */
@@ -15,8 +15,8 @@ const graceMs = 3_000
 const waitMaxMs = 30_000
 const pollMs = 200
 
-/** Repeats `attempt` while it throws `MaybeLagging`: for 3 s, or for up to 30 s if the failure is a `NotYet` or the node
- *  shows that it is behind. Then its failure is the result. `attempt` must not print before it fails. */
+/** Retries `attempt` while it throws `MaybeLagging`: for 3 s, or for up to 30 s if the failure is a `NotYet` or the
+ *  node reports that it is behind. Then rethrows the failure. `attempt` must not print before it fails. */
 export async function retryWhileLagging<T>(
   node: string,
   terminal: Pick<Terminal, 'note'>,
@@ -39,12 +39,12 @@ export async function retryWhileLagging<T>(
   }
 }
 
-/** Whether the node is not ready for a reason that passes without its operator. */
+/** Whether the node is unready for a reason that resolves without operator action. */
 export function isConnectingOrSyncing({ reasonCode = '' }: NodeStatus): boolean {
   return ['catching-up', 'no-validators', 'no-quorum'].includes(reasonCode)
 }
 
-/** Pending messages mean that a block is under way, which other nodes may already have. */
+/** Pending messages mean that a block is in progress, and other nodes may already have it. */
 async function isBehind(node: string): Promise<boolean> {
   try {
     const status = await new Client({ nodes: [node] }).status()

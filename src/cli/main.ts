@@ -1,8 +1,9 @@
 #!/usr/bin/env node
-// The `diseq` command. This file imports nothing, so that an old Node can print the sentence about its version.
+// Entry point of the `diseq` command. It has no static imports, so that an unsupported Node version can still print
+// the version error.
 
 const needed = [22, 18] as const
-/** Time for parts that end by themselves after the command is done. */
+/** Grace period for background work to finish after the command is done. */
 const lingerMs = 1_000
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 
@@ -20,9 +21,8 @@ if (major < needed[0] || (major === needed[0] && minor < needed[1])) {
   const refusal = refusalOfArguments(args)
   if (refusal !== undefined) terminal.note(`diseq: ${refusal}`)
   const code = refusal === undefined ? await runCli(args, terminal) : 2
-  // A command that ended well may still have failed, for example if its terminal hung up.
+  // Do not reset the exit code to 0: it may already be set, for example after a terminal hangup.
   if (code !== 0) process.exitCode = code
-  // Exits after the last line of output: a part of a node that hangs must not keep a process alive that nobody
-  // controls.
+  // Force an exit once the output is flushed, so that a hung component cannot leave an orphaned process.
   process.stdout.write('', () => setTimeout(() => process.exit(), lingerMs).unref())
 }

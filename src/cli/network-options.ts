@@ -9,7 +9,7 @@ export interface NetworkFlags extends CommonOptions, Partial<TestnetOptions> {
 
 const port = integerOption({ min: 1, max: 65_535 })
 
-/** Without defaults, because `devnet` has to distinguish given options from absent ones. */
+/** The flags have no defaults, because `devnet` must distinguish explicit options from omitted ones. */
 export function addNetworkFlags(command: Command): void {
   command
     .option('--chain <name>', 'chain id (default: local)')
@@ -24,7 +24,7 @@ export function addNetworkFlags(command: Command): void {
     .addOption(deltaOption())
 }
 
-/** Options that the user gave. */
+/** Only the options that the user passed. */
 export function networkOptionsOf(flags: NetworkFlags): Partial<TestnetOptions> {
   const { chain, validators, baseHttpPort, baseP2pPort, faultModel, deltaMs, hosts } = flags
   const all = { chain, validators, baseHttpPort, baseP2pPort, faultModel, deltaMs, hosts }

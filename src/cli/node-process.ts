@@ -1,19 +1,19 @@
-// Arguments and environment with which commands start the nodes of a local network. Some memory settings work only from
-// outside a process.
+// Arguments and environment for spawning the nodes of a local network. Some memory settings can only be set from
+// outside the process.
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** Limits the space for young objects, which saves a third of a busy node's memory together with the setting below. With 16
- *  or 32 MiB four nodes on two cores are up to a tenth faster on one machine and slower on another, and take 40 MiB more.
- *  `--single-threaded-gc` only moves the collector's work to the main thread. */
+/** Caps the young generation. Together with the setting below, this saves a third of a busy node's memory. With 16 or
+ *  32 MiB, four nodes on two cores are up to 10% faster on one machine, slower on another, and use 40 MiB more.
+ *  `--single-threaded-gc` only moves the GC work to the main thread. */
 const memoryFlags = ['--max-semi-space-size=8']
-/** By default glibc gives each thread its own arena and never reuses freed memory across arenas: a seventh of a busy node's
- *  memory. */
+/** By default, glibc gives each thread its own arena and never reuses freed memory across arenas, which wastes a
+ *  seventh of a busy node's memory. */
 const memoryEnvironment = { MALLOC_ARENA_MAX: '1' }
 
-/** Arguments for `process.execPath` that start the node of `home`.
+/** Arguments for `process.execPath` that start the node in `home`.
  *  @param flags for Node itself.
- *  @param main the program's main file; by default this program's own. */
+ *  @param main the program's entry point; defaults to this program's. */
 export function nodeArguments(home: string, flags: readonly string[] = [], main = mainFileHere()): string[] {
   return [...memoryFlags, ...flags, main, 'start', '--home', home, '--log-format', 'json']
 }

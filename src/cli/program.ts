@@ -1,4 +1,4 @@
-// The command line: runs a command, and turns its errors into a line and an exit code.
+// The CLI dispatcher: runs a command, and maps its errors to a one-line message and an exit code.
 import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
 import type { Context } from './command.ts'
@@ -9,7 +9,7 @@ import type { Terminal } from './terminal.ts'
 import { TerminalCommand } from './terminal-command.ts'
 import { mistakeIn, plainWords } from './typed-words.ts'
 
-/** In the order of `--help`. A call loads its own command alone: all of them take twice as long to start. */
+/** In `--help` order. Only the invoked command is loaded, because loading all of them doubles the startup time. */
 const commands = {
   devnet: async () => (await import('./commands/devnet.ts')).addDevnetCommand,
   send: async () => (await import('./commands/send.ts')).addSendCommand,
@@ -45,7 +45,7 @@ const commands = {
 
 /** Runs `diseq` with these arguments and resolves with its exit code. Never throws. */
 export async function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
-  // Names, paths and messages of others must not move the cursor or draw lines.
+  // Untrusted names, paths and messages must not move the cursor or forge lines.
   const print = (line: string) => terminal.print(formatOutput(line))
   const note = (line: string) => terminal.note(formatOutput(line))
   const silence = new Silence({ ...terminal, print, note })
@@ -71,7 +71,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
   }
 }
 
-/** The command that is called, or else all of them, as for the help and the reference. */
+/** Builds the program with only the invoked command, or with all commands for the help and the reference. */
 export async function makeProgram(context: Context, called?: string): Promise<Command> {
   const { terminal } = context
   const program = new TerminalCommand('diseq', terminal.env)
@@ -84,17 +84,17 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   program.exitOverride()
   program.configureOutput({
     writeOut: (text) => terminal.print(text.trimEnd()),
-    // Errors are thrown and printed in one form. Only the help for a call without a command remains here.
+    // Errors are thrown and printed in one place. Only the help shown when no command is given is printed here.
     writeErr: (text) => {
       if (!text.startsWith('error: ')) terminal.note(text.trimEnd())
     },
   })
-  // A node serves clients, so it continues when nobody reads its output.
+  // Servers keep running when the reader of their output goes away.
   program.hook('preAction', (_, command) => {
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
   })
   const all = Object.entries(commands)
-  // A shell's completion names the others.
+  // Shell completion needs all commands.
   const own = all.filter(([name]) => name === called && name !== 'completion')
   const loaded = await Promise.all((own.length > 0 ? own : all).map(([, load]) => load()))
   for (const add of loaded) add(program, context)
@@ -103,12 +103,12 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
 
 interface Call {
   readonly command: Command
-  /** Names of the command, such as `signing import`. */
+  /** The command path, such as `signing import`. */
   readonly names: readonly string[]
   readonly words: readonly string[]
 }
 
-/** The call in the form that the parser knows, also where people ask for help and the version in other ways. */
+/** Normalizes the arguments for the parser, including alternative ways to ask for the help or the version. */
 function callOf(args: readonly string[], program: Command): Call {
   const [first = '', ...rest] = args
   if (first === '-V' || first === 'version')
@@ -124,8 +124,8 @@ function callOf(args: readonly string[], program: Command): Call {
     command = found
   }
   const [next] = given.slice(names.length)
-  // The unknown argument stands alone, so that the parser names it: with --help it would print the help of the command
-  // before it.
+  // Pass the unknown argument alone, so that the parser reports it; with --help it would print the parent command's
+  // help instead.
   const isUnknown = command.commands.length > 0 && next !== undefined && !/^(-|help$)/.test(next)
   if (isUnknown && (isHelp || given.some((arg) => arg === '--help' || arg === '-h')))
     return { command, names, words: [next] }
@@ -136,7 +136,7 @@ function callOf(args: readonly string[], program: Command): Call {
   }
 }
 
-/** zsh passes on a comment that was pasted with a command. For one that takes arguments, `#` may be one of them. */
+/** zsh passes a pasted trailing comment as arguments. Commands that take arguments keep it, because `#` may be one. */
 function withoutComment(words: readonly string[], command: Command): readonly string[] {
   const at = words.findIndex((word, index) => word === '#' && words[index - 1]?.startsWith('-') !== true)
   return at < 0 || command.registeredArguments.length > 0 ? words : words.slice(0, at)

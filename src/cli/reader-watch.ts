@@ -1,14 +1,15 @@
-// Notices when nobody reads the output of a command any more (`diseq follow | head`). A write would fail with EPIPE,
-// but a command without output for hours would not notice, and its shell would wait for it. Node cannot watch a pipe
-// that it only writes to. GNU `tail` can: SIGPIPE ends it when the reader is gone, and it also ends with this process.
+// Detects when the reader of standard output exits (`diseq follow | head`). A write would fail with EPIPE, but a
+// command that prints nothing for hours would not notice, and the shell would keep waiting. Node cannot watch a
+// write-only pipe, but GNU `tail` can: it dies of SIGPIPE when the reader is gone, and it also exits with this
+// process.
 import { spawn } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 
-/** Most commands are done before this time. */
+/** Most commands finish sooner. */
 const startAfterMs = 1_000
 
-/** Calls `onGone` once the pipe of standard output has no reader. Does nothing for other kinds of output, and on
- *  systems without GNU `tail`: there the next write ends the command. */
+/** Calls `onGone` once the standard output pipe has no reader. Does nothing for other kinds of output, or on systems
+ *  without GNU `tail`, where the next write ends the command instead. */
 export function watchReader(onGone: () => void): void {
   if (!isPipe(1)) return
   const start = (): void => {

@@ -1,19 +1,20 @@
-// Shows who sent a message. Columns and fields about a sender are only ever appended, so `data` keeps its meaning.
+// Formats the sender of a signed message. Sender columns and fields are only ever appended, so `data` keeps its
+// meaning.
 import { type Client, type SenderTrust, type SenderVerdict, verifySignedMessage } from '../client/index.ts'
 import { decodeEnvelope, senderTrustOf } from '../home/senders.ts'
 import type { Hash, Message } from '../types/index.ts'
 import { formatData, formatText, plural } from './format.ts'
 import type { Terminal } from './terminal.ts'
 
-/** Digits of a key in a line. An attacker could search for a key that matches 16. */
+/** Hex digits of a key to display. An attacker could brute-force a key that matches 16. */
 const shownDigits = 32
 
-/** For commands that trust their node anyway: the chain that it names. */
+/** For commands that trust their node anyway: uses the genesis hash that the node reports. */
 export async function trustOfNode(client: Client, genesisHash?: Hash): Promise<SenderTrust> {
   return senderTrustOf(genesisHash ?? (await client.status()).genesisHash)
 }
 
-/** Verdicts on the messages of one block. Asks the node for its chain only if one of them claims a sender. */
+/** Verifies the senders of one block's messages. Queries the node's genesis hash only if a message claims a sender. */
 export async function sendersOf(
   client: Client,
   messages: readonly Message[],
@@ -24,14 +25,14 @@ export async function sendersOf(
   return messages.map((message) => verifySignedMessage({ trust, message, height }))
 }
 
-/** Ends the line of a message; empty for an ordinary one. */
+/** The trailing columns of a message's line; empty for an unsigned message. */
 export function senderColumns(verdict: SenderVerdict | undefined): string {
   if (verdict === undefined) return ''
   if (verdict.ok) return `  from ${verdict.sender.slice(0, shownDigits)}…  ${formatData(verdict.content)}`
   return verdict.reason === 'not-signed' ? '' : `  no sender: ${verdict.detail}`
 }
 
-/** Rows of a table about one message; none for an ordinary one. */
+/** Table rows for a message's sender; none for an unsigned message. */
 export function senderRows(verdict: SenderVerdict | undefined): [string, string][] {
   if (verdict === undefined) return []
   if (!verdict.ok) return verdict.reason === 'not-signed' ? [] : [['sender', `none: ${verdict.detail}`]]
@@ -41,7 +42,7 @@ export function senderRows(verdict: SenderVerdict | undefined): [string, string]
   ]
 }
 
-/** JSON fields of a message that has a sender, with bytes in the encoding of its `data`. */
+/** Extra JSON fields of a signed message, with bytes encoded like its `data`. */
 export function senderFields(
   verdict: SenderVerdict | undefined,
   encoding: 'base64' | 'hex' = 'base64',
@@ -51,7 +52,7 @@ export function senderFields(
     : {}
 }
 
-/** The messages that `diseq follow` prints: all, or those of listed senders. */
+/** Selects the messages that `diseq follow` prints: all of them, or only those from listed senders. */
 export class SenderFilter {
   readonly #names: ReadonlyMap<string, string> | undefined
   #skipped = 0
@@ -60,7 +61,7 @@ export class SenderFilter {
     this.#names = names
   }
 
-  /** The columns after a message's namespace, and its further JSON fields; undefined if it is skipped. */
+  /** The columns after a message's namespace, and its extra JSON fields; undefined if it is filtered out. */
   show(
     trust: SenderTrust,
     message: Message,

@@ -1,14 +1,14 @@
-// A command that has said nothing for ten seconds says once what it waits for.
+// If a command has printed nothing for ten seconds, reports once what it is waiting for.
 import type { Command } from 'commander'
 import { defaultNode } from './command.ts'
 import { formatText } from './format.ts'
 import type { Terminal } from './terminal.ts'
 
-/** Leaves a second to ask the node. */
+/** Leaves one second to query the node. */
 const silenceMs = 9_000
 
 export class Silence {
-  /** The terminal for the command, through which this sees what it does. */
+  /** A wrapper of the terminal, through which the command's input and output are observed. */
   readonly terminal: Terminal
   #timer: NodeJS.Timeout | undefined
   #isOver = false
@@ -32,7 +32,7 @@ export class Silence {
     }
   }
 
-  /** Call before the command's work. */
+  /** Call before the command runs. */
   watch(command: Command, afterMs = silenceMs): void {
     this.#timer = setTimeout(async () => {
       const line = await this.#reasonOf(command)
@@ -66,7 +66,7 @@ export class Silence {
     return `Waiting for ${what}: ${await stateInWords(node)}`
   }
 
-  /** The first node that the command asks. */
+  /** The first node that the command queries. */
   #nodeOf(command: Command): string | undefined {
     if (!command.options.some(({ flags }) => flags === '--node <url>')) return undefined
     const { node } = command.opts<{ readonly node?: string | readonly string[] }>()

@@ -1,12 +1,13 @@
-// Finds the processes on which a command depends: npm or npx with a shell between them, and a terminal that may hang
-// up. When npm is told to end, it ends only its shell. Nobody tells a program that its starter was killed.
+// Detects when the process that launched a command goes away: npm or npx with a shell in between, or a terminal that
+// hangs up. When npm is terminated, it terminates only its shell, and a process is not notified when its parent is
+// killed.
 import { spawnSync } from 'node:child_process'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { isatty } from 'node:tty'
 
 const lookIntervalMs = 500
-/** Most processes up to the package runner: npm, its shell and `npm start`'s own script, with room for a script that
- *  calls another. */
+/** How many ancestors to search for the package runner: npm, its shell and the `npm start` script, plus headroom for
+ *  nested scripts. */
 const depthMax = 8
 const packageRunner =
   /^(\S*\/)?(node\s+\S*\/)?(npm|npx|pnpm|pnpx|yarn|yarnpkg|bun|bunx)(-cli)?(\.[cm]?js)?(\s|$)/
@@ -18,9 +19,8 @@ interface ProcessView {
   readonly command: string
 }
 
-/** Resolves when the parent process that should outlive this one has ended: a program with a channel to it, npm, or a
- *  process between them. Never resolves if there is none: a
- *  shell may end and leave its programs in the background. */
+/** Resolves when the supervising process exits: a parent with an IPC channel, npm, or a process between npm and this
+ *  one. Never resolves if there is none, because a shell may exit and leave its jobs in the background. */
 export function untilAbandoned(env: Environment): Promise<string> {
   const gone = 'the parent process exited'
   return new Promise((resolve) => {
@@ -43,8 +43,8 @@ export function untilAbandoned(env: Environment): Promise<string> {
     const timer = setInterval(() => {
       if (starters.every(isAlive)) return
       clearInterval(timer)
-      // If the terminal hangs up under nohup, only npm ends. If npm is told to end, it also ends its shell, or this
-      // process if there is no shell between them.
+      // If the terminal hangs up under nohup, only npm exits. If npm is terminated, it also terminates its shell, or
+      // this process if there is no shell in between.
       const isHangup = hasHungUp || starters.length === 1 || isAlive(parent)
       if (!(isKept && isHangup)) resolve(gone)
     }, lookIntervalMs)
@@ -52,14 +52,14 @@ export function untilAbandoned(env: Environment): Promise<string> {
   })
 }
 
-/** Whether a package runner that started this process ended before this process could watch it, for example if someone
- *  stops `npm start` during the installation. */
+/** Whether the package runner that started this process exited before it could be watched, for example because `npm
+ *  start` was stopped during installation. */
 export function isAbandoned(env: Environment): boolean {
   const isStarted = env.npm_lifecycle_event !== undefined && !outlivesTerminal(env)
   return isStarted && startersOf(process.ppid, viewOf).length === 0
 }
 
-/** Ids of the processes from the parent up to the nearest package runner; empty if there is no runner above. */
+/** Pids from the parent up to the nearest package runner; empty if no ancestor is one. */
 export function startersOf(parent: number, view: (id: number) => ProcessView | undefined): number[] {
   const ids: number[] = []
   for (let id = parent; id > 1 && ids.length < depthMax; ) {
@@ -72,9 +72,9 @@ export function startersOf(parent: number, view: (id: number) => ProcessView | u
   return []
 }
 
-/** Whether this process should outlive its terminal. Node forgets that `nohup` had SIGHUP ignored, so this looks for
- *  other traces: the name that bash and zsh write in `_`, standard input that nohup made unreadable, or a terminal to
- *  which none of the streams leads. */
+/** Whether this process should outlive its terminal. Node resets the ignored SIGHUP that `nohup` sets up, so this looks
+ *  for other signs: the command name that bash and zsh put in `_`, standard input that nohup made unreadable, or a
+ *  controlling terminal with none of the standard streams attached. */
 export function outlivesTerminal(env: Environment): boolean {
   if (/(^|\/)nohup$/.test(env._ ?? '')) return true
   if (process.platform !== 'linux') return isDetached()
@@ -83,7 +83,7 @@ export function outlivesTerminal(env: Environment): boolean {
   return (isWriteOnly && linkOf('/proc/self/fd/0') === '/dev/null') || (hasTerminal() && isDetached())
 }
 
-/** Whether a terminal controls this process, so that SIGHUP may mean its end. */
+/** Whether this process has a controlling terminal, so that SIGHUP may mean a hangup. */
 export function hasTerminal(): boolean {
   return process.platform === 'linux' ? Number(statOf(process.pid)[4] ?? 0) !== 0 : !isDetached()
 }
@@ -104,7 +104,7 @@ function viewOf(id: number): ProcessView | undefined {
 }
 
 function isAlive(id: number): boolean {
-  // An ended process stays in the list until its parent asks for its exit code.
+  // A zombie stays in the process table until its parent reaps it.
   if (process.platform === 'linux') return /^[^ZX]$/.test(statOf(id)[0] ?? 'X')
   try {
     return process.kill(id, 0)
@@ -113,10 +113,10 @@ function isAlive(id: number): boolean {
   }
 }
 
-/** State, parent, group, session, terminal … of a process; empty if the process is gone. */
+/** The fields of /proc/PID/stat from the state on (state, ppid, pgrp, session, tty …); empty if the process is gone. */
 function statOf(id: number): string[] {
   const text = textOf(`/proc/${id}/stat`)
-  // The name before these fields may contain blanks and brackets.
+  // The command name before these fields may contain spaces and parentheses.
   return text === '' ? [] : text.slice(text.lastIndexOf(')') + 2).split(' ')
 }
 
@@ -124,7 +124,7 @@ function textOf(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch {
-    // The process ended.
+    // The process has exited.
     return ''
   }
 }

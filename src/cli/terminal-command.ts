@@ -1,4 +1,5 @@
-// Commander reads an option's variable from `process.env`. Our commands read it from their terminal, like all other input.
+// A commander `Command` that reads option variables from the `Terminal`, like all other input, instead of
+// `process.env`.
 import { EventEmitter } from 'node:events'
 import { Command } from 'commander'
 import type { Terminal } from './terminal.ts'
@@ -15,7 +16,7 @@ export class TerminalCommand extends Command {
     return new TerminalCommand(name, this.#env)
   }
 
-  /** Replaces commander's method of this name. An empty variable is unset, as it is for a node's options. */
+  /** Overrides commander's private method. An empty variable counts as unset, as it does for a node's options. */
   _parseOptionsEnv(): void {
     for (const option of this.options) {
       const text = option.envVar === undefined ? undefined : this.#env[option.envVar]

@@ -1,39 +1,39 @@
-// A command's access to the outside. Tests pass their own.
+// A command's interface to standard I/O, the environment and signals. Tests substitute their own.
 import { watchReader } from './reader-watch.ts'
 import { hasTerminal, outlivesTerminal, untilAbandoned } from './starters.ts'
 
 export interface Terminal {
   /** Prints a line of the result to standard output. */
   print(line: string): void
-  /** Prints a line about progress to standard error. */
+  /** Prints a diagnostic line to standard error. */
   note(line: string): void
   /** Overwrites the last line of standard error. Does nothing if that is not a terminal. */
   progress(line: string): void
   /** Standard input. */
   input(): AsyncIterable<Uint8Array>
   readonly env: Readonly<Record<string, string | undefined>>
-  /** From this call on, Ctrl-C and requests to end do not end the process. `signal` resolves with the name of the first
-   *  one, or when the program that started this process is gone. `insisted` resolves when another signal follows well
-   *  after it. */
+  /** Installs signal handlers, so that Ctrl-C and SIGTERM no longer terminate the process. `signal` resolves with the
+   *  name of the first signal, or when the launching process exits. `insisted` resolves when a second signal arrives
+   *  well after the first. */
   untilStopped(options?: {
-    /** For work that a supervisor runs: SIGHUP does not end it, unless there is a terminal that may hang up. */
+    /** For supervised services: ignore SIGHUP, unless there is a terminal that may hang up. */
     readonly isService?: boolean
   }): { readonly signal: Promise<string>; readonly insisted: Promise<void> }
-  /** For commands whose work has ended and whose output is no result: the process ends even if nobody reads the last
-   *  lines, so that its supervisor sees it end. */
+  /** For finished commands whose output is not a result: exits even if the last lines are never read, so that a
+   *  supervisor sees the exit. */
   endSoon?(): void
-  /** Ends the process as soon as nobody reads its output any more, even if there is nothing to print. */
+  /** Exits as soon as standard output has no reader, even if there is nothing to print. */
   endWithReader?(): void
 }
 
-// Ctrl-C reaches every process of the terminal's group, and npm and our own starter pass it on again. Signals within
-// this time count as one.
+// Ctrl-C reaches the terminal's whole process group, and npm and our start script forward it again. Signals within
+// this window count as one.
 const echoMs = 1_500
 
-/** Time for a slow reader to take the last lines. */
+/** Time for a slow reader to drain the last lines. */
 const lastLinesMs = 2_000
 
-/** A shell's code for a program that SIGHUP ended. Supervisors must not take this for success. */
+/** The shell's exit code for death by SIGHUP. Supervisors must not mistake a hangup for success. */
 const hangupCode = 129
 
 export function processTerminal(): Terminal {
@@ -44,16 +44,16 @@ export function processTerminal(): Terminal {
   }
   const endQuietly = () => process.exit(process.exitCode ?? 0)
   process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-    // `diseq … | head` closes our output, so nobody is left to read it.
+    // The reader has closed the pipe, as in `diseq … | head`.
     if (code === 'EPIPE') return endQuietly()
-    // The terminal hung up. Running work still ends in order.
+    // The terminal hung up. Running work still shuts down gracefully.
     if (code === 'EIO') return
     process.stderr.write(
       `diseq: standard output: ${code === 'ENOSPC' ? 'the disk is full' : message}; the output is incomplete\n`,
     )
     process.exit(1)
   })
-  // Without its notes a command can still print its result.
+  // A command can still print its result if standard error fails.
   process.stderr.on('error', () => undefined)
   const isKept = outlivesTerminal(process.env)
   if (isKept) process.on('SIGHUP', () => undefined)
@@ -84,7 +84,7 @@ export function processTerminal(): Terminal {
       }
       for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, onSignal)
       if (isService && !hasTerminal()) {
-        // Tools that rotate logs send it, and would end a node each night.
+        // Log rotation tools send SIGHUP, which would otherwise stop the node every night.
         process.on('SIGHUP', () => undefined)
       } else if (!isKept) {
         process.on('SIGHUP', (name) => {
@@ -95,7 +95,7 @@ export function processTerminal(): Terminal {
       void untilAbandoned(process.env).then(signal.resolve)
       return { signal: signal.promise, insisted: insisted.promise }
     },
-    // The last lines would otherwise keep it alive until somebody reads them.
+    // Otherwise, unread output would keep the process alive.
     endSoon: () => void setTimeout(() => process.exit(), lastLinesMs).unref(),
     endWithReader: () => watchReader(endQuietly),
   }

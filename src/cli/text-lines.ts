@@ -1,18 +1,18 @@
-// Reads lines of standard input as they arrive, in the encoding that their first bytes show.
+// Reads standard input line by line as it arrives, detecting the encoding from the first bytes.
 import { decodeAs, encodingOf, type TextEncoding, unitBytesOf } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 
 interface Line {
   readonly text: string
-  /** From 1. */
+  /** One-based. */
   readonly line: number
 }
 
-/** Longer than any message in hex and UTF-32. Input without line ends must not fill the memory. */
+/** Longer than any message in hex and UTF-32. Bounds the memory used by input without line breaks. */
 export const lineBytesMax = 16 * 1024 * 1024
 
-/** Lines of a stream with their numbers. Lines that arrive together are yielded together, so that slow input is not
- *  delayed. Lines end with LF, CRLF or CR, without the blanks before it; the last one needs no end.
+/** Yields a stream's lines with their numbers. Lines are yielded in groups as they arrive, so that slow input is not
+ *  delayed. A line ends with LF, CRLF or CR (optional on the last line), and trailing whitespace is trimmed.
  *  @throws UsageError for a line that is not text, or longer than `lineBytesMax`. */
 export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Line[]> {
   let encoding: TextEncoding | undefined
@@ -70,7 +70,7 @@ class LineSplitter {
   #line = 0
   #endedWithCr = false
 
-  /** @param bytes whole lines, or the last one. */
+  /** @param bytes complete lines, or the final line. */
   split(bytes: Uint8Array, encoding: TextEncoding): Line[] {
     const decoded = decodeAs(bytes, encoding, this.#line + 1)
     if (!decoded.ok) throw new UsageError(`standard input: ${decoded.reason}; use --file to send raw bytes`)
@@ -79,7 +79,7 @@ class LineSplitter {
     this.#endedWithCr = value.endsWith('\r')
     const texts = text.split(/\r\n|\n|\r/)
     if (texts.at(-1) === '') texts.pop()
-    // Editors and spreadsheets leave blanks at the end of lines, which nobody means.
+    // Editors and spreadsheets leave unintended trailing whitespace.
     return texts.map((each) => ({ text: withoutBlanksAtEnd(each), line: ++this.#line }))
   }
 
@@ -88,18 +88,19 @@ class LineSplitter {
   }
 }
 
-/** Four bytes are enough. Fewer are if they end a line and do not begin a mark, because then a person is typing. */
+/** Four bytes are enough to detect the encoding. Fewer suffice if they end a line and do not start a BOM, which
+ *  suggests interactive input. */
 function showsEncoding(start: Uint8Array): boolean {
   if (start.length >= 4) return true
   const first = start[0] ?? 0
   return !start.includes(0) && first < 0xef && (start.includes(0x0a) || start.includes(0x0d))
 }
 
-/** Offset after the last line end in a chunk, or 0. @param before bytes of the text before the chunk. */
+/** The offset after the last line break in a chunk, or 0. @param before the number of bytes preceding the chunk. */
 function lastLineEnd(chunk: Uint8Array, encoding: TextEncoding, before: number): number {
   const unit = unitBytesOf[encoding]
   if (unit === 1) return Math.max(chunk.lastIndexOf(0x0a), chunk.lastIndexOf(0x0d)) + 1
-  // A line end that the chunk cuts is found with the next one.
+  // A line break that straddles two chunks is picked up with the next line break.
   const first = (unit - (before % unit)) % unit
   for (let at = first + unit * Math.floor((chunk.length - first) / unit) - unit; at >= first; at -= unit) {
     const code = encoding.endsWith('LE') ? chunk[at] : chunk[at + unit - 1]
@@ -111,7 +112,7 @@ function lastLineEnd(chunk: Uint8Array, encoding: TextEncoding, before: number):
 
 const blanks = ' \t\u00a0'
 
-/** Other white space, such as U+2028, may be part of a message. */
+/** Other whitespace, such as U+2028, may be part of a message. */
 function withoutBlanksAtEnd(text: string): string {
   let end = text.length
   while (end > 0 && blanks.includes(text.charAt(end - 1))) end -= 1

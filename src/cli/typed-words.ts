@@ -1,5 +1,5 @@
-// Reads the words after a command as people type them: options in another letter case, a `~` that no shell has replaced,
-// a value without its option. The parser would name another cause for these, or make a folder with the name `~`.
+// Handles common typing mistakes in arguments: options in the wrong case, an unexpanded `~`, or a value without its
+// option. The parser would report a misleading error for these, or create a directory named `~`.
 import type { Command, CommanderError, Option } from 'commander'
 import { suggestion } from '../home/spelling.ts'
 import { withHomeFolder } from '../home/text.ts'
@@ -7,19 +7,19 @@ import { shellWord } from './format.ts'
 
 interface Word {
   readonly text: string
-  /** `unknown`: looks like an option, and the command has none of this name. */
+  /** `unknown`: looks like an option, but the command has no such option. */
   readonly role: 'option' | 'unknown' | 'value' | 'operand'
 }
 
-/** Names of values and arguments that are paths, as the help shows them. */
+/** Matches the help's placeholders for values and arguments that are paths. */
 const isPath = /^(.*<)?(dir|file|files|path|record|request|proof)\b/
 
-/** The words with the options' own letter case and whole paths. */
+/** The arguments with option case normalized and `~` expanded. */
 export function plainWords(args: readonly string[], command: Command): string[] {
   return wordsOf(args, command).map(({ text }) => text)
 }
 
-/** The cause of a refused call where the parser names another one, or none that helps; undefined otherwise. */
+/** A better error message if the parser's is misleading or unhelpful; undefined otherwise. */
 export function mistakeIn(
   error: CommanderError,
   args: readonly string[],
@@ -48,7 +48,7 @@ export function mistakeIn(
 function wordsOf(args: readonly string[], command: Command): Word[] {
   const words: Word[] = []
   const places = command.registeredArguments
-  /** Option whose values come now. The first one may look like an option itself. */
+  /** The option whose values come next. The first value may itself look like an option. */
   let option: Option | undefined
   let isFirst = false
   let operandCount = 0

@@ -1,12 +1,12 @@
-// Explains why a command waits: while it runs, it asks its nodes whether they are ready. A node that is cut off accepts
-// messages and keeps streams open, so otherwise the command would wait without a reason.
+// Explains why a command is waiting, by polling its nodes' readiness. A partitioned node still accepts messages and
+// keeps streams open, so the command would otherwise hang without explanation.
 import { Client, ClientError, type NodeStatus } from '../client/index.ts'
 import type { Terminal } from './terminal.ts'
 
-/** Nodes are unready for a moment while they catch up, so a reason counts only if two checks in a row find it. */
+/** Nodes are briefly unready while they catch up, so a reason is reported only after two consecutive polls find it. */
 const lookEveryMs = 4_000
 
-/** Checks until the returned function is called. Each reason is reported once. */
+/** Polls until the returned function is called. Each reason is reported once. */
 export function tellUnready(
   nodes: readonly string[],
   terminal: Pick<Terminal, 'note'>,
@@ -35,14 +35,14 @@ export function tellUnready(
   }
 }
 
-/** End of a sentence about something that a node lacks: a node that is not ready may still get it. */
+/** A suffix for "not found" errors, because a node that is not ready may still receive the data. */
 export async function unreadyHint(node: string, statusOf = askStatus): Promise<string> {
   const { code, text } = await stateOf(node, statusOf)
   if (text.startsWith('not ready')) return `; the node is ${text}`
   return code === 'halted' ? `. ${text.replace(/\.$/, '')}` : ''
 }
 
-/** How a node is, within a second. Never throws. */
+/** Describes a node's state, with a one-second timeout. Never throws. */
 export async function stateInWords(node: string): Promise<string> {
   const status = await askStatus(node, 1_000).catch(() => undefined)
   if (status === undefined) return 'it has not responded yet.'
@@ -63,7 +63,7 @@ async function stateOf(
   try {
     const status = await statusOf(node)
     const { health } = status
-    // All may be connected and well, and still too few sign.
+    // All validators may be connected and healthy while too few of them sign.
     if (status.isReady && health?.state === 'halted') return { code: 'halted', text: health.sentence }
     if (status.isReady) return ready
     const { reason = 'starting', reasonCode = reason } = status

@@ -1,4 +1,4 @@
-// `diseq attest`: prints the data of transactions for the contracts on Ethereum that know what is final (docs/ethereum.md).
+// `diseq attest`: prints transaction data for the light client and inbox contracts on Ethereum (docs/ethereum.md).
 import { type Command, InvalidArgumentError } from 'commander'
 import { decodeAttesters, maxNamespaceBytes, maxRangeBlocks } from '../../ethereum/index.ts'
 import { plainHex } from '../../home/text.ts'
@@ -87,7 +87,7 @@ async function attest(id: string | undefined, options: AttestOptions): Promise<v
     throw new UsageError(
       '--list applies only to calls with signatures: a message id, --record or --namespace',
     )
-  // It prints the calls that it has, also if it then fails.
+  // Not retried, because it prints the available calls even if it then fails.
   if (after !== undefined) return printChanges(after, options)
   return retryWhileLagging(options.node, options.terminal, async () => {
     if (id !== undefined) return printMessage(hashOf(id, 'id'), options)

@@ -1,4 +1,4 @@
-// `diseq bench`: measures the throughput of a network and the time to finality.
+// `diseq bench`: measures a network's throughput and time to finality.
 import { join } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
@@ -48,8 +48,8 @@ interface Options extends CommonOptions {
   readonly profile?: string
 }
 
-/** A request is answered when its message is on disk, in a write shared with other messages. With too few open requests
- *  the figures would show the wait for answers instead of the nodes' capacity. */
+/** A request completes once its message is on disk, after a group commit. With too few concurrent requests, the
+ *  benchmark would measure that latency instead of the nodes' capacity. */
 const inFlight = { many: 64, single: 512 }
 const drainMs = 60_000
 const defaultValidators = 4
@@ -180,7 +180,7 @@ function report(options: Options, stages: readonly StageFigures[], terminal: Ter
   if (!isWhole) throw new Failure('accepted messages are missing from the chain, or duplicated in it')
 }
 
-/** Also used by the comparison with other systems. */
+/** Also used by the benchmarks that compare DISEQ with other systems. */
 export function workloadOf({ data, size }: Pick<Options, 'data' | 'size'>): Workload {
   if (data === undefined) return randomWorkload(size)
   const lines = readTextFile(data)
@@ -206,7 +206,7 @@ function addNode(text: string, before: readonly string[] | undefined): readonly 
   return [...(before ?? []), nodeAddress(text)]
 }
 
-/** Amount and duration of the load in these options. */
+/** The load parameters (rate, concurrency, duration) for these options. */
 export function loadOf(
   options: Pick<Options, 'group' | 'inFlight' | 'pending' | 'warmUp' | 'duration'> & { readonly form: Form },
   rate: number | 'max',

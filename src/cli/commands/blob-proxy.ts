@@ -1,4 +1,4 @@
-// `diseq blob-proxy`: serves the blob API to a rollup from several nodes, until it is stopped.
+// `diseq blob-proxy`: serves the blob API to a rollup, with failover between several nodes.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { BlobServer, blobRequestBytes, ProxyMethods, Upstreams } from '../../blob-api/index.ts'
 import { formatHostPort, type HostPort, type NodeConfig } from '../../home/config.ts'
@@ -59,7 +59,8 @@ async function runProxy({ upstream, listen, logLevel, json }: Options, { termina
   }
 }
 
-/** Also takes a list with commas, a node's `blobApi` value (HOST:PORT), and the `ws://` address that a rollup had. */
+/** Also accepts a comma-separated list, a node's `blobApi` value (HOST:PORT), and a `ws://` URL from a rollup's
+ *  config. */
 function addUpstreams(text: string, before: readonly string[] | undefined): readonly string[] {
   const urls = plainValue(text)
     .split(/[,\s]+/)

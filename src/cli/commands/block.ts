@@ -1,4 +1,4 @@
-// `diseq block`: one final block.
+// `diseq block`: shows a final block.
 import type { Command } from 'commander'
 import { type BlockReply, Client, toBase64 } from '../../client/index.ts'
 import { type CommonOptions, type Context, heightArgument, newCommand, nodeOption } from '../command.ts'

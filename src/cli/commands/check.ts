@@ -1,4 +1,4 @@
-// `diseq check`: replays the stored chain of a stopped node.
+// `diseq check`: verifies a stopped node's database by replaying its chain.
 import type { Command } from 'commander'
 import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
@@ -6,7 +6,7 @@ import { exitCodes } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
 import { demandHome } from '../home-folder.ts'
 
-/** As a node does by itself for damage that it meets. Where the database is behind a link, its folder is to be renamed. */
+/** The same steps that a node takes when it detects corruption. If the database is a symlink, rename its target. */
 function repairHint(home: string): string {
   const { database, damagedDatabase } = homePaths(home)
   return `; rename the directory ${shellWord(database)} to ${shellWord(damagedDatabase)} and start the node: it will rebuild the database from the readable blocks and fetch the rest from peers`
@@ -40,7 +40,7 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
     terminal.print(`${home}: OK: verified up to block ${height}.`)
     return
   }
-  // A problem of the signing record names its own remedy.
+  // Signing record problems include their own remedy.
   const isDatabaseBad = problems.some((problem) => !problem.startsWith('signing record: '))
   terminal.print(
     `${home}: ${plural(problems.length, 'problem')} up to block ${height}${isDatabaseBad ? repairHint(home) : ''}.`,

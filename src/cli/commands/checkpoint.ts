@@ -1,4 +1,5 @@
-// `diseq checkpoint`: a recent block with the validators after it, for somebody who begins there instead of at genesis.
+// `diseq checkpoint`: prints a recent block and the next validator set, as a trusted starting point other than
+// genesis.
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
@@ -39,7 +40,7 @@ async function printCheckpoint({ node }: Options, { terminal }: Context): Promis
     from,
     set,
   }
-  // Always JSON, because it is made to be sent.
+  // Always JSON, because the output is a file for others to use.
   terminal.print(JSON.stringify(checkpoint))
   terminal.note('Anyone who uses this checkpoint trusts your node; share it as securely as the genesis file.')
 }

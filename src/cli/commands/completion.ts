@@ -1,4 +1,4 @@
-// `diseq completion`: makes a shell's completion of commands and options from the program itself.
+// `diseq completion`: generates a shell completion script from the command definitions.
 import { Argument, type Command, type Option } from 'commander'
 import { type CommonOptions, type Context, newCommand, shownCommands } from '../command.ts'
 
@@ -18,7 +18,7 @@ export function addCompletionCommand(program: Command, { terminal }: Context): v
     })
 }
 
-/** The words of a command (`signing import`), and what may follow: other commands and options. */
+/** A command path (`signing import`) and the subcommands and options that can follow it. */
 interface Place {
   readonly words: string
   readonly commands: readonly string[]
@@ -27,7 +27,7 @@ interface Place {
 
 interface ShownOption {
   readonly flag: string
-  /** Words that its value may be: none if there is no list of them, undefined for an option without a value. */
+  /** The allowed values: empty if they are not enumerated, undefined if the option takes no value. */
   readonly values: readonly string[] | undefined
 }
 
@@ -56,7 +56,8 @@ function scriptFor(shell: Shell, program: Command): string {
   }
 }
 
-/** Without an answer of ours the shell completes file names in its own way, which knows blanks and quotes. */
+/** When there are no candidates, the shell falls back to its own file name completion, which handles spaces and
+ *  quotes. */
 function bashScript(places: readonly Place[]): string {
   const next = places.map(({ words, commands, options }) => {
     const following = [...commands, ...options.map(({ flag }) => flag)]

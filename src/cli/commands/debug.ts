@@ -1,4 +1,4 @@
-// `diseq debug dump`: makes a folder with all data that helps others to find a node's fault, without keys.
+// `diseq debug dump`: writes a node's diagnostic data, without keys, to a directory.
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { type CommonOptions, type Context, homeOption, newCommand, nodeAddress } from '../command.ts'

@@ -1,4 +1,4 @@
-// `diseq devnet`, which `npm start` calls: makes a network if there is none, and runs it until Ctrl-C.
+// `diseq devnet` (`npm start`): creates a local network if necessary, and runs it until Ctrl-C.
 import { relative } from 'node:path'
 import type { Command } from 'commander'
 import type { BlockReply } from '../../client/index.ts'
@@ -45,7 +45,7 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
   const isJson = flags.json === true
   const { signal, insisted } = terminal.untilStopped()
   const nodeFlags = flagsGiven(flags)
-  // Checks the options before anything is made: this gives one sentence here, and none from each node.
+  // Validate the options before creating anything, so that the user gets one error instead of one per node.
   loadConfig({ home: flags.output, flags: nodeFlags, env: {} })
   const made = await withBlobApis(await openNetwork(flags, terminal), flags.baseBlobPort)
   const network = withPagesOfEachOther(made, { flags: nodeFlags, env: terminal.env })
@@ -69,7 +69,7 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
     if (cause === 'all ended') throw new Failure(`${flags.output}: all nodes exited; see the errors above`)
   } finally {
     stopping.abort()
-    // Waits to report blocks that became final just now, unless the user insists on ending.
+    // Let the watcher report the last final blocks, unless a second signal forces the shutdown.
     await Promise.race([watched.catch(() => undefined), insisted])
     if (children.count > 0) await stopNodes(children, insisted, terminal)
     terminal.endSoon?.()
@@ -85,9 +85,9 @@ async function stopNodes(children: ChildNodes, insisted: Promise<void>, terminal
     terminal.note(`${name} did not stop in time and was killed; it will recover on its next start.`)
 }
 
-/** The network in the folder, on free ports; makes it if necessary. Given ports hold for this run, and for later runs
- *  if the network is made now. @throws HomeError 'contradiction' for options of another network; Failure for a taken
- *  port, before anything is made. */
+/** Opens the network in the directory, creating it if necessary, and checks that its ports are free. Port flags apply
+ *  to this run, and persist only for a new network. @throws HomeError 'contradiction' if the options conflict with the
+ *  existing network; Failure if a port is in use, before anything is created. */
 async function openNetwork(flags: NetworkFlags, terminal: Terminal): Promise<Testnet> {
   const wanted = networkOptionsOf(flags)
   const existing = readTestnet(flags.output)
@@ -121,7 +121,7 @@ async function openNetwork(flags: NetworkFlags, terminal: Terminal): Promise<Tes
   return network
 }
 
-/** The network with an address for rollups on each node. */
+/** Enables the blob API on each node. */
 async function withBlobApis(network: Testnet, basePort: number | undefined): Promise<Testnet> {
   const { nodes } = network
   const host = '127.0.0.1'
@@ -135,8 +135,8 @@ async function withBlobApis(network: Testnet, basePort: number | undefined): Pro
   }
 }
 
-/** The network with nodes whose pages may ask all others, so that a page can compare two chains. Nodes that have been
- *  told their `corsOrigins` keep them. */
+/** Allows cross-origin requests between the nodes' explorers, so that an explorer can compare two chains. Nodes with an
+ *  explicit `corsOrigins` keep it. */
 function withPagesOfEachOther(
   network: Testnet,
   given: Omit<Parameters<typeof loadConfig>[0], 'home'>,

@@ -158,7 +158,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   }
 }
 
-/** With an end and no start, the range begins at the oldest block that the node retains. */
+/** With `--to` but no start, the range starts at the oldest block that the node retains. */
 async function rangeOf(
   { from, since, to, light }: Options,
   client: Client,
@@ -176,9 +176,9 @@ async function rangeOf(
   return { from: Math.min(firstHeight, Math.max(1, last)), to: last }
 }
 
-/** A height far ahead may belong to a chain that ran here before. */
+/** A height far ahead of the tip may refer to a previous chain at this address. */
 async function noteWhereFar(client: Client, from: number, terminal: Terminal): Promise<void> {
-  // The stream itself reports nodes that do not answer.
+  // The stream itself reports unresponsive nodes.
   const status = await client.status().catch(() => undefined)
   if (status !== undefined && from > status.finalHeight + 1)
     terminal.note(`Waiting for block ${from}; the latest final block is ${status.finalHeight}.`)

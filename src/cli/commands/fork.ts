@@ -1,4 +1,4 @@
-// `diseq fork`: shows two final blocks of one height that a stopped node met, and names the one to follow.
+// `diseq fork`: shows the fork (two final blocks at one height) that a stopped node has seen, and selects a branch.
 import type { Command } from 'commander'
 import { followBlock, readFork } from '../../home/fork.ts'
 import type { Finalization, Genesis } from '../../types/index.ts'

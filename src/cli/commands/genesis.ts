@@ -1,4 +1,4 @@
-// `diseq genesis`: makes a genesis from the records of several operators.
+// `diseq genesis`: creates a genesis file from the operators' validator records.
 import type { Command } from 'commander'
 import { genesisToJson, makeGenesis } from '../../home/genesis.ts'
 import { readSentFile } from '../../home/sent-json.ts'

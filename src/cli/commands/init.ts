@@ -1,4 +1,4 @@
-// `diseq init`: makes the home of one node.
+// `diseq init`: initializes a node's home directory.
 import type { Command } from 'commander'
 import { type Flags, loadConfig } from '../../home/config.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
@@ -47,7 +47,7 @@ function initHome(
 ): void {
   if (!isThere(file)) throw new UsageError(`${file}: genesis file not found`)
   const genesis = readGenesisFile(file)
-  // The config's own check reads the flags before they are written. Other options keep their defaults.
+  // Validate the flags with the config loader before writing them. Other options keep their defaults.
   const checked = loadConfig({ home, flags, env: {} })
   const config = Object.fromEntries(
     Object.keys(flags).map((key) => [key, checked[key as keyof typeof checked]]),
@@ -90,7 +90,7 @@ function initHome(
   }
   const role = validatorIndex !== undefined ? `validator ${validatorIndex}` : isNew ? 'a follower' : 'a node'
   terminal.print(`Initialized ${home} as ${role} of "${genesis.chainId}".`)
-  // Restored keys may belong to a validator that joined later, which only the chain shows.
+  // Restored keys may belong to a validator that joined after genesis, which only the chain can show.
   if (validatorIndex === undefined && !isNew)
     terminal.print('It is not a genesis validator; it votes if a change request adds or has added its keys.')
   terminal.print(`Genesis hash: ${genesis.hash} (compare it with the other operators').`)

@@ -1,4 +1,4 @@
-// `diseq keys`: makes a node's keys, or shows existing ones, as a record for a genesis.
+// `diseq keys`: generates a node's keys if necessary, and prints its public validator record.
 import { type Command, Option } from 'commander'
 import { homePaths } from '../../home/home.ts'
 import {
@@ -30,7 +30,7 @@ export function addKeysCommand(program: Command, context: Context): void {
     .option(
       '--name <name>',
       'human-readable validator name (at most 64 bytes)',
-      // Commands name validators by it, and nobody sees blanks at its ends.
+      // Commands refer to validators by name, and leading or trailing whitespace is invisible.
       (text: string) => text.trim(),
       '',
     )
@@ -50,7 +50,7 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
   const { home, name, power, ownVrfKey, encrypt, decrypt } = options
   const folder = homePaths(home).keys
   const isThere = hasKeys(home)
-  // Before keys are made: without a passphrase they would stay in the clear.
+  // Prompt before generating the keys, so that a failed prompt does not leave them unencrypted.
   const early = encrypt && !isThere ? readNewPassphrase(folder) : undefined
   if (isThere) {
     if (ownVrfKey)
@@ -74,11 +74,11 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
         : `The keys in ${folder} are now unencrypted.`,
     )
   }
-  // Always JSON, because the record is made to be sent.
+  // Always JSON, because the record is sent to other operators.
   terminal.print(JSON.stringify(record, null, 2))
 }
 
-/** A signer has the other keys, so here is no record of a validator. */
+/** The other keys are with a remote signer, so this home cannot produce a validator record. */
 function printNodeKey(home: string, terminal: Context['terminal']): void {
   terminal.note(
     'This home has only the node key. Its validator uses a remote signer; run "diseq keys" on the signer\'s home.',

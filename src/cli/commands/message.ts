@@ -1,4 +1,4 @@
-// `diseq message`: shows a message wherever it is: waiting, in a block, or refused.
+// `diseq message`: shows a message and its status: pending, final or rejected.
 import type { Command } from 'commander'
 import { type BlockMessage, Client, ClientError, type MessageState } from '../../client/index.ts'
 import { type CommonOptions, type Context, hashOf, newCommand, nodeOption } from '../command.ts'
@@ -11,7 +11,7 @@ interface Options extends CommonOptions {
   readonly node: string
 }
 
-/** The most that a node shows of its pool. */
+/** The maximum number of pending messages that a node lists. */
 const poolMax = 1_000
 
 export function addMessageCommand(program: Command, context: Context): void {
@@ -27,7 +27,7 @@ async function printMessage(id: string, { node, json }: Options, { terminal }: C
   if (state === undefined) throw new Failure(`${node} does not know message ${id}${await unreadyHint(node)}`)
   const found = await dataOf(client, state)
   const { height, index } = state
-  // Whether a message has a sender depends on its height, so a pending one has none yet.
+  // Sender verification depends on the height, so a pending message has no sender yet.
   const [verdict] =
     found === undefined || height === undefined ? [] : await sendersOf(client, [found], height)
   if (json) {
@@ -47,7 +47,7 @@ async function printMessage(id: string, { node, json }: Options, { terminal }: C
   )
 }
 
-/** Undefined where this node has no data of it any more, or none yet. */
+/** Undefined if this node has pruned the data or does not have it yet. */
 async function dataOf(
   client: Client,
   { id, state, height, index }: MessageState,
@@ -57,7 +57,7 @@ async function dataOf(
   try {
     return (await client.block(height))?.messages.find((message) => message.index === index)
   } catch (error) {
-    // A node with eras lets old blocks go, and still knows where the message is.
+    // A node that has pruned the block still knows the message's position.
     if (error instanceof ClientError && error.status === 410) return undefined
     throw error
   }

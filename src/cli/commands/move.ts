@@ -1,4 +1,4 @@
-// `diseq move`: takes the home of a stopped node to another place.
+// `diseq move`: moves a stopped node's home to another directory.
 import type { Command } from 'commander'
 import { moveHome } from '../../home/move.ts'
 import { type CommonOptions, type Context, folder, newCommand } from '../command.ts'

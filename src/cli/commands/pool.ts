@@ -1,4 +1,4 @@
-// `diseq pool`: shows the messages that wait on a node.
+// `diseq pool`: lists the pending messages in a node's mempool.
 import type { Command } from 'commander'
 import { Client, toBase64 } from '../../client/index.ts'
 import { type CommonOptions, type Context, integerOption, newCommand, nodeOption } from '../command.ts'

@@ -1,4 +1,4 @@
-// `diseq proof`: fetches a proof, which `diseq verify` or others can verify.
+// `diseq proof`: fetches a proof for `diseq verify` or another verifier.
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
 import type { NamespaceProofJson } from '../../proofs/index.ts'
@@ -155,7 +155,7 @@ function demandHeight({ namespace }: Options): never {
   )
 }
 
-/** Reason for which a message has no proof yet, or never will. */
+/** Explains why a message has no proof yet, or never will. */
 export async function whyNotFinal(client: Client, id: string, node: string): Promise<string> {
   const message = await client.message(id)
   const hint = await unreadyHint(node)

@@ -36,7 +36,7 @@ interface Options extends CommonOptions {
   readonly checkpoint?: string
 }
 
-/** From this number on the command shows its progress. */
+/** Progress is shown from this many messages on. */
 const manyMessages = 1_000
 const u32Max = 0xffff_ffff
 
@@ -192,9 +192,9 @@ function messageMaker({
     ...(timestamp === undefined ? {} : { timestamp }),
     ...(expiresAt === undefined ? {} : { expiresAt }),
   }
-  // Otherwise equal signed messages would be one or two, depending on whether a block came between them.
+  // Otherwise, whether identical signed messages are deduplicated would depend on whether a block came between them.
   const isUnique = unique === true || (sign !== undefined && timestamp === undefined)
-  // Counts up from a random start: among 100,000 random ones, two would probably be equal.
+  // Count up from a random start: 100,000 random values would probably contain a collision.
   let next = randomInt(u32Max + 1)
   return (data) => ({ data, ...fields, ...(isUnique ? { timestamp: next++ % (u32Max + 1) } : {}) })
 }

@@ -1,4 +1,4 @@
-// `diseq signer`: holds the keys and the signing record of a validator for its nodes, until it is told to stop.
+// `diseq signer`: runs a remote signer, which holds a validator's keys and signing record for its nodes.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
@@ -52,7 +52,7 @@ async function runSigner(options: Options, { terminal }: Context): Promise<void>
   const log = createLogger(loadConfig({ home, flags: {}, env: terminal.env }))
   for (const path of exposedKeyFiles(home))
     log.warn({ path }, 'this key file is readable by other users: chmod 600')
-  // No error, because a validator may have been started in this way for long.
+  // Only a warning, because existing deployments may start the signer this way.
   if (listen === undefined && nodes.length > 0)
     log.warn('--node has no effect without --listen: nodes on other machines cannot connect')
   const { signal } = terminal.untilStopped({ isService: true })

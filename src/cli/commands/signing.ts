@@ -1,5 +1,6 @@
-// `diseq signing`: lets a stopped validator sign again after its record was lost or its key was seen elsewhere. `export`,
-// `import` and `start-over` work for scripts that know them; `diseq move` takes a record along by itself.
+// `diseq signing`: manages double-sign protection. Lets a stopped validator resume signing after its signing record
+// was lost or its key was used elsewhere. `export`, `import` and `start-over` remain for existing scripts; `diseq
+// move` moves the record automatically.
 import { type Command, Option } from 'commander'
 import { readSentFile } from '../../home/sent-json.ts'
 import { type OpenedRecord, withSigningRecord } from '../../home/signing-file.ts'
@@ -43,7 +44,8 @@ export function addSigningCommand(program: Command, context: Context): void {
     .action((options: Options) => change(options, context, (opened) => startRecovery(opened, options)))
 }
 
-/** Scripts of earlier releases give it, above all where nobody else can tell the height (`Gap.unsignedFrom`). */
+/** Kept for scripts written for earlier releases, mainly for cases where no peer can report the height
+ *  (`Gap.unsignedFrom`). */
 function fromOption(): Option {
   const read = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
   return new Option('--from <height>', 'the key has never signed at or above this height')
@@ -53,14 +55,14 @@ function fromOption(): Option {
 
 async function exportRecord({ home }: Options, { terminal }: Context): Promise<void> {
   const text = await withSigningRecord(home, async ({ record, databaseNumber, problem }) => {
-    // The next home must know that others may have signatures that this record lacks.
+    // The next home must know that the key may have made signatures that this record lacks.
     if (record.halted === 'used-elsewhere' || problem !== undefined)
       await record.startRecovery(databaseNumber)
-    // This comes before anybody has the text: from then on the key may be in use elsewhere.
+    // Halt before printing the record: from then on, the key may be in use elsewhere.
     await record.halt('exported')
     return record.exportRecord()
   })
-  // Always JSON, because the record is made to be moved.
+  // Always JSON, because the record is imported elsewhere.
   terminal.print(text.trimEnd())
   terminal.note(
     `Never start this node again once its record and keys are in use elsewhere: it would double-sign. It now refuses to start. If the record ends up unused, run "diseq signing resume --home ${shellWord(home)}".`,
@@ -92,10 +94,11 @@ async function resume(options: Options, context: Context): Promise<void> {
     throw new Failure('nothing was changed')
   await change(options, context, async (opened) => {
     const { record, problem } = opened
-    // Nobody else has signed with an exported record that its own home takes back.
+    // Resuming in the home that exported the record means that the export was never used.
     if (record.halted === 'exported' && problem === undefined && !now)
       return record.importRecord(record.exportRecord())
-    // Also if the record looks whole: so does an old copy, and one whose first height the chain cannot reach.
+    // Recover even if the record looks intact: so does a stale copy, or a record whose first height the chain cannot
+    // reach.
     return startRecovery(opened, options)
   })
 }

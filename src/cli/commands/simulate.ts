@@ -1,4 +1,4 @@
-// `diseq simulate`: runs the simulator from a seed.
+// `diseq simulate`: runs the deterministic simulator on one or more seeds.
 
 import { availableParallelism } from 'node:os'
 import { type Command, InvalidArgumentError, Option } from 'commander'
@@ -23,12 +23,13 @@ interface Options extends CommonOptions {
   readonly shrink: boolean
 }
 
-/** The simulator's groups, repeated here because loading it takes longer than printing a help text. */
+/** The simulator's fault groups, duplicated here so that `--help` need not load the simulator. */
 const groups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams']
 const shrinkRunsMax = 400
-/** Seeds of a search after which it fails if no run has reached a rare branch. A run that is three times as long counts as three. */
+/** After this many seeds, the search fails if some rare code path was never reached. A run with `--longer 3` counts as
+ *  three. */
 const seedsForAllMarks = 10_000
-/** Seeds between two lines that stay, also without a terminal. */
+/** Seeds between permanent progress lines, which are printed even without a terminal. */
 const seedsPerNote = 250
 
 export function addSimulateCommand(program: Command, context: Context): void {
@@ -103,7 +104,7 @@ async function simulateOne(options: Options, context: Context): Promise<void> {
   if (!json) terminal.print(tally.line)
 }
 
-/** Runs in other processes. The next free one gets the next seed. */
+/** Runs the seeds in worker processes. The next idle worker gets the next seed. */
 async function simulateMany(options: Options, context: Context): Promise<void> {
   const { terminal } = context
   const { Tally } = await import('../../simulation/index.ts')
@@ -127,7 +128,7 @@ async function simulateMany(options: Options, context: Context): Promise<void> {
       terminal.progress(tally.line)
       if (done % seedsPerNote === 0) terminal.note(tally.line)
       if (report.violation === undefined) continue
-      // A search without an end continues after a failure.
+      // An unbounded search continues after a failure.
       if (count !== 0) isStopped = true
       await explainFailure(report, options, context)
     }
@@ -166,7 +167,7 @@ function generateOptions(seed: number, options: Options): GenerateOptions {
   }
 }
 
-/** Prints the violation, the command that repeats it, and the smallest run that still has it. */
+/** Prints the violation, the command that reproduces it, and the minimal failing case. */
 async function explainFailure(report: RunReport, options: Options, context: Context): Promise<void> {
   const { terminal } = context
   context.exitCode = exitCodes.failed

@@ -1,4 +1,4 @@
-// `diseq start`: runs one node until it is told to stop.
+// `diseq start`: runs a node until it is stopped.
 import { rmSync, statSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
@@ -17,7 +17,7 @@ import { applyHeapSettings } from '../heap-settings.ts'
 import { demandHome } from '../home-folder.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Repairs of one run. A disk that damages more than that is failing. */
+/** Maximum database repairs per process. A disk that corrupts data more often is failing. */
 const repairsMax = 3
 
 interface Options extends CommonOptions {
@@ -42,7 +42,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
   for (const path of exposedKeyFiles(home))
     log.warn({ path }, 'this key file is readable by other users: chmod 600')
 
-  // This comes before the start, which may take minutes: a signal during the start also ends the node.
+  // Install the handlers first: startup may take minutes, and a signal during it must also stop the node.
   const { signal, insisted } = terminal.untilStopped({ isService: true })
   const stopping = new AbortController()
   void signal.then((cause) => {
@@ -83,7 +83,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
       throw error
     }
   } catch (error) {
-    // The node was told to stop before it had started, and it has stopped.
+    // An AbortError means that the node was stopped during startup.
     if (!(error instanceof Error && error.name === 'AbortError')) throw error
   } finally {
     terminal.endSoon?.()

@@ -1,4 +1,4 @@
-// `diseq status`: shows the state of the network and of a node.
+// `diseq status`: shows the network's health and a node's status.
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
@@ -11,7 +11,7 @@ interface Options extends CommonOptions {
 type Refused = readonly { readonly peerId: string; readonly host: string; readonly time: number }[]
 type Row = readonly [string, string]
 
-/** A running node answers within milliseconds, and a person should soon learn that a node hangs. */
+/** A running node responds within milliseconds, so a hung node can be reported quickly. */
 const timeoutMs = 10_000
 const refusedShown = 3
 
@@ -31,7 +31,7 @@ async function printStatus({ node, json }: Options, { terminal }: Context): Prom
   terminal.print(table(rowsOf(status, status.permissioned === true ? await refusedBy(node) : [])))
 }
 
-/** Only the node's own machine may ask for them, so any failure means that there are none to show. */
+/** Recently refused peers. The route only answers local requests, so any failure is treated as an empty list. */
 async function refusedBy(node: string): Promise<Refused> {
   try {
     const reply = await fetch(`${node.replace(/\/$/, '')}/v1/operator`, {
@@ -43,7 +43,7 @@ async function refusedBy(node: string): Promise<Refused> {
   }
 }
 
-/** How the network is, then each alarm with its remedy. Nodes of earlier versions tell neither. */
+/** The network's health, then each alarm with its remedy. Nodes of earlier releases report neither. */
 export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly string[] {
   const problems = alarms.map(({ name, problem, remedy }) => `${name}: ${problem}\n  Action: ${remedy}`)
   return health === undefined
@@ -51,7 +51,7 @@ export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly strin
     : [health.sentence, ...problems, ''].map((line) => line.split('\n').map(formatText).join('\n'))
 }
 
-/** Labels and values for people. */
+/** Human-readable labels and values. */
 export function rowsOf(status: NodeStatus, refused: Refused = []): Row[] {
   const { validator, signing, membership, warnings = [], finalHeight, firstHeight = 1, synchrony } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`

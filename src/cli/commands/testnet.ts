@@ -1,4 +1,4 @@
-// `diseq testnet`: makes a genesis and a home for each node of a network, to start one by one or with `devnet`.
+// `diseq testnet`: creates a genesis file and a home for each node, to be started individually or with `devnet`.
 import type { Command } from 'commander'
 import { formatHostPort, loadConfig } from '../../home/config.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../home/testnet.ts'

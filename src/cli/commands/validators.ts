@@ -1,5 +1,5 @@
-// `diseq validators`: lists them, and changes who they are. A request travels between operators as a file, each signs on
-// their own machine, and the last one submits all signatures.
+// `diseq validators`: lists and changes the validator set. Operators pass a change request around as a file, each
+// signs it on their own machine, and the last one submits it with all signatures.
 import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { Client } from '../../client/index.ts'
@@ -140,7 +140,7 @@ async function list(
   })
   terminal.print(table(rows))
   terminal.print(`Quorum: ${quorum} of ${powerTotal} voting power; tolerates ${faultyMax} faulty.`)
-  // That line counts those who have failed already.
+  // The fault tolerance above includes validators that have already failed, so show the current health too.
   if (
     validators.some(
       ({ power, signing }) => power > 0 && signing?.isSigning === false && signing.code !== 'unknown',
@@ -193,7 +193,7 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
   terminal.print(signatureToJson(approve(file, index, votingSeed)))
 }
 
-/** Shows what a request changes, and returns the reasons to think twice. */
+/** Prints what a change request changes, and returns its warnings. */
 function explain(
   file: RequestFile,
   { set, genesis }: Pick<Awaited<ReturnType<typeof askOwnNode>>, 'set' | 'genesis'>,
@@ -204,7 +204,7 @@ function explain(
   return difference.doubts
 }
 
-/** A record, with the power behind `=`, or else 1. A file whose name ends so is read as it is. */
+/** Reads RECORD or RECORD=POWER; the default power is 1. The name of an existing file is never split at `=`. */
 function readNewcomer(given: string): Validator {
   const [, path = given, power = '1'] = existsSync(given) ? [] : (/^(.*)=(\d+)$/s.exec(given) ?? [])
   if (Number(power) < 1 || Number(power) > u32Max)

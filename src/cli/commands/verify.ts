@@ -1,4 +1,4 @@
-// `diseq verify`: verifies a proof with the genesis file alone, without network or home.
+// `diseq verify`: verifies a proof offline, using only the genesis file.
 import { readFileSync } from 'node:fs'
 import type { Command } from 'commander'
 import { originalJson, wrongKindOf } from '../../home/sent-json.ts'

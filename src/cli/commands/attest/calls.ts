@@ -1,4 +1,4 @@
-// The forms of `diseq attest` about messages, blocks and namespaces.
+// The modes of `diseq attest` that print calldata for messages, blocks and namespaces.
 import { Client } from '../../../client/index.ts'
 import {
   attestedBatch,

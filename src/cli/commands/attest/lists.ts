@@ -1,4 +1,4 @@
-// The forms of `diseq attest` about lists of attesters.
+// The modes of `diseq attest` that print, check and update attester lists.
 import { Client, ClientError } from '../../../client/index.ts'
 import {
   type AttestedBlock,
@@ -14,7 +14,7 @@ import { type AttestOptions, creationOf, demandThreshold, jsonOf, namesOf, print
 
 type Report = CheckedList & { readonly absent: readonly number[] | undefined }
 
-/** Prints the newest list, alone or in the creation of a contract. */
+/** Prints the latest attester list, alone or as part of the contract's deployment data. */
 export async function printList(options: AttestOptions): Promise<void> {
   const { contract, node, terminal } = options
   const flag = contract ? '--contract' : '--attesters'
@@ -54,7 +54,7 @@ async function checked(flag: string, { node, genesis }: AttestOptions, list?: Ui
   return { ...found, absent: await absentOf(found, node) }
 }
 
-/** Finds out why a node has no list of the newest validators. */
+/** Diagnoses why a node has no attester list for the latest validator set. */
 async function noList(flag: string, node: string): Promise<Failure> {
   const last = await lastAttested(node)
   if (last === undefined)
@@ -63,8 +63,8 @@ async function noList(flag: string, node: string): Promise<Failure> {
   return new NotYet(`${flag}: the latest validators have not signed their list yet; retry in a few seconds`)
 }
 
-/** Listed validators that do not sign now: one stays in a list while it is down, has left, or has turned `attest` off.
- *  Undefined if the node cannot ask them, which says nothing against the list. */
+/** Listed validators that are not currently signing because they are offline, have left, or have turned `attest` off.
+ *  Undefined if the node cannot query them, which does not invalidate the list. */
 async function absentOf(
   { attesters }: Pick<CheckedList, 'attesters'>,
   node: string,

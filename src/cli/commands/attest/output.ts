@@ -1,4 +1,4 @@
-// The options of `diseq attest`, and the output that all its forms share.
+// Options and output helpers shared by all modes of `diseq attest`.
 import { readFileSync } from 'node:fs'
 import { Client } from '../../../client/index.ts'
 import type { AttestedCall } from '../../../ethereum/index.ts'
@@ -23,14 +23,14 @@ export interface AttestOptions extends CommonOptions {
   readonly inbox?: string
 }
 
-/** Prints the data in hex, or with `--json` all its parts too. */
+/** Prints the data in hex, or the whole result with `--json`. */
 export function print(result: { readonly data: Uint8Array }, { terminal, json }: AttestOptions): void {
   terminal.print(json === true ? jsonOf(result) : hexOf(result.data))
 }
 
 export function jsonOf(value: object): string {
   return JSON.stringify(value, function (this: Record<string, unknown>, key, field: unknown) {
-    // A Buffer has turned itself into an object by now.
+    // `field` is already the result of Buffer's `toJSON`.
     const original = this[key]
     return original instanceof Uint8Array ? hexOf(original) : field
   })
@@ -40,7 +40,7 @@ function hexOf(bytes: Uint8Array): string {
   return `0x${Buffer.from(bytes).toString('hex')}`
 }
 
-/** Data of the transaction that makes a contract. */
+/** The transaction data that deploys a contract. */
 export function creationOf(
   name: 'DiseqLightClient' | 'OrderedInbox',
   constructorData: Uint8Array,
@@ -50,7 +50,7 @@ export function creationOf(
   return Buffer.concat([Buffer.from(bytecode.slice(2), 'hex'), constructorData])
 }
 
-/** @throws MaybeLagging that names the missing validators. */
+/** @throws MaybeLagging if too little voting power has signed, naming the missing validators. */
 export async function demandThreshold(
   subject: string,
   call: AttestedCall,

@@ -1,4 +1,4 @@
-// A local network for `diseq bench`: validators on free ports, in a folder that is deleted afterwards.
+// A local network for `diseq bench`: validators on free ports, in a temporary directory.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, openSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -17,12 +17,12 @@ const stopTimeoutMs = 30_000
 
 interface BenchNetworkOptions {
   readonly validators: number
-  /** Folder for a CPU profile of each node. Without it none are made. */
+  /** Directory for each node's CPU profile; undefined disables profiling. */
   readonly profileTo: string | undefined
   readonly env: Readonly<Record<string, string | undefined>>
-  /** Main file of the measured program; by default this one. */
+  /** Entry point of the program under test; defaults to this one. */
   readonly main?: string
-  /** Returns the port at which validators reach the one that listens on `port`, such as that of a proxy. */
+  /** Maps a validator's listening port to the port that its peers dial, such as a proxy's. */
   readonly portTo?: (port: number) => Promise<number>
 }
 
@@ -34,7 +34,7 @@ interface BenchNode {
 interface JoinedNode {
   readonly address: string
   readonly pid: number
-  /** Time of `performance.now()` at which its process was started. */
+  /** When its process was spawned, as `performance.now()`. */
   readonly startedMs: number
 }
 
@@ -52,7 +52,7 @@ export class BenchNetwork {
     this.#nodes = testnet.nodes.map((node) => ({ node, child: spawnNode(node, options) }))
   }
 
-  /** Resolves when every node is connected to a quorum. @throws Failure if that takes too long. */
+  /** Resolves once every node is connected to a quorum. @throws Failure on timeout. */
   static async start(options: BenchNetworkOptions): Promise<BenchNetwork> {
     const folder = mkdtempSync(join(tmpdir(), 'diseq-bench-'))
     const { validators } = options
@@ -96,7 +96,7 @@ export class BenchNetwork {
     )
   }
 
-  /** Starts another node without a vote and without blocks. It ends with the others. */
+  /** Starts a follower with an empty database. It stops with the rest of the network. */
   async join(): Promise<JoinedNode> {
     const { genesis, peerAddresses: bootstrap } = this
     const port = await freePorts(2)
@@ -111,12 +111,12 @@ export class BenchNetwork {
     return { address: addressOf(node), pid: child.pid ?? -1, startedMs }
   }
 
-  /** Kills a node, as a crash would. */
+  /** Kills a node to simulate a crash. */
   kill(index: number): void {
     this.#nodes[index]?.child.kill('SIGKILL')
   }
 
-  /** Ends the nodes and deletes their files. */
+  /** Stops the nodes and deletes their files. */
   async stop(): Promise<void> {
     await Promise.all([...this.#nodes, ...this.#joined].map(({ child }) => ended(child)))
     rmSync(this.#folder, { recursive: true, force: true })
@@ -135,7 +135,7 @@ export class BenchNetwork {
   }
 }
 
-/** Variables that make the validators dial each other through `portTo`, and learn no other addresses. */
+/** Environment variables that route validator connections through `portTo` and disable peer exchange. */
 async function detours(
   { genesis, options }: Testnet,
   { portTo }: BenchNetworkOptions,
@@ -155,7 +155,7 @@ function spawnNode(node: TestnetNode, { profileTo, env, main }: BenchNetworkOpti
       : ['--cpu-prof', `--cpu-prof-dir=${profileTo}`, `--cpu-prof-name=${node.name}.cpuprofile`]
   const log = openSync(join(node.home, 'bench.log'), 'a')
   return spawn(process.execPath, nodeArguments(node.home, profiling, main), {
-    // A node stops when this channel closes, for whatever reason the benchmark ended.
+    // A node stops when this IPC channel closes, no matter how the benchmark exits.
     stdio: ['ignore', 'ignore', log, 'ipc'],
     env: nodeEnvironment(env),
   })
@@ -167,12 +167,12 @@ async function isReady(address: string): Promise<boolean> {
     const { isReady: ready } = (await reply.json()) as { isReady?: boolean }
     return ready === true
   } catch {
-    // The node does not listen yet.
+    // The node is not listening yet.
     return false
   }
 }
 
-/** Ends a process in order, and kills it if it does not react. */
+/** Stops a process gracefully, and kills it after a timeout. */
 export function ended(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
   return new Promise((resolve) => {

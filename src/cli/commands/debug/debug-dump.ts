@@ -1,5 +1,5 @@
-// Collects the data of `diseq debug dump`: files of the home, and answers of the running node. No key is copied. Only the
-// heap contains them, which stays in the home and is written only on request.
+// Collects the data for `diseq debug dump`: files from the home and API responses from the running node. Keys are
+// never copied. Only the optional heap snapshot contains them, and it stays in the home.
 import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { arch, cpus, freemem, loadavg, platform, release, totalmem, uptime } from 'node:os'
@@ -16,7 +16,7 @@ import { addressOfHome } from '../../home-node.ts'
 interface DumpOptions {
   readonly home: string
   readonly folder: string
-  /** Address of the running node; by default that of the home's. */
+  /** URL of the running node; by default taken from the home. */
   readonly node: string | undefined
   readonly isHeapWanted: boolean
   readonly env: Readonly<Record<string, string | undefined>>
@@ -25,12 +25,12 @@ interface DumpOptions {
 
 interface Dump {
   readonly files: readonly string[]
-  /** Missing data, with the reasons. */
+  /** What could not be collected, and why. */
   readonly missing: readonly string[]
   readonly heapFile: string | undefined
 }
 
-/** Most bytes of a log, taken from its end, because a log may have gigabytes. */
+/** Only this much of the log's tail is copied, because a log can be gigabytes long. */
 const logBytesMax = 8 * 1024 * 1024
 const replyTimeoutMs = 10_000
 
@@ -47,8 +47,8 @@ const views = {
   'metrics.txt': '/metrics',
 }
 
-/** Makes the folder. Missing data is listed and is not an error.
- *  @throws Failure if the heap is wanted and no node runs. */
+/** Writes the dump directory. Unavailable data is listed in the result and is not an error.
+ *  @throws Failure if a heap snapshot is requested and the node is not running. */
 export async function makeDump(options: DumpOptions): Promise<Dump> {
   const { home, folder, env, onProgress } = options
   const paths = homePaths(home)
@@ -72,7 +72,7 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   onProgress(`querying ${address}`)
   const stranger = await strangerAt(address, home)
   if (stranger !== undefined) missing.push(`${address}: ${stranger}`)
-  // All at once, so that a node which hangs costs one timeout.
+  // In parallel, so that a hung node costs only one timeout.
   const replies = await Promise.all(
     (stranger === undefined ? Object.entries(views) : []).map(async ([name, path]) => ({
       name,
@@ -115,16 +115,16 @@ function endOf(path: string): Uint8Array {
   }
 }
 
-/** Our own variables, with values only of those that hold no secret: DISEQ_PASSPHRASE opens the keys, and a misspelt name
- *  may have the same. */
+/** The DISEQ_* variables, redacted unless they are known not to be secret: DISEQ_PASSPHRASE decrypts the keys, and a
+ *  misspelled variable may hold the same value. */
 function ownVariables(env: DumpOptions['env']): object {
   const shown = ['DISEQ_HOME', 'DISEQ_NODE', 'DISEQ_PASSPHRASE_FILE', ...optionKeys.map(environmentNameOf)]
   const own = Object.entries(env).filter(([name]) => name.startsWith('DISEQ_'))
   return Object.fromEntries(own.map(([name, value]) => [name, shown.includes(name) ? value : '(redacted)']))
 }
 
-/** Why an address has no answers of this home's node; undefined if it has, or if a part of a node may hang. While a node is
- *  stopped, another one may have its port. */
+/** Why the address does not lead to this home's node; undefined if it does, or if the node may be partly hung. Another
+ *  node may have taken the port of a stopped one. */
 async function strangerAt(address: string, home: string): Promise<string | undefined> {
   const reply = await ask(`${address}/v1/status`)
   if (!('text' in reply))

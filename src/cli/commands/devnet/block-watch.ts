@@ -1,4 +1,4 @@
-// Follows a network's final blocks over HTTP for `devnet`. Asks one node, and another if that one is gone.
+// Polls a network's final blocks over HTTP for `devnet`, with failover between nodes.
 import { type BlockReply, Client, ClientError } from '../../../client/index.ts'
 
 interface BlockWatchOptions {
@@ -8,11 +8,10 @@ interface BlockWatchOptions {
   readonly signal: AbortSignal
 }
 
-/** Time between two requests. A person does not notice it, nor does a local server. */
+/** Short enough to look immediate, and a negligible load on a local server. */
 const pollIntervalMs = 200
 
-/** Reports each final block above `height`, in order, until the signal aborts. Blocks that are final by then are
- *  included. */
+/** Reports each final block above `height`, in order, until the signal aborts. Polls once more after the abort. */
 export async function watchBlocks(
   height: number,
   { nodes, onBlock, signal }: BlockWatchOptions,
@@ -30,7 +29,7 @@ export async function watchBlocks(
         onBlock(block)
       }
     } catch (error) {
-      // No node answers at present. Other code reports nodes that ended, and starting ones will answer.
+      // No node is responding. Exited nodes are reported elsewhere, and starting nodes will respond soon.
       if (!(error instanceof ClientError || error instanceof TypeError)) throw error
     }
     if (isLastLook) return
@@ -38,7 +37,8 @@ export async function watchBlocks(
   }
 }
 
-/** Height of the last final block, when every running node answers; undefined if the signal aborts before. */
+/** Waits until every running node responds, and returns the highest final height; undefined if the signal aborts
+ *  first. */
 export async function untilAllAnswer(
   nodes: () => readonly string[],
   signal: AbortSignal,

@@ -1,4 +1,5 @@
-// Nodes of `devnet` as child processes: starts them, keeps their logs, reports unexpected ends, and stops them all.
+// Supervises the nodes of `devnet` as child processes: spawns them, writes their logs, reports unexpected exits and
+// stops them.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createWriteStream, existsSync, readFileSync, type WriteStream } from 'node:fs'
 import type { Readable } from 'node:stream'
@@ -11,7 +12,7 @@ import { nodeArguments, nodeEnvironment } from '../../node-process.ts'
 interface ChildNodesEvents {
   /** Called with each warning or error in a node's log. */
   readonly onTrouble: (node: TestnetNode, line: string) => void
-  /** Called when a node ended without a request. */
+  /** Called when a node exits unexpectedly. */
   readonly onEnd: (node: TestnetNode, how: string) => void
 }
 
@@ -24,7 +25,7 @@ interface Child {
 
 /** pino's number for `warn`. */
 const warnLevel = 40
-/** Time to stop in order, after which a node is killed. */
+/** Grace period for shutdown, after which a node is killed. */
 const stopTimeoutMs = 15_000
 
 export class ChildNodes {
@@ -46,7 +47,8 @@ export class ChildNodes {
     return this.#children.map(({ node }) => node)
   }
 
-  /** Whether every running node has written its `node.pid`, the last step of its start. A killed node leaves a stale one. */
+  /** Whether every running node has written its `node.pid`, the last step of startup. A killed node leaves a stale
+   *  file. */
   get haveStarted(): boolean {
     return this.#children.every(({ node, process }) => {
       const { processId } = homePaths(node.home)
@@ -58,7 +60,7 @@ export class ChildNodes {
     this.#children = nodes.map((node) => this.#spawn(node, env))
   }
 
-  /** Resolves when all have ended, with those that had to be killed. */
+  /** Resolves once all nodes have exited, with those that had to be killed. */
   async stop(): Promise<readonly TestnetNode[]> {
     this.#isStopping = true
     const children = [...this.#children]
@@ -73,22 +75,22 @@ export class ChildNodes {
     return late
   }
 
-  /** Kills all nodes at once. Their accepted messages are on disk. */
+  /** Kills all nodes immediately. Accepted messages are already on disk. */
   kill(): void {
     this.#isStopping = true
     for (const { process } of this.#children) process.kill('SIGKILL')
   }
 
   #spawn(node: TestnetNode, env: Readonly<Record<string, string | undefined>>): Child {
-    // Each node has a group of its own, so that a terminal's Ctrl-C reaches only this process, which stops the nodes in
-    // order. The channel closes when this process ends in any way, and then a node stops by itself.
+    // Each node gets its own process group, so that Ctrl-C reaches only this process, which stops the nodes
+    // gracefully. The IPC channel closes however this process exits, and the nodes then stop on their own.
     const child = spawn(process.execPath, nodeArguments(node.home), {
       detached: true,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       env: nodeEnvironment({ ...sharedEnvironment(env), ...environmentOf(node.flags ?? {}) }),
     })
     const log = createWriteStream(homePaths(node.home).log, { flags: 'a' })
-    // Without room for its log the node continues, and its log ends here.
+    // If the log cannot be written (a full disk, say), the node keeps running without it.
     log.on('error', ({ message }) => this.#events.onTrouble(node, `cannot write its log: ${message}`))
     if (child.stderr !== null) {
       onEachLine(child.stderr, (line) => {
@@ -109,7 +111,7 @@ export class ChildNodes {
   }
 }
 
-/** Lines end at line feeds only. Node's readline would also cut a logged text at U+2028. */
+/** Splits on LF only. Node's readline would also split logged text at U+2028. */
 export function onEachLine(stream: Readable, listener: (line: string) => void): void {
   let rest = ''
   stream.setEncoding('utf8')
@@ -131,15 +133,15 @@ function sharedEnvironment(env: Readonly<Record<string, string | undefined>>): N
   )
 }
 
-/** Text of a log line for people, if it is a warning or worse. Lines that the logger did not write, such as a crash or
- *  a warning of Node, count too. */
+/** The message of a log line at level `warn` or above. Lines that did not come from the logger, such as a crash or a
+ *  Node warning, are returned unchanged. */
 function troubleOf(line: string): string | undefined {
   if (line.trim() === '') return undefined
   let entry: { level?: unknown; msg?: unknown; error?: { message?: unknown } }
   try {
     entry = JSON.parse(line)
   } catch {
-    // Not a line of the logger.
+    // Not from the logger.
     return line
   }
   if (typeof entry.level !== 'number' || entry.level < warnLevel) return undefined

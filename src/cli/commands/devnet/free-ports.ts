@@ -1,9 +1,9 @@
-// Checks that a network's ports are free before its nodes start. This gives one sentence instead of a crash of each
-// node.
+// Checks that a network's ports are free before its nodes start, so that the user gets one error instead of a crash
+// per node.
 import { type AddressInfo, createServer } from 'node:net'
 import { Failure } from '../../errors.ts'
 
-/** @throws Failure with the first port that another program uses. */
+/** @throws Failure naming the first port that is in use. */
 export async function requireFreePorts(ports: readonly number[], host: string): Promise<void> {
   for (const port of ports) {
     if (await isFree(port, host)) continue
@@ -13,8 +13,8 @@ export async function requireFreePorts(ports: readonly number[], host: string): 
   }
 }
 
-/** Ports for each node's blob API: Celestia's own for the first node at its usual port, so that clients find it by their
- *  defaults. Another where that is taken. */
+/** Picks each node's blob API port. The node on the default HTTP port gets Celestia's default port, so that clients
+ *  need no configuration. Falls back to any free port. */
 export async function blobPortsOf(httpPorts: readonly number[], host: string): Promise<number[]> {
   const ports: number[] = []
   for (const httpPort of httpPorts) {

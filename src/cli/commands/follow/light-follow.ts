@@ -1,4 +1,4 @@
-// `diseq follow --light`: new final blocks, each verified, from nodes that need no trust.
+// `diseq follow --light`: follows the chain as a light client, verifying each block from untrusted nodes.
 import { existsSync } from 'node:fs'
 import { senderTrustOf } from '../../../home/senders.ts'
 import { readTextFile } from '../../../home/text.ts'
@@ -22,18 +22,18 @@ import type { Terminal } from '../../terminal.ts'
 interface LightFollowOptions {
   readonly nodes: readonly string[]
   readonly genesis: string
-  /** File with the block from which to continue. It is kept up to date. */
+  /** Checkpoint file to resume from; updated as blocks are verified. */
   readonly checkpoint?: string
   readonly evidence: string
   readonly namespace?: string
   readonly filter: SenderFilter
-  /** The first height to show. Earlier blocks are verified too. */
+  /** The first height to print. Earlier blocks are still verified. */
   readonly from: number
-  /** The earliest block time to show. */
+  /** The earliest block time to print. */
   readonly since: number
   /** The last height to follow. */
   readonly to: number
-  /** Number of blocks, or of messages of the namespace, to show. */
+  /** Number of blocks to print, or of messages if a namespace is given. */
   readonly count: number
   readonly json: boolean
   readonly signal: AbortSignal
@@ -41,20 +41,20 @@ interface LightFollowOptions {
 }
 
 const saveEveryMs = 1_000
-/** A node that is down fails every second. */
+/** Rate limit for repeated errors: an offline node fails every second. */
 const tellAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
   const { genesis, nodes, checkpoint, evidence, signal, terminal } = options
   const { trust, start } = beginningOf(readTrust(genesis), checkpoint)
   if ((start?.height ?? trust.checkpoint?.height ?? 0) >= options.to) return
-  /** Time at which a failure was last told, by its node and code. */
+  /** When each failure was last reported, keyed by node and error code. */
   const toldAt = new Map<string, number>()
   const light = new LightClient({
     trust,
     nodes,
     onFailure: (error) => {
-      // With only one node its error ends the command, and says the same.
+      // With a single node, the command fails with this same error.
       if (error.code === 'other-chain' && nodes.length === 1) return
       const key = `${error.node} ${error.code}`
       if (performance.now() - (toldAt.get(key) ?? -tellAgainMs) < tellAgainMs) return
@@ -67,7 +67,7 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
     options.namespace === undefined
       ? light.followHeaders(signal)
       : light.followNamespace(options.namespace, signal)
-  /** The last block that is not in the file yet. */
+  /** The latest block that is not yet in the checkpoint file. */
   let unsaved: ProvenHeader | undefined
   let savedAt = 0
   let isFirst = true
@@ -79,7 +79,7 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
   try {
     let left = options.count
     for await (const block of blocks) {
-      // A client that follows each change as it comes has nothing to fear from former validators.
+      // Warn only on the first block: a client that follows each change as it happens is safe from long-range attacks.
       if (isFirst && light.trust.sets.length > trust.sets.length && isOutgrown(light.trust))
         terminal.note(`diseq: ${outgrownWarning}`)
       isFirst = false
@@ -89,9 +89,9 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
           : linesOf(block, trust, options)
       for (const line of lines.slice(0, left)) terminal.print(line)
       left -= lines.length
-      // The next run repeats a block that was shown in part.
+      // A partly printed block is repeated by the next run.
       if (left >= 0) unsaved = block
-      // A block without output can wait, because each save costs a sync of the disk.
+      // Each save costs an fsync, so saves are throttled for blocks without output.
       if (lines.length > 0 || performance.now() - savedAt > saveEveryMs) save()
       if (left <= 0 || block.header.height >= options.to) return
     }
@@ -132,7 +132,7 @@ interface Beginning {
   readonly start?: TrustedBlock
 }
 
-/** The stored checkpoint, or genesis if there is none yet. Files of earlier versions have the block alone. */
+/** The stored checkpoint, or genesis if there is none yet. Files from earlier releases contain only the block. */
 function beginningOf(trust: Trust, path: string | undefined): Beginning {
   if (path === undefined || !existsSync(path)) return { trust }
   const text = readTextFile(path)
@@ -150,7 +150,7 @@ function beginningOf(trust: Trust, path: string | undefined): Beginning {
   return { trust, start: genesisHash === undefined ? block : { ...block, genesisHash } }
 }
 
-/** Undefined if the text is no JSON object, as in an empty file. */
+/** Has no fields if the text is not a JSON object, such as an empty file. */
 function checkpointFields(text: string): Partial<TrustedBlock> {
   try {
     return (JSON.parse(text) ?? {}) as Partial<TrustedBlock>

@@ -1,4 +1,4 @@
-// Reads messages from arguments and standard input, in groups for one request each.
+// Reads messages from arguments and standard input, and splits them into request-sized groups.
 import { statSync } from 'node:fs'
 import type { OutgoingMessage } from '../../../client/index.ts'
 import { plainHex, readFile } from '../../../home/text.ts'
@@ -6,25 +6,25 @@ import { UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { allOf, lineBytesMax, linesOf } from '../../text-lines.ts'
 
-/** Most messages of one request: enough to make the request's own cost small, and few enough to show progress. */
+/** Maximum messages per request: enough to amortize the request overhead, few enough to show progress. */
 export const groupMessagesMax = 500
-/** Most bytes of one request. In base64 this is still below 1 MiB, the default limit of nginx. */
+/** Maximum bytes per request. In base64 this is still below 1 MiB, nginx's default limit. */
 export const groupBytesMax = 512 * 1024
 
 /** Sources of the messages for `send`. */
 interface MessageSources {
   /** One message each, or `-` alone. */
   readonly data: readonly string[]
-  /** Paths of files with one message each, byte for byte; `-` is standard input. */
+  /** Files to send verbatim, one message each; `-` is standard input. */
   readonly files: readonly string[]
-  /** Whether `data` are hex digits. */
+  /** Whether `data` is hex-encoded. */
   readonly isHex: boolean
 }
 
 type ToMessage = (data: Uint8Array) => OutgoingMessage
 
-/** Data of all messages. Messages that are available at the same time are yielded together.
- *  @throws UsageError with the place of invalid text or hex. */
+/** Yields the data of all messages. Messages that are available at the same time are yielded together.
+ *  @throws UsageError with the location of invalid text or hex. */
 export async function* arrivalsOf(
   { data, files, isHex }: MessageSources,
   terminal: Terminal,
@@ -53,7 +53,8 @@ function bytesOfFile(path: string): Uint8Array {
   return readFile(path)
 }
 
-/** Bytes of one argument or line. @param place for the error. @throws UsageError for invalid hex. */
+/** The bytes of one argument or line. @param place its location, for error messages. @throws UsageError for invalid
+ *  hex. */
 export function dataOf(text: string, { isHex, place }: { isHex: boolean; place: string }): Uint8Array {
   if (!isHex) return new TextEncoder().encode(text)
   const digits = plainHex(text)
@@ -63,7 +64,7 @@ export function dataOf(text: string, { isHex, place }: { isHex: boolean; place: 
   return new Uint8Array(Buffer.from(digits, 'hex'))
 }
 
-/** Groups of data that each fit one request. Data that arrives together shares groups. */
+/** Splits the data into groups that each fit in one request. Only data that arrives together is grouped. */
 export async function* groupsOf(
   arrivals: AsyncIterable<readonly Uint8Array[]> | Iterable<readonly Uint8Array[]>,
   toMessage: ToMessage,

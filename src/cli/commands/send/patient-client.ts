@@ -1,15 +1,16 @@
-// Sends messages and waits for their blocks without losing their ids. Messages that a node has, but that are not final
-// in time, come back as pending.
+// A client that does not lose message ids when the wait for finality fails: accepted messages that are not final in
+// time are returned as pending.
 import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../client/index.ts'
 import { plural } from '../../format.ts'
 
 type SendOptions = NonNullable<Parameters<Client['send']>[1]>
 
-/** Most ids or places that one note names. */
+/** Maximum number of ids or positions listed in one note. */
 const namedMax = 5
 
 export class PatientClient extends Client {
-  /** The first failed wait. After it the client still sends messages, but waits for none. */
+  /** The error of the first failed wait. From then on the client still sends messages, but no longer waits for
+   *  finality. */
   failure: ClientError | undefined
 
   override async send(
@@ -26,7 +27,7 @@ export class PatientClient extends Client {
   }
 }
 
-/** Remembers the first few of many names, for one sentence about all. */
+/** Counts names and keeps the first few, for a summary such as "a, b and 7 others". */
 export class Named {
   readonly #names: string[] = []
   #count = 0

@@ -52,7 +52,7 @@ export class Sealing {
     }
   }
 
-  /** Whether a final message counts, by its proof, with a sentence if it does not. */
+  /** Checks from its proof whether a final sealed message counts, and explains why if it does not. */
   async check({ id }: MessageState): Promise<{ placement: Placement; problem: string | undefined }> {
     const proven = await this.#client.message(id)
     if (proven === undefined) throw new Failure(`no node proves that message ${id} is final`)

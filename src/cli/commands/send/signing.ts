@@ -32,13 +32,14 @@ export async function* signedGroups(
   }
 }
 
-/** Call `expiry` for each group, because standard input may stay open for longer than a message lives. @throws UsageError */
+/** Call `expiry` for each group, because standard input may stay open longer than a message's lifetime. @throws
+ *  UsageError */
 export function signingOf({ nodes, sign, genesis, timestamp, expiresAt: chosen }: SigningOptions): {
   readonly trust: SenderTrust
   readonly sender: MessageSender
   readonly expiry: () => Promise<number>
 } {
-  // A node that could name the chain would get signatures for any other chain that knows the key.
+  // If the node supplied the chain's identity, it could obtain signatures for any other chain where the key is used.
   if (genesis === undefined)
     throw new UsageError('--sign requires --genesis, because a signature is valid on only one chain')
   if (timestamp !== undefined && chosen === undefined)

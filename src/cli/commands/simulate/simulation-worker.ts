@@ -1,13 +1,13 @@
-// Runs seeds in processes of their own, so that several cores share them. This file is both the worker and the code
-// that starts it. A worker gets one seed at a time, answers with its report, and ends when its parent is gone.
+// Runs simulator seeds in child processes, to use several cores. This file is both the worker and the code that forks
+// it. A worker receives one seed at a time, replies with its report, and exits when its parent disconnects.
 import { type ChildProcess, fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { GenerateOptions, RunReport } from '../../../simulation/index.ts'
 
 type Answer = { readonly report: RunReport } | { readonly error: string }
 
-/** A run makes much garbage and keeps little. With more space for young objects and without helper threads for their
- *  collection, a seed takes a fifth less time (measured). */
+/** A run allocates heavily and retains little. A larger young generation and no GC helper threads cut the time per seed
+ *  by 20% (measured). */
 const memoryFlags = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64']
 
 export class SimulationWorker {
@@ -18,12 +18,12 @@ export class SimulationWorker {
     this.#process = fork(fileURLToPath(import.meta.url), {
       execArgv: [...process.execArgv, ...memoryFlags],
       serialization: 'advanced',
-      // Ctrl-C reaches every process of a terminal, but only the parent should end a worker.
+      // Ctrl-C reaches the terminal's whole process group, but only the parent should stop a worker.
       detached: true,
     })
   }
 
-  /** Call once at a time. @throws Error if the worker fails or ends. */
+  /** Calls must not overlap. @throws Error if the worker fails or exits. */
   run(options: GenerateOptions): Promise<RunReport> {
     const worker = this.#process
     return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-// Explains a request for other validators or limits to the people who sign it.
+// Describes a change request to the operators who sign it.
 import type { Difference, Strength } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import type { Genesis } from '../../../types/index.ts'

@@ -1,4 +1,4 @@
-// The node of the operator who runs a command: its state, and the validator set that the next request would follow.
+// Queries the operator's own node for its status and for the validator set that the next change request would modify.
 import { Client, type NodeStatus } from '../../../client/index.ts'
 import { readGenesisText } from '../../../home/genesis.ts'
 import { readTextFile } from '../../../home/text.ts'
@@ -15,13 +15,13 @@ export interface OwnNode {
   readonly client: Client
   readonly status: NodeStatus
   readonly genesis: Genesis
-  /** The newest set that follows from final blocks. */
+  /** The latest validator set determined by final blocks. */
   readonly set: ValidatorSet
 }
 
 const timeoutMs = 10_000
 
-/** @throws Failure if the node is not ready: it may know an old set only. */
+/** @throws Failure if the node is not ready, because its validator set may be stale. */
 export async function askOwnNode(address: string): Promise<OwnNode> {
   const client = new Client({ nodes: [address], timeoutMs })
   const status = await client.status()
@@ -42,14 +42,15 @@ export function readRequest(path: string): RequestFile {
   return readRequestFile(readTextFile(path), path)
 }
 
-/** @throws Failure if the request cannot follow the present set, no matter who signs it, or this node could not bear it. */
+/** @throws Failure if the request cannot apply to the current set, whoever signs it, or if this node cannot support
+ *  it. */
 export function demandPossible(
   path: string,
   file: RequestFile,
   { set, genesis, status, address }: OwnNode,
 ): void {
   const reason = refusalOf(file, { set, genesis, time: Date.now() })
-  // The node may lack the block with the previous change.
+  // The node may not have the block with the previous change yet.
   const isAhead = file.genesisHash === genesis.hash && file.request.number > set.number + 1
   if (reason !== undefined) throw new (isAhead ? MaybeLagging : Failure)(`${path}: ${reason}`)
   const { protocol } = file.request

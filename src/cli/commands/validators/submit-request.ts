@@ -1,4 +1,5 @@
-// `diseq validators ready` and `submit`: a newcomer's word, and the message with all signatures.
+// `diseq validators ready` and `submit`: signs an incoming validator's readiness confirmation, and submits a change
+// request with all its signatures.
 import { ClientError } from '../../../client/index.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'
@@ -23,7 +24,7 @@ const pollMs = 500
 const tellAfterMs = 10_000
 const newcomersMaxMs = 60_000
 const firstBlockMaxMs = 60_000
-/** A request that waits longer is better sent again, when the chain makes blocks. */
+/** After this timeout, the operator should resubmit the request once the chain is producing blocks. */
 const takenMaxMs = 10 * 60_000
 
 export async function printReady(
@@ -91,7 +92,7 @@ export async function submitRequest({
   }
 }
 
-/** A newcomer's word names a block, so a chain without one gets its first. */
+/** A readiness confirmation refers to a block, so this creates the first block if the chain has none. */
 async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNode> {
   const own = await askOwnNode(node)
   if (own.status.finalHeight > 0) return own
@@ -101,7 +102,8 @@ async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNo
   return await askOwnNode(node)
 }
 
-/** A node refuses a request if a newcomer's word names a block that it lacks. @throws NotYet */
+/** A node rejects a request if a readiness confirmation refers to a block that the node does not have. @throws
+ *  NotYet */
 function requireBlocksOfWords(
   request: RequestFile,
   found: readonly FoundSignature[],
@@ -112,8 +114,8 @@ function requireBlocksOfWords(
       throw new NotYet(`${source}: refers to block ${file.ready.height}, which ${address} does not have yet`)
 }
 
-/** Newer rules stop each validator whose release does not know them, and nobody's approval says that it does. So all have to
- *  approve, but for those that the operator names. @throws Failure */
+/** A protocol upgrade halts every validator whose release does not support it, and one operator's approval says nothing
+ *  about another's release. So every validator must approve, except those in `--without`. @throws Failure */
 function demandForNewRules({
   path,
   file,
@@ -142,7 +144,7 @@ function isLeaver({ request }: RequestFile, index: ValidatorIndex): boolean {
   return (request.validators[index]?.power ?? 0) === 0
 }
 
-/** The home's own word, if its key is a newcomer's. */
+/** This home's readiness confirmation, if its key belongs to an incoming validator. */
 function ownWord(file: RequestFile, own: OwnNode, home: string): SignatureFile | undefined {
   const { votingSeed } = readVotingKeys(home)
   const index = ownIndex(file, votingSeed)
@@ -151,7 +153,8 @@ function ownWord(file: RequestFile, own: OwnNode, home: string): SignatureFile |
   return readyWord(file, { own, votingSeed, index })
 }
 
-/** Names the node's last final block. @throws Failure while its signing record would not let it sign soon. */
+/** Confirms readiness at the node's latest final block. @throws Failure while its signing record would keep it from
+ *  signing soon. */
 function readyWord(
   file: RequestFile,
   {
@@ -163,20 +166,21 @@ function readyWord(
   const { status, address } = own
   const { finalHeight, finalBlockId, signing } = status
   const { peerId } = file.request.validators[index] ?? {}
-  // Another node's state says nothing about whether the newcomer's has caught up.
+  // Another node's status does not show whether the incoming validator has caught up.
   if (status.peerId !== peerId)
     throw new Failure(
       `${address}: not the incoming validator's node (${peerId}); pass its address with --node`,
     )
-  // After each start a node asks its peers what its key has signed.
+  // After every start, a node asks its peers what its key has signed.
   if (signing?.obstacle !== undefined)
     throw new (signing.obstacleCode === 'awaits-others' ? NotYet : Failure)(`${address}: ${signing.obstacle}`)
   const word = { validator: index, time: Date.now(), height: finalHeight, blockId: finalBlockId }
   return sayReady(file, word, votingSeed)
 }
 
-/** A newcomer counts as soon as the change is in force, and its word is up to an hour old. So its node has to be there.
- *  @throws Failure after a while */
+/** Waits until the incoming validators' nodes are connected: they count toward the quorum as soon as the change takes
+ *  effect, and their confirmations may be an hour old.
+ *  @throws Failure on timeout */
 async function untilNewcomersRun({
   file,
   own: { set, client, status, address },
@@ -213,8 +217,8 @@ async function untilNewcomersRun({
   }
 }
 
-/** Sends the request until a block takes it, and returns the block's height. A block that could not take it, because too
- *  few of the new validators were heard in time, has that message for good, so each attempt is another message. */
+/** Resends the request until a block accepts it, and returns that block's height. If a block rejects it because too few
+ *  of the new validators were heard from in time, that message is used up, so each attempt is a new message. */
 async function untilTaken(options: {
   readonly path: string
   readonly file: RequestFile
@@ -248,7 +252,7 @@ async function untilTaken(options: {
   }
 }
 
-/** Names those of the new validators that do not sign, as far as this node sees. */
+/** Names the validators of the new set that are not signing, as seen by this node. */
 async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<string> {
   const { validators = [] } = (await client.validators()) ?? {}
   const names = validators
@@ -260,7 +264,7 @@ async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<str
     : `the new validators lack a quorum without ${names.join(', ')}`
 }
 
-/** @throws Failure after a while */
+/** @throws Failure on timeout */
 async function untilFinal({ client, address }: OwnNode, height: number): Promise<void> {
   for (const deadline = performance.now() + takenMaxMs; performance.now() < deadline; await pause()) {
     try {

@@ -1,4 +1,4 @@
-// Describes the result of a proof in words: the fact, its signers, height and time.
+// Formats the result of proof verification: the proven fact, its signers, height and time.
 import { type SenderVerdict, verifySignedMessage } from '../../../client/index.ts'
 import { senderTrustOf } from '../../../home/senders.ts'
 import type { FinalBlockHeader, Proven, Trust } from '../../../proofs/index.ts'
@@ -6,10 +6,10 @@ import type { Message } from '../../../types/index.ts'
 import { formatData, formatText, formatTime, plural, table } from '../../format.ts'
 import { senderColumns, senderFields, senderRows } from '../../senders.ts'
 
-/** Most listed messages of a namespace. `--json` lists all. */
+/** Maximum number of a namespace's messages to list. `--json` lists all. */
 const listedMax = 20
 
-/** Lines for people. */
+/** Human-readable output. */
 export function verdictLines(proven: Proven, trust: Trust): string[] {
   switch (proven.kind) {
     case 'finality': {
@@ -115,7 +115,7 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
   }
 }
 
-/** The result for machines, with bytes in hex. */
+/** Machine-readable output, with bytes in hex. */
 export function verdictJson(proven: Proven, trust: Trust): string {
   const { trust: _, ...result } = { trust: undefined, ...proven }
   return JSON.stringify({ ok: true, ...result, ...withSenders(proven, trust) }, (_, value: unknown) =>
@@ -123,7 +123,7 @@ export function verdictJson(proven: Proven, trust: Trust): string {
   )
 }
 
-/** Fields of the result with `sender` and `content` beside each `message` that has them. */
+/** The result's fields, with `sender` and `content` added next to each signed `message`. */
 function withSenders(proven: Proven, trust: Trust): object {
   const fieldsOf = (message: Message, height: number) => senderFields(senderOf(trust, message, height), 'hex')
   if (proven.kind === 'finality') return fieldsOf(proven.message, proven.block.header.height)
@@ -163,7 +163,7 @@ function blockRows({ id, header, time, finality }: FinalBlockHeader, trust: Trus
   ]
 }
 
-/** Name and power of a validator at a height; by default at the end of what is known. */
+/** A validator's name and voting power at a height; by default the latest known. */
 function nameOf(validator: number, trust: Trust, height = Number.POSITIVE_INFINITY): string {
   const { name = '', power = 0 } = knownAt(trust, height).set.validators[validator] ?? {}
   return `${name === '' ? `validator ${validator}` : formatText(name)} (${power})`
