@@ -212,7 +212,7 @@ export interface NamespacePort {
   nextHeightWith(namespaces: readonly string[], from: Height): Promise<Height>
 }
 
-/** A validator set, and the height from which it is in force. */
+/** A validator set and the height at which it takes effect. */
 export interface ValidatorSetView {
   readonly from: Height
   readonly set: ValidatorSet

@@ -1,4 +1,5 @@
-// Adds to a proof the set links that it needs to verify with the genesis file alone. Not part of `diseq/verify`.
+// Attaches to a proof the validator set links needed to verify it from the genesis file alone. Not part of
+// `diseq/verify`.
 import { decodeHeader } from '../codec/index.ts'
 import type { Header, Height } from '../types/index.ts'
 import { maxCarriedLinks, type SetLinkJson } from './formats.ts'
@@ -21,8 +22,8 @@ export function newestHeaderOf(proof: unknown): Header | undefined {
   return decoded.sort((a, b) => b.height - a.height)[0]
 }
 
-/** The links from genesis to the set of a height. Verifies nothing.
- *  @param read returns the set chain of the blocks above a height, as a node sends it; undefined if there is none. */
+/** Fetches the links from genesis to the set at a height. Verifies nothing.
+ *  @param read returns a node's set chain for the blocks above a height; undefined if there is none. */
 export async function linksUpTo(
   height: Height,
   read: (after: Height) => Promise<unknown>,
@@ -40,7 +41,7 @@ export async function linksUpTo(
   }
 }
 
-/** A proof that needs no link stays as it is, so that every verifier takes it. */
+/** A proof that needs no links is returned unchanged, so that every verifier accepts it. */
 export function withLinks<T>(proof: T, links: readonly SetLinkJson[]): T {
   return links.length === 0 ? proof : { ...proof, sets: links }
 }

@@ -1,5 +1,5 @@
-// Any proof but a set chain may carry, as `sets`, the links from genesis to its own validator set. It then verifies with the
-// genesis file alone.
+// Validator set links embedded in proofs. Any proof except a set chain may carry, in `sets`, the links from genesis to
+// its own validator set, so that it verifies with the genesis file alone.
 import { isSignedByKnown } from './final-header.ts'
 import { maxCarriedLinks, proofTypes } from './formats.ts'
 import { hasField, jsonOf, listOf } from './json.ts'
@@ -19,7 +19,7 @@ export function trustOfProof({
   return verdictOn(trust, proof, (known) => ({ trust: known }))
 }
 
-/** Verifies the links that `proof` carries, and gives `read` the trust with their sets and the proof without them. */
+/** Verifies the links in `proof`, then calls `read` with the extended trust and the proof minus its links. */
 export function verdictOn<T extends object>(
   trust: Trust,
   proof: unknown,
@@ -35,8 +35,9 @@ export function verdictOn<T extends object>(
   })
 }
 
-/** Signatures cover the genesis hash, so one that holds shows that the genesis file is the right one.
- *  @param first the oldest final header of the proof, if it has one. */
+/** Adds a hint to failures that suggest the wrong genesis file. Signatures cover the genesis hash, so any valid one
+ *  rules that out.
+ *  @param first the proof's oldest final header, if it has one. */
 function explained<T>(trust: Trust, first: unknown, check: () => T): T {
   try {
     return check()
@@ -45,7 +46,7 @@ function explained<T>(trust: Trust, first: unknown, check: () => T): T {
     const { reason, detail } = error
     if (reason !== 'other-chain' && reason !== 'other-validators' && reason !== 'bad-signature') throw error
     if (isSignedByKnown(trust, (first as { finalization: unknown }).finalization)) throw error
-    // The first link is signed by the validators of genesis, so no missing link can explain that it names others.
+    // The genesis validators sign the first link, so a missing link cannot explain a different set there.
     const isOther = reason === 'other-validators' && hasField(first, 'set')
     throw new ProofRefused(isOther ? 'other-chain' : reason, `${detail}; ${otherGenesisHint}`)
   }

@@ -1,4 +1,4 @@
-// Two contradicting statements that one validator signed, verified offline no matter who brings them.
+// Verifies equivocation evidence offline, from any source: two conflicting statements signed by one validator.
 import { decodeEvidence } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
 import { type Conflict, checkEvidence } from '../sequencing/evidence.ts'

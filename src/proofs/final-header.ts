@@ -1,4 +1,4 @@
-// Headers and their finalizations: the part that all proofs share.
+// Verifies headers and their finalizations, the part common to all proofs.
 import { bytesToHex, decodeCertificate, decodeHeader, encodeVoteBody } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
@@ -19,7 +19,7 @@ import { newestOf, setAt, type Trust, type TrustedBlock } from './trust.ts'
 /** Larger than any header or certificate of a valid genesis. */
 const maxHeaderBytes = 1024
 const maxFinalizationBytes = 64 * 1024
-/** Most headers in one proof. Nodes send fewer at a time. */
+/** Maximum headers in a proof. Nodes send fewer at a time. */
 export const maxHeaders = 10_000
 
 /** A header whose bytes hash to `id`. */
@@ -34,8 +34,8 @@ export interface ProvenFinality {
   /** Ascending. */
   readonly signers: readonly ValidatorIndex[]
   readonly power: number
-  /** Only in the synchronous model: power of the validators that would be caught lying if another block of this height
-   *  were final too, however late messages were. While they are in time no other block can be final. */
+  /** Synchronous model only: the voting power that would be provably Byzantine if another block were also final at this
+   *  height, regardless of message delays. While the delay bound holds, no other block can be final. */
   readonly liarsNeeded?: number
 }
 
@@ -51,13 +51,13 @@ export function readFinalHeader(trust: Trust, value: unknown, at: string): Final
   return finalised(trust, readHeader(trust, fields.header), fields.finalization)
 }
 
-/** Checks that the finalization makes the block of a known header final. This costs a quorum of signature checks, so
- *  callers check everything else in a proof first. */
+/** Verifies the finalization for an already validated header. This costs a quorum of signature checks, so callers check
+ *  the rest of the proof first. */
 export function finalised(trust: Trust, proven: ProvenHeader, finalization: unknown): FinalBlockHeader {
   return { ...proven, time: proven.header.time, finality: readFinality(trust, finalization, proven) }
 }
 
-/** Reads consecutive headers, at least one; each block is the previous one of the next. */
+/** Reads one or more consecutive headers, each the parent of the next. */
 export function readHeaders(trust: Trust, value: unknown): readonly [ProvenHeader, ...ProvenHeader[]] {
   const [first, ...others] = listOf(value, maxHeaders, 'headers').map((item) => readHeader(trust, item))
   demand(first !== undefined, 'malformed', 'headers is empty')
@@ -98,7 +98,8 @@ function demandAfter(trusted: TrustedBlock, first: ProvenHeader): void {
   demand(first.header.time > trusted.time, 'time-goes-back', `height ${height}`)
 }
 
-/** Reads a header of the chain with the trusted validator set of its height. Its exact bytes hash to its id. */
+/** Reads a header of this chain and checks that it names the trusted validator set for its height. Its id is the hash
+ *  of its exact bytes. */
 export function readHeader(trust: Trust, value: unknown): ProvenHeader {
   const proven = decodedHeader(trust, value)
   const { height, validatorsHash } = proven.header
@@ -106,7 +107,7 @@ export function readHeader(trust: Trust, value: unknown): ProvenHeader {
   return proven
 }
 
-/** Reads a header of the chain, whichever validators it names. */
+/** Reads a header of this chain without checking its validator set. */
 export function decodedHeader(trust: Trust, value: unknown): ProvenHeader {
   const bytes = base64Of(value, maxHeaderBytes, 'header')
   const decoded = decodeHeader(bytes)
@@ -117,7 +118,7 @@ export function decodedHeader(trust: Trust, value: unknown): ProvenHeader {
   return { id: bytesToHex(trust.sha256(bytes)) as BlockId, header }
 }
 
-/** Checks that a quorum signed this block as final and that every signature holds. Cheap checks come first. */
+/** Checks that a quorum voted to finalize this block and that every signature is valid. Cheap checks come first. */
 function readFinality(trust: Trust, value: unknown, { id, header }: ProvenHeader): ProvenFinality {
   const decoded = decodeCertificate(base64Of(value, maxFinalizationBytes, 'finalization'))
   demand(decoded.ok, 'bad-finalization', decoded.ok ? undefined : decoded.reason)
@@ -137,7 +138,7 @@ function readFinality(trust: Trust, value: unknown, { id, header }: ProvenHeader
     demand(holds(signed), 'bad-signature', `of validator ${signed.validator}`)
   const { view } = certificate
   if (trust.genesis.faultModel !== 'synchronous') return { view, signers, power }
-  // Another finalization has a quorum too, so both share power + Q − W.
+  // Any other finalization also has a quorum, so the two overlap in at least power + Q − W.
   return { view, signers, power, liarsNeeded: power - thresholds.faultyMax }
 }
 

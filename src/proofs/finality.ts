@@ -1,4 +1,4 @@
-// Proof of a message's place in the sequence, from genesis alone.
+// Verifies finality proofs, which prove a message's position from the genesis file alone.
 import { bytesToHex, decodeMessage, decodingLimits } from '../codec/index.ts'
 import { verifySequencePath } from '../sequencing/roots.ts'
 import type { Hash, MessageId, ReceivedMessage } from '../types/index.ts'
@@ -19,7 +19,7 @@ export interface ProvenMessage {
   readonly message: ReceivedMessage
   readonly index: number
   readonly block: FinalBlockHeader
-  /** The trie that has the message's data, if the proof includes one. */
+  /** The trie proof for the message's data, if the proof includes one. */
   readonly trie?: ProvenKey
 }
 
@@ -36,7 +36,7 @@ export function verifyFinality({
 }): Verdict<ProvenMessage> {
   return verdictOn(trust, proof, (known, value) => {
     const proven = readFinalityProof(known, value)
-    // Ids come from files with their line end, and other languages print hex in capitals.
+    // Ids read from files end in a newline, and some languages print hex in upper case.
     demand(id === undefined || id.trim().toLowerCase() === proven.id, 'other-message', proven.id)
     return proven
   })

@@ -1,5 +1,5 @@
-// Proofs as plain JSON values, as nodes write them and verifiers read them. docs/proofs.md specifies them for other
-// languages. Hashes, keys and signatures, whose length is fixed, are lower-case hex; all other bytes are base64.
+// The JSON formats of proofs, as nodes write them and verifiers read them. docs/proofs.md specifies them for other
+// languages. Fixed-length values (hashes, keys, signatures) are lower-case hex; all other bytes are base64.
 import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
 
 export const proofTypes = {
@@ -17,12 +17,12 @@ export const proofTypes = {
 /** Type of a checkpoint, which proves nothing: it is trusted, like a genesis file. */
 export const checkpointType = 'diseq/1/checkpoint'
 
-/** Most links that a proof carries. */
+/** Maximum number of set links in a proof. */
 export const maxCarriedLinks = 10_000
 
 export type ProofKind = keyof typeof proofTypes
 
-/** A proof that may carry the changes of the validators, and then verifies with the genesis file alone. */
+/** A proof that may embed the validator set changes, so that it verifies with the genesis file alone. */
 interface CarriesSets {
   /** The links from genesis to the set of the proof's newest header. */
   readonly sets?: readonly SetLinkJson[]
@@ -36,12 +36,12 @@ export interface FinalHeaderJson {
   readonly finalization: string
 }
 
-/** Proves a message's place in the sequence. */
+/** Proves a message's position in the chain. */
 export interface FinalityProofJson extends FinalHeaderJson, CarriesSets {
   readonly type: typeof proofTypes.finality
   /** Base64 of the message's encoding; its SHA-256 is its id. */
   readonly message: string
-  /** Its place in the block, from 0. */
+  /** The message's index in the block, from 0. */
   readonly index: number
   /** RFC 9162 inclusion path in `sequenceRoot`, hex. */
   readonly path: readonly string[]
@@ -57,7 +57,7 @@ export interface NamespaceMessageJson {
 
 /** All messages of the namespace in one block, in order. */
 export interface NamespacePresentJson {
-  /** Place of the namespace's leaf. */
+  /** Index of the namespace's leaf. */
   readonly position: number
   readonly messages: readonly NamespaceMessageJson[]
   readonly path: readonly string[]
@@ -69,13 +69,14 @@ export interface NamespaceLeafJson {
   readonly root: string
 }
 
-/** Proves that the block has no message of the namespace, by the leaves around the place of such a leaf. */
+/** Proves that the block has no message in the namespace, by showing the leaves on either side of where its leaf would
+ *  be. */
 export interface NamespaceAbsentJson {
-  /** Place that its leaf would have. */
+  /** The index that its leaf would have. */
   readonly position: number
-  /** The leaf before that place and the leaf at it, as far as they exist. */
+  /** The leaves at `position` − 1 and `position`, where they exist. */
   readonly neighbours: readonly NamespaceLeafJson[]
-  /** Path of both neighbours together. */
+  /** The combined Merkle path of both neighbours. */
   readonly path: readonly string[]
 }
 
@@ -83,7 +84,7 @@ export interface NamespaceAbsentJson {
 export interface NamespaceProofJson extends CarriesSets {
   readonly type: typeof proofTypes.namespace
   readonly namespace: string
-  /** Base64 of consecutive headers; each block is the previous one of the next. */
+  /** Base64 of consecutive headers, each the parent of the next. */
   readonly headers: readonly string[]
   /** Finalization of the last header, which makes all blocks before it final too. */
   readonly finalization: string
@@ -95,11 +96,11 @@ export interface NamespaceProofJson extends CarriesSets {
 export interface TrieProofJson extends FinalHeaderJson, CarriesSets {
   readonly type: typeof proofTypes.trie
   readonly key: string
-  /** A proof of inclusion or absence in the original's form. */
+  /** An inclusion or absence proof in the original DISEQ's format. */
   readonly proof: MerkleProof | AbsenceProof
 }
 
-/** Proves that a range of blocks has the data of a key, or that it does not. */
+/** Proves that a range of blocks does or does not contain a key's data. */
 export interface TrieRangeProofJson extends Omit<TrieProofJson, 'type'> {
   readonly type: typeof proofTypes.trieRange
 }
@@ -111,45 +112,45 @@ export interface HeaderChainJson extends CarriesSets {
   readonly finalization: string
 }
 
-/** A node's signed promise that it has messages on its disk. */
+/** A node's signed promise that it has stored messages on disk. */
 export interface ReceiptJson {
   readonly type: typeof proofTypes.receipt
   /** The node's key. */
   readonly node: string
   readonly time: number
-  /** Height of the last block that was final for the node. */
+  /** The node's final height at the time. */
   readonly finalHeight: number
   readonly ids: readonly string[]
   readonly signature: string
 }
 
-/** Two final blocks of one height. They prove that more validators lied than the network withstands. */
+/** Two final blocks at one height: proof that Byzantine power exceeded what the network tolerates. */
 export interface ForkJson extends CarriesSets {
   readonly type: typeof proofTypes.fork
   readonly first: FinalHeaderJson
   readonly second: FinalHeaderJson
 }
 
-/** Two contradicting signatures of one validator. */
+/** Evidence of double-signing: two conflicting signatures from one validator. */
 export interface EvidenceJson extends CarriesSets {
   readonly type: typeof proofTypes.evidence
   /** Base64 of the encoding of evidence: the data of a message in `diseq/evidence`. */
   readonly evidence: string
 }
 
-/** Proves every change of the validator set, each by the set before it. */
+/** Proves a series of validator set changes, each signed by the preceding set. */
 export interface SetChainJson {
   readonly type: typeof proofTypes.sets
   readonly links: readonly SetLinkJson[]
 }
 
-/** The last header of a set with its finalization, and the set that is in force from the next height on. */
+/** A set's last header with its finalization, and the set in effect from the next height. */
 export interface SetLinkJson extends FinalHeaderJson {
   /** Base64 of the set's encoding; its SHA-256 is the header's `nextValidatorsHash`. */
   readonly set: string
 }
 
-/** A block and the validator set after it, to begin with instead of genesis. */
+/** A block and the validator set after it, as a root of trust instead of genesis. */
 export interface CheckpointJson {
   readonly type: typeof checkpointType
   /** The genesis hash. */
@@ -157,7 +158,7 @@ export interface CheckpointJson {
   readonly height: number
   readonly id: string
   readonly time: number
-  /** Height from which the set is in force, at most the next one. */
+  /** Height at which the set took effect; at most `height` + 1. */
   readonly from: number
   /** Base64 of the set's encoding. */
   readonly set: string

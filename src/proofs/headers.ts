@@ -1,4 +1,5 @@
-// Proofs of a chain of headers from a trusted block on, and of two final headers that contradict each other.
+// Verifies header chains, which continue from a trusted block, and fork proofs, which show two conflicting final
+// headers.
 import type { ValidatorIndex } from '../types/index.ts'
 import {
   demandRange,
@@ -26,7 +27,7 @@ export interface ProvenFork {
   readonly kind: 'fork'
   readonly first: FinalBlockHeader
   readonly second: FinalBlockHeader
-  /** Validators that signed both. If the views differ, other validators may have lied in between. */
+  /** Validators that signed both. If the views differ, other validators may have misbehaved in between. */
   readonly signersOfBoth: readonly ValidatorIndex[]
 }
 

@@ -1,13 +1,13 @@
-// Strict reading of proofs: exactly the known fields, no coercion, and a bound on everything. A text with two readings
-// would prove two things.
+// Strict parsing of proof JSON: exactly the known fields, no coercion, and a limit on everything. Ambiguous input
+// could prove two different things.
 import { isBytes, isHexOf, parseStrictJson } from '../codec/index.ts'
 import { demand } from './refusals.ts'
 
-/** Bound for a proof's text. The largest is a range of blocks full of messages; nodes send less at a time. */
+/** Maximum length of a proof's text. The largest proof is a range of full blocks; nodes send less at a time. */
 export const maxProofCharacters = 64 * 1024 * 1024
 
-/** The value of a proof, given as text, as bytes or already parsed. Any JSON text of the same value works, but no field
- *  may stand twice, which `JSON.parse` alone would accept. */
+/** Returns the value of a proof given as text, bytes or parsed JSON. Accepts any JSON formatting, but unlike
+ *  `JSON.parse` rejects duplicate fields. */
 export function jsonOf(input: unknown): unknown {
   if (typeof input !== 'string' && !isBytes(input)) return input
   demand(input.length <= maxProofCharacters, 'malformed', `more than ${maxProofCharacters} characters`)
@@ -48,13 +48,13 @@ export function u32Of(value: unknown, at: string): number {
   return integerOf(value, 0xffff_ffff, at)
 }
 
-/** Hex digits of exactly so many bytes. */
+/** Reads exactly `sizeBytes` bytes of lower-case hex. */
 export function hexOf<T extends string>(value: unknown, sizeBytes: number, at: string): T {
   demand(isHexOf(value, sizeBytes), 'malformed', `${at} is not ${sizeBytes} bytes of lower-case hex`)
   return value as string as T
 }
 
-/** The bytes of padded base64. Each value has only one accepted text. */
+/** Decodes padded base64. Accepts only the canonical encoding of each value. */
 export function base64Of(value: unknown, maxBytes: number, at: string): Uint8Array {
   demand(typeof value === 'string', 'malformed', `${at} is not a string`)
   demand(value.length <= 4 * Math.ceil(maxBytes / 3), 'malformed', `${at} has more than ${maxBytes} bytes`)
@@ -71,8 +71,8 @@ export function namespaceOf(value: unknown, at: string): string {
 }
 
 const utf8 = new TextEncoder()
-// The arguments of one call are limited; this many are safe everywhere. A multiple of three, so that the pieces can be
-// joined.
+// The number of arguments per call is limited, and this many are safe everywhere. A multiple of three, so that the
+// encoded chunks can be concatenated.
 const chunkBytes = 8_190
 
 /** Base64 with padding. */
@@ -84,13 +84,13 @@ export function toBase64(bytes: Uint8Array): string {
   return text
 }
 
-/** `atob` ignores blanks, missing padding and unused bits, so only text that encodes to itself again is accepted. */
+/** `atob` ignores whitespace, missing padding and unused bits, so only text that round-trips is accepted. */
 function fromBase64(text: string): Uint8Array | undefined {
   try {
     const bytes = Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
     return toBase64(bytes) === text ? bytes : undefined
   } catch {
-    // The text has characters that base64 does not have.
+    // The text contains characters outside the base64 alphabet.
     return undefined
   }
 }

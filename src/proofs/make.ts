@@ -1,4 +1,4 @@
-// Makes proofs from stored blocks, which the caller reads. Pure. Not part of `diseq/verify`.
+// Builds proofs from stored blocks that the caller supplies. Pure. Not part of `diseq/verify`.
 import { bytesToHex, encodeCertificate, encodeHeader, encodeMessage, type Sha256 } from '../codec/index.ts'
 import { merklePath, merkleRangePath } from '../sequencing/merkle.ts'
 import {
@@ -37,8 +37,8 @@ export function finalHeaderJson({ header, finalization }: FinalHeader): FinalHea
   return { header: headerText(header), finalization: toBase64(encodeCertificate(finalization)) }
 }
 
-/** Proves the place of message `index` in the block of these messages. @throws RangeError if there is no such
- *  message. */
+/** Proves the position of message `index` in the block with these messages.
+ *  @throws RangeError if there is no such message. */
 export function makeFinalityProof({
   block,
   messages,
@@ -85,7 +85,7 @@ export function makeTrieRangeProof(...parts: Parameters<typeof makeTrieProof>): 
 /** One block of a namespace proof. */
 export type NamespaceBlockJson = NamespacePresentJson | NamespaceAbsentJson
 
-/** Part of a namespace proof for one block, made from the block's messages (none are needed if `namespaceCount` is
+/** Builds one block's part of a namespace proof from the block's messages (none are needed if `namespaceCount` is
  *  0). */
 export function namespaceBlock({
   namespace,
@@ -110,7 +110,7 @@ export function namespaceBlock({
   return { position, messages: shown, path }
 }
 
-/** Proves a range of consecutive blocks. `blocks` has the order of `headers`. */
+/** Proves a range of consecutive blocks. `blocks` is in the same order as `headers`. */
 export function makeNamespaceProof(
   namespace: string,
   headers: readonly Header[],
@@ -137,7 +137,7 @@ export function makeSetChain(links: readonly SetLink[]): SetChainJson {
   return { type: proofTypes.sets, links: texts }
 }
 
-/** @param signature by the node's key over `encodeReceiptBody(body)`, of kind `receipt`. */
+/** @param signature the node key's signature over `encodeReceiptBody(body)`, of kind `receipt`. */
 export function receiptJson(body: ReceiptBody, node: string, signature: Uint8Array): ReceiptJson {
   const { time, finalHeight, ids } = body
   return { type: proofTypes.receipt, node, time, finalHeight, ids, signature: bytesToHex(signature) }

@@ -1,6 +1,7 @@
-// Proves all messages of a namespace in a range of blocks, in order and without gaps; blocks without any are proven to
-// have none. A leaf of the namespaces tree has the number of its messages and a root over them, and leaves are ordered
-// by name. So the shown messages are complete, and a name between two neighbouring leaves is not in the block.
+// Verifies namespace proofs: all of a namespace's messages in a range of blocks, in order and without gaps, with an
+// absence proof for each block that has none. A leaf of the namespaces tree commits to the count and root of its
+// messages, which proves completeness. Leaves are sorted by name, so a name between two adjacent leaves is not in the
+// block.
 import { hexToBytes } from '../codec/index.ts'
 import { verifyMerkleRange } from '../sequencing/merkle.ts'
 import { compareNamespaces, encodeNamespaceLeaf, namespaceRoot } from '../sequencing/roots.ts'

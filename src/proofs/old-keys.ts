@@ -1,4 +1,5 @@
-// Judges whether the keys of an earlier validator set could forge a second history (protocol §3.8).
+// Long-range attack detection: whether the keys of an earlier validator set could forge an alternative history
+// (protocol §3.8).
 import { newestOf, type Trust, type TrustedSet } from './trust.ts'
 
 /** Whether a long-range attack is possible: a quorum of an earlier set has left, or now holds no more than the
@@ -11,7 +12,7 @@ export function isOutgrown(trust: Pick<Trust, 'sets'>): boolean {
   )
 }
 
-/** Least power that a quorum of the earlier set has today, if validators could be taken in part. */
+/** The minimum current power of any quorum of the earlier set, allowing fractions of validators. */
 function leastPowerToday({ powers, thresholds }: TrustedSet, today: readonly number[]): number {
   const members = powers.flatMap((power, index) => (power > 0 ? [{ power, now: today[index] ?? 0 }] : []))
   members.sort((a, b) => a.now / a.power - b.now / b.power)

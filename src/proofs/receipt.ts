@@ -1,4 +1,4 @@
-// A node's signed promise that it has messages. It binds the node before anything is final.
+// Receipts: a node's signed promise that it has accepted messages. A receipt binds the node before they are final.
 import { ByteWriter, hexToBytes } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
 import { isValidPublicKey } from '../crypto/portable/index.ts'
@@ -9,14 +9,14 @@ import { fieldsOf, hexOf, integerOf, listOf } from './json.ts'
 import { demand, type Verdict } from './refusals.ts'
 import { newestOf, type Trust } from './trust.ts'
 
-/** Most ids of one receipt, which covers one request. */
+/** Maximum ids in a receipt, which covers one request. */
 export const maxReceiptIds = 100_000
 
 export interface ReceiptBody {
   readonly time: TimeMs
-  /** Height of the last block that was final for the node. */
+  /** The node's final height at the time. */
   readonly finalHeight: Height
-  /** In the order sent. */
+  /** In submission order. */
   readonly ids: readonly MessageId[]
 }
 

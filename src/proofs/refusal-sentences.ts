@@ -1,7 +1,7 @@
-// Sentences for people for each failed check of a proof.
+// Human-readable messages for proof verification failures.
 import { otherGenesisHint, type Refusal, type Refused } from './refusals.ts'
 
-/** Whether the likely cause of a refusal is the genesis file of another network. */
+/** Whether a failure was probably caused by another network's genesis file. */
 export function isOtherGenesis({ reason, detail }: Refused): boolean {
   return detail.endsWith(otherGenesisHint) || reason === 'other-chain'
 }

@@ -1,81 +1,81 @@
-// Names of all reasons to refuse a proof. Callers branch on the name; the detail is for people.
+// Error codes for proof verification. Callers branch on the code; the detail is human-readable.
 
-/** Reasons of a verifier's refusal. docs/proofs.md has their sentences. */
+/** Why a verifier rejected a proof. docs/proofs.md describes each code. */
 export type Refusal =
-  /** It is not of the form of a proof. */
+  /** The input is not structured as a proof. */
   | 'malformed'
   /** It is another kind of proof. */
   | 'other-type'
   /** A header does not decode. */
   | 'bad-header'
-  /** A header is of another chain. */
+  /** A header belongs to another chain. */
   | 'other-chain'
-  /** A header names another validator set than the trusted one of its height. */
+  /** A header names a validator set other than the trusted one for its height. */
   | 'other-validators'
-  /** The set is not the one that the header names for the next height, or that one is no other. */
+  /** The set does not match the header's next validator set, or the header does not change the set. */
   | 'other-set'
   /** The set does not decode. */
   | 'bad-set'
   /** The finalization does not decode. */
   | 'bad-finalization'
-  /** The finalization is of another height than the header. */
+  /** The finalization and the header have different heights. */
   | 'other-height'
-  /** The finalization is of another block. */
+  /** The finalization is for another block. */
   | 'other-block'
-  /** The finalization is of a view before the block was made. */
+  /** The finalization's view precedes the view in which the block was built. */
   | 'early-view'
-  /** A signer is no validator, or has no power at this height. */
+  /** A signer is not a validator, or has no power at this height. */
   | 'unknown-validator'
   /** The signers have less power than a quorum. */
   | 'no-quorum'
-  /** A signature does not hold. */
+  /** A signature is invalid. */
   | 'bad-signature'
   /** A message does not decode. */
   | 'bad-message'
-  /** It is about another message. */
+  /** The proof is for another message. */
   | 'other-message'
-  /** The message is not at this place of the block. */
+  /** The message is not at this index in the block. */
   | 'not-in-sequence'
-  /** A message or the proof is of another namespace. */
+  /** A message or the proof is for another namespace. */
   | 'other-namespace'
   /** The namespace's messages are not in ascending order within the block. */
   | 'out-of-order'
   /** These are not the namespace's messages in this block, or not all of them. */
   | 'not-in-namespaces'
-  /** The neighbours do not enclose the place of the namespace. */
+  /** The neighbours do not enclose the namespace. */
   | 'not-between'
-  /** The neighbours are not these leaves of the block. */
+  /** The neighbours are not the block's leaves at these indexes. */
   | 'other-neighbours'
-  /** A header is not that of the block after the one before it. */
+  /** A header is not the child of the previous one. */
   | 'broken-link'
-  /** A header's time is not after that of the one before it. */
+  /** A header's time is not later than the previous header's. */
   | 'time-goes-back'
-  /** The headers do not go on from the trusted block. */
+  /** The headers do not continue from the trusted block. */
   | 'not-after-trusted'
-  /** The headers are of other heights than were asked for. */
+  /** The headers do not cover the requested heights. */
   | 'other-range'
-  /** It is about another key of the trie. */
+  /** The proof is for another trie key. */
   | 'other-key'
   /** The nodes do not show that the key is in the trie. */
   | 'not-in-trie'
   /** The nodes do not show that the key is absent from the trie. */
   | 'not-absent'
-  /** The evidence does not decode, or its two parts do not contradict each other. */
+  /** The evidence does not decode, or its two statements do not conflict. */
   | 'bad-evidence'
-  /** The node's key is none. */
+  /** The node's key is invalid. */
   | 'bad-node-key'
   /** Both are the same block. */
   | 'same-block'
-  /** The blocks are of two heights. */
+  /** The blocks have different heights. */
   | 'two-heights'
 
-/** Ends the detail of a refusal whose likely cause is the genesis file of another network. */
+/** Appended to the detail of a failure that was probably caused by another network's genesis file. */
 export const otherGenesisHint = 'no validator in this genesis file signed it'
 
 export interface Refused {
   readonly ok: false
   readonly reason: Refusal
-  /** Place and kind of the fault, for people; may be empty. */
+  /** Human-readable location and nature of the error; may be empty. */
   readonly detail: string
 }
 
@@ -93,8 +93,8 @@ export class ProofRefused extends Error {
   }
 }
 
-/** Returns the result of `check`, or the reason of its refusal. Other errors are bugs of this library and are thrown
- *  on. */
+/** Returns the result of `check`, or the reason why it rejected the proof. Other errors are bugs in this library and
+ *  are rethrown. */
 export function verdictOf<T extends object>(check: () => T): Verdict<T> {
   try {
     return { ok: true, ...check() }
@@ -104,7 +104,7 @@ export function verdictOf<T extends object>(check: () => T): Verdict<T> {
   }
 }
 
-/** Refuses unless the condition holds. */
+/** Rejects the proof unless the condition holds. */
 export function demand(condition: boolean, reason: Refusal, detail?: string): asserts condition {
   if (!condition) throw new ProofRefused(reason, detail)
 }

@@ -1,4 +1,5 @@
-// Changes of the validator set: each is proven by the set before it. And checkpoints, from which trust can begin.
+// Light-client verification of validator set changes, each proven by the preceding set, and checkpoints as an
+// alternative root of trust.
 import { bytesToHex, decodeSet, maxSetBytes, maxSetLinks, setOfGenesis } from '../codec/index.ts'
 import type { BlockId, Hash, ValidatorSet } from '../types/index.ts'
 import { decodedHeader, finalised, readHeader } from './final-header.ts'
@@ -19,7 +20,7 @@ export interface ProvenSets {
   readonly kind: 'sets'
   /** The proven sets, oldest first. */
   readonly sets: readonly TrustedSet[]
-  /** The trust before, with these sets. */
+  /** The original trust, extended with these sets. */
   readonly trust: Trust
 }
 
@@ -42,7 +43,7 @@ export function readSetChain(trust: Trust, value: unknown): ProvenSets {
   return { kind: 'sets', sets: known.sets.slice(trust.sets.length), trust: known }
 }
 
-/** The trust with the sets of these links. @param from links of lower heights are skipped. */
+/** Verifies the links and extends the trust with their sets. @param from links below this height are skipped. */
 export function followLinks(trust: Trust, links: readonly unknown[], from: number): Trust {
   demand(links.length > 0, 'malformed', 'links is empty')
   let known = trust
@@ -95,7 +96,7 @@ export function checkpointAt(trust: Trust, { height, id, time }: TrustedBlock): 
   return { type: checkpointType, ...block, from, set: toBase64(set.bytes) }
 }
 
-/** @param expected hash in a final header; absent in a checkpoint, whose set may be that of genesis. */
+/** @param expected the hash from a final header; absent for a checkpoint, whose set may be the genesis set. */
 function readSet({ genesis, sha256 }: Trust, value: unknown, expected?: Hash): ValidatorSet {
   const bytes = base64Of(value, maxSetBytes, 'set')
   const hash = bytesToHex(sha256(bytes))

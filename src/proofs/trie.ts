@@ -1,5 +1,5 @@
-// Proof that the trie has data after a block, or that it has not. `trie/verify.ts` checks the paths; this file ties their
-// root to a final header.
+// Verifies that data is present in or absent from the trie after a block. `trie/verify.ts` checks the paths; this file
+// binds their root to a final header.
 import { bytesToHex, demandBytes, hexToBytes } from '../codec/index.ts'
 import { eraStart } from '../sequencing/eras.ts'
 import {
@@ -24,16 +24,16 @@ export interface ProvenKey {
   readonly key: Hash
   /** Data under the key; undefined if the key is absent from the whole chain or, with eras, from the header's era. */
   readonly data: Uint8Array<ArrayBuffer> | undefined
-  /** Its header's `stateRoot` is the trie's after block `stateHeight`, which may be an earlier block. Absence then says
-   *  nothing about the blocks in between. */
+  /** The header's `stateRoot` is the trie's root after block `stateHeight`, which may be an earlier block. Absence then
+   *  says nothing about the blocks in between. */
   readonly block: FinalBlockHeader
 }
 
-/** A kind of its own, so that no program mistakes absence from some blocks for absence from all. */
+/** A separate kind, so that callers cannot mistake absence from some blocks for absence from all. */
 export interface ProvenKeyInRange {
   readonly kind: 'trieRange'
   readonly key: Hash
-  /** Data under the key, which one of the blocks `from` to `to` has; undefined if none of them has it. */
+  /** The key's data if it occurs in blocks `from` to `to`; otherwise undefined. */
   readonly data: Uint8Array<ArrayBuffer> | undefined
   readonly from: Height
   readonly to: Height
@@ -134,7 +134,7 @@ function readKeyProof(
   return { key, data, block: final(), tries: verdict.tries }
 }
 
-/** Data that the proof claims to be under the key. The check of the path decides whether it is. */
+/** The data that the proof claims for the key. Unverified until the path is checked. */
 function dataOfLeaf({ nodes }: MerkleProof): Uint8Array<ArrayBuffer> | undefined {
   const node = nodes.at(-1)?.[1]
   const data = node !== undefined && 'Leaf' in node ? node.Leaf.data : null

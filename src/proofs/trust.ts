@@ -1,4 +1,4 @@
-// The trust of a verifier: a genesis file or a checkpoint, and the validator sets that it has seen proven since.
+// A verifier's trusted state: a genesis file or checkpoint, and the validator sets proven since.
 import {
   type Decoded,
   isBytes,
@@ -17,24 +17,24 @@ import {
 import { type Thresholds, thresholdsOf } from '../quorum/index.ts'
 import type { BlockId, Genesis, Hash, Height, TimeMs, ValidatorSet } from '../types/index.ts'
 
-/** A validator set, and the height from which it is in force. */
+/** A validator set and the height at which it takes effect. */
 export interface TrustedSet {
   readonly from: Height
   readonly set: ValidatorSet
-  /** By validator index; 0 for those who have left. */
+  /** By validator index; 0 for former validators. */
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
 }
 
-/** A genesis that the verifier's user trusts, and what follows from it. Proofs show everything else. */
+/** The genesis that the user trusts, and what has been derived from it. Everything else must be proven. */
 export interface Trust {
   readonly genesis: Genesis
-  /** By rising height. Each is in force until the next; blocks after the last one's end are not known yet. */
+  /** Ascending by height. Each is in effect until the next; the end of the last is not yet known. */
   readonly sets: readonly TrustedSet[]
-  /** Powers and thresholds of the newest of the sets. */
+  /** Powers and thresholds of the newest set. */
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
-  /** Block at which this trust begins, if that is not genesis. Nothing before it can be verified. */
+  /** The block at which trust starts, if not genesis. Nothing before it can be verified. */
   readonly checkpoint?: TrustedBlock
   readonly sha256: Sha256
   readonly verifySignature: (signed: SignedBytes) => boolean
@@ -45,11 +45,11 @@ export interface TrustedBlock {
   readonly height: Height
   readonly id: BlockId
   readonly time: TimeMs
-  /** The chain of the block; undefined if it was stored without one. */
+  /** Identifies the block's chain; undefined if the block was stored without it. */
   readonly genesisHash?: Hash
 }
 
-/** Faster implementations that a Node program may bring. They have to give the same answers. */
+/** Faster implementations that a Node program may supply. They must give identical results. */
 export interface TrustOptions {
   readonly sha256?: Sha256
   readonly verifySignature?: (signed: SignedBytes) => boolean
@@ -78,7 +78,7 @@ export function trustedSet({ faultModel }: Genesis, from: Height, set: Validator
   return { from, set, powers, thresholds: thresholdsOf(powers, faultModel) }
 }
 
-/** The same trust with other sets, at least one. */
+/** Returns the trust with its sets replaced. Requires at least one set. */
 export function withSets(
   trust: Omit<Trust, 'sets' | 'powers' | 'thresholds'>,
   sets: readonly TrustedSet[],
@@ -93,7 +93,7 @@ export function newestOf({ sets }: Pick<Trust, 'sets'>): TrustedSet {
   return newest
 }
 
-/** The set in force at a height, as far as this trust knows; undefined before its checkpoint. */
+/** The set in effect at a height, as far as this trust knows; undefined before its checkpoint. */
 export function setAt({ sets }: Pick<Trust, 'sets'>, height: Height): TrustedSet | undefined {
   return sets.findLast(({ from }) => from <= height)
 }

@@ -1,5 +1,6 @@
-// Compares a stored trie with one that was computed again (`diseq check`): both need the same leaves, and every hash in
-// every stored page has to follow from the entries below it. Reads pages one by one and keeps only their numbers.
+// Trie integrity check for `diseq check`: compares a stored trie with a rebuilt one. Both must have the same leaves,
+// and every hash in every stored page must match the entries below it. Streams the pages and retains only their
+// numbers.
 
 import { entryOf, PageBuilder, sideOf } from './building.ts'
 import { equalBytes, HASH_BYTES } from './encoding.ts'
@@ -11,7 +12,7 @@ import { PAGE_ENTRIES_MAX } from './page-layout.ts'
 import type { TriePages } from './pages.ts'
 import type { TrieRoot } from './root.ts'
 
-/** One leaf of a trie, as a page names it. */
+/** A leaf as recorded in a page. */
 interface NamedLeaf {
   readonly key: Uint8Array
   readonly hash: Uint8Array
@@ -19,9 +20,9 @@ interface NamedLeaf {
   readonly index: number
 }
 
-/** @param stored trie of a checkpoint, after block `height`, with its pages.
- *  @param rebuilt trie of that block or a later one, with its own pages.
- *  @param onProblem called with a sentence for each problem.
+/** @param stored a checkpoint's trie, after block `height`, with its pages.
+ *  @param rebuilt the trie of that block or a later one, with its own pages.
+ *  @param onProblem called with a description of each problem.
  *  @returns the numbers of all pages of `stored`. */
 export function auditTrie({
   stored,
@@ -76,7 +77,7 @@ function isSame(found: NamedLeaf, due: NamedLeaf): boolean {
   )
 }
 
-/** All leaves, ascending by key. @param onPage called with each stored page, and with its fault if it has one. */
+/** Yields all leaves in key order. @param onPage called for each stored page, with its defect, if any. */
 function* leavesOf(
   root: TrieRoot,
   pages: TriePages,
@@ -102,7 +103,7 @@ function* leavesBelow(
   for (let at = 0; at < page.count; at += 1) yield* leavesBelow(page.entry(at), pages, onPage)
 }
 
-/** Reason why a page does not match the entry above it. */
+/** Returns why a page does not match its parent entry, or undefined if it does. */
 function faultOf(above: Entry, page: Page, pages: TriePages): string | undefined {
   if (page.count < 2 || page.count > PAGE_ENTRIES_MAX) return `it has ${page.count} entries`
   const builder = new PageBuilder(pages)

@@ -1,11 +1,11 @@
-// Hashes branches four at a time (crypto/native/sha256-lanes.ts). Not portable: for nodes, not for browsers.
+// SIMD branch hashing, four at a time (crypto/native/sha256-lanes.ts). Node only; not for browsers.
 
 import { blocksOf, createSha256Lanes, LANES, padInto } from '../crypto/native/index.ts'
 import { BRANCH_LEFT_AT, BRANCH_RIGHT_AT, HASH_BYTES, newBranchBytes, setBranchBit } from './encoding.ts'
 import { copyHash } from './page-layout.ts'
 import type { BranchHasher } from './ports.ts'
 
-/** Hashes any number of branches, four at a time. A last group of fewer costs as much as a full one. */
+/** Hashes any number of branches in groups of four. A partial group costs as much as a full one. */
 export function createBranchHasher(): BranchHasher {
   const empty = newBranchBytes()
   const lanes = createSha256Lanes(blocksOf(empty.length))

@@ -1,5 +1,5 @@
-// Makes pages out of entries and hashes their changed branches. Branches are hashed in rounds: those of one round do
-// not depend on each other, so a whole round can be hashed at once.
+// Builds trie pages from entries and rehashes their changed branches. Hashing proceeds in rounds of mutually
+// independent branches, so each round can be hashed in bulk.
 
 import { firstDifferenceAt, HASH_BYTES } from './encoding.ts'
 import { type Entry, Page, PageRef, type Slab } from './page.ts'
@@ -24,13 +24,13 @@ export class PageBuilder {
   readonly #row: SlabRow
   /** Branches to hash in round 1, 2, … */
   readonly #rounds: Round[] = []
-  /** Hashes to copy into the page above once they are computed. Of these columns only `left` and `out` are used. */
+  /** Hashes to copy into the parent page once computed. Uses only the `left` and `out` columns. */
   readonly #copies = new Round()
   readonly #slabs: Slab[] = []
   #madeBytes = 0
   #madeStoredBytes = 0
-  // State of the page that is being made: one bit for each changed entry, and for each of those the place of its hash
-  // and the round that computes it.
+  // State of the page under construction: a bitmask of changed entries and, for each of those, its hash's location and
+  // the round that computes it.
   #slab: Slab | undefined
   #bytes: Uint8Array = new Uint8Array()
   #start = 0
@@ -38,7 +38,7 @@ export class PageBuilder {
   readonly #hashIn: Uint8Array[] = new Array<Uint8Array>(PAGE_ENTRIES_MAX).fill(this.#bytes)
   readonly #hashAt: number[] = new Array<number>(PAGE_ENTRIES_MAX).fill(0)
   readonly #level: number[] = new Array<number>(PAGE_ENTRIES_MAX).fill(0)
-  // Result of the last `#branch`: the place of that node's hash, and the round that computes it.
+  // Result of the last `#branch` call: the location of the node's hash and the round that computes it.
   #nodeIn: Uint8Array = new Uint8Array()
   #nodeAt = 0
   #nodeLevel = 0
@@ -48,12 +48,12 @@ export class PageBuilder {
     this.#row = pages.newRow()
   }
 
-  /** Approximate memory of all pages made so far, in bytes. */
+  /** Approximate memory used by all pages built so far, in bytes. */
   get madeBytes(): number {
     return this.#madeBytes
   }
 
-  /** Bytes that these pages take in the store. */
+  /** On-disk size of these pages, in bytes. */
   get madeStoredBytes(): number {
     return this.#madeStoredBytes
   }
@@ -63,16 +63,15 @@ export class PageBuilder {
     return this.#slabs
   }
 
-  /** Joins entries, which ascend by key, into one; undefined for an empty list. */
+  /** Joins entries, sorted by key, into one; undefined for an empty list. */
   join(entries: readonly Entry[]): Entry | undefined {
     let list = entries
-    // Each turn joins several entries into at least one page, so their number falls.
+    // Terminates, because each pass merges several entries into at least one page.
     while (list.length > 1) list = this.cut(list)
     return list[0]
   }
 
-  /** Puts the entries into as few pages as hold them: one page, or several side by side. A single entry stays as it
-   *  is. */
+  /** Packs the entries into as few sibling pages as possible. A single entry is left unpacked. */
   cut(entries: readonly Entry[]): Entry[] {
     const gaps = new Uint8Array(entries.length)
     for (let at = 1; at < entries.length; at += 1) gaps[at] = gapBetween(entries[at - 1], entries[at])
@@ -81,8 +80,8 @@ export class PageBuilder {
     return pieces
   }
 
-  /** Replaces the slots from `base` on by a new page: one entry, or several if the page became too large.
-   *  @param newest greatest height of a block that brought a leaf of the page. */
+  /** Replaces the slots starting at `base` with a new page: one entry, or several if the page had to split.
+   *  @param newest the highest block that added a leaf to the page. */
   edit(page: Page, newest: number, slots: PageSlots, base: number): void {
     if (slots.size - base > PAGE_ENTRIES_MAX) {
       const pieces = this.cut(slots.take(base, page))
@@ -94,7 +93,7 @@ export class PageBuilder {
     }
   }
 
-  /** Hashes all new branches. Call it after the last page, and earlier if many branches wait. */
+  /** Hashes all pending branches. Call it after the last page, and earlier if many are pending. */
   hash(): void {
     for (const round of this.#rounds) {
       if (round.count > 0) this.pages.hashBranches(round)
@@ -184,7 +183,7 @@ export class PageBuilder {
     this.#changed = 0
   }
 
-  /** Start of entry `at` of the page that is being made. */
+  /** Offset of entry `at` in the page under construction. */
   #offset(at: number): number {
     return this.#start + at * ENTRY_BYTES
   }
@@ -235,7 +234,8 @@ export class PageBuilder {
     }
   }
 
-  /** Plans the hashing of a range's branches, and leaves the range's own hash in the `#node…` fields. */
+  /** Schedules a range's branches for hashing, and leaves the location of the range's own hash in the `#node…`
+   *  fields. */
   #branch(page: Page, start: number, end: number): void {
     const { bytes } = page
     const isChanged = ((this.#changed >> start) & ((1 << (end - start)) - 1)) !== 0
@@ -277,7 +277,7 @@ export class PageBuilder {
   }
 }
 
-/** Columns that are filled again for each group: as objects, the tasks of a block were a seventh of all garbage. */
+/** Hashing tasks as reusable column arrays. As objects, they would make up a seventh of a block's garbage. */
 class Round implements BranchTasks {
   count = 0
   readonly bits: number[] = []
@@ -305,7 +305,7 @@ class Round implements BranchTasks {
     this.rightAt[at] = rightAt
   }
 
-  /** Keeps references to the listed memory until new tasks overwrite them or the builder is dropped. */
+  /** The buffers stay referenced until new tasks overwrite them or the builder is dropped. */
   clear(): void {
     this.count = 0
   }
@@ -342,7 +342,7 @@ export function entryOf({ key, hash, newest, index, bit, below }: TrieSide): Ent
   }
 }
 
-/** First bit in which the keys of two neighbours differ. */
+/** First bit at which the keys of two adjacent entries differ. */
 function gapBetween(left: Entry | undefined, right: Entry | undefined): number {
   if (left === undefined || right === undefined) return 0
   return firstDifferenceAt(left.keyIn, left.keyAt, right.keyIn, right.keyAt)

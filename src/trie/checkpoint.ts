@@ -1,4 +1,4 @@
-// Record of a checkpoint: the root and the range of its pages, and their encoding.
+// The trie's checkpoint record, which holds the root and the range of its pages, and its encoding.
 
 import { entryOf, sideOf } from './building.ts'
 import { equalBytes, HASH_BYTES, KEY_BITS } from './encoding.ts'
@@ -16,11 +16,11 @@ export interface Checkpoint {
   readonly height: number
   /** Number of its first page. */
   readonly firstId: number
-  /** Number after its last page. */
+  /** Exclusive end of its page numbers. */
   readonly nextId: number
-  /** Bytes of the trie's pages in the log. */
+  /** Total size of the trie's pages in the log. */
   readonly storedBytes: number
-  /** The first block of this trie; 0 if it began with genesis. */
+  /** The first block of this trie; 0 if it started at genesis. */
   readonly firstHeight: number
 }
 
@@ -124,7 +124,7 @@ function decodeSide(bytes: Uint8Array, at: number): TrieSide {
   const packed = bytes.slice(at, at + ENTRY_BYTES)
   const leaf = new Page(packed).entry(0)
   if (leaf.bit === KEY_BITS) return sideOf(leaf)
-  // A page's number stands at the place of a leaf's index.
+  // For a page, the index field holds the page number.
   const view = new DataView(packed.buffer)
   const id = view.getUint16(ENTRY_BYTES - 6) * 2 ** 32 + view.getUint32(ENTRY_BYTES - 4)
   return sideOf({ ...leaf, below: new PageRef(id, undefined) })

@@ -1,12 +1,12 @@
-// Remembers which pages in the log the trie no longer uses, in one bit each, because a large trie has millions of
-// pages. This only saves work when the log is cleaned; after a start the set is empty.
+// Tracks which pages in the log are dead, i.e. no longer used by the trie. Uses a bitmap, because a large trie has
+// millions of pages. Only an optimization for log compaction; the set is empty after a restart.
 
-/** At most one page begins within this many bytes of the log, because a page has at least two entries. */
+/** At most one page starts within this many bytes of the log, because a page has at least two entries. */
 const GRAIN_BYTES = 128
 const CHUNK_GRAINS = 64 * 1024
 
 export class DeadPages {
-  /** Keyed by place in the log: each value has the bits of 8 MiB. */
+  /** Keyed by log offset; each chunk covers 8 MiB of the log. */
   readonly #chunks = new Map<number, Uint8Array>()
 
   add(id: number): void {
@@ -25,7 +25,7 @@ export class DeadPages {
     return (bits & (1 << (bit & 7))) !== 0
   }
 
-  /** Drops the bits of pages before `id`, which the log no longer has. */
+  /** Drops the bits for pages before `id`, which have been deleted from the log. */
   forgetBefore(id: number): void {
     const first = Math.floor(id / (GRAIN_BYTES * CHUNK_GRAINS))
     for (const at of this.#chunks.keys()) if (at < first) this.#chunks.delete(at)

@@ -25,7 +25,7 @@ const BRANCH_LEFT = LENGTH_BYTES + 1 + 1
 const LEAF_KEY = 1 + LENGTH_BYTES
 const LEAF_DATA = LEAF_KEY + KEY_BITS + 2 + LENGTH_BYTES
 
-/** A message's place in the trie: 32 bytes of key, and the hash of its leaf. */
+/** A message's leaf in the trie: its 32-byte key and its hash. */
 export interface TrieLeaf {
   readonly key: Uint8Array
   readonly leafHash: Uint8Array
@@ -41,7 +41,7 @@ export function leafOf(data: Uint8Array, hash: Hasher): TrieLeaf {
   return hashLeaf(leafBytes(data), hash)
 }
 
-/** Computes `leafOf` for many messages in one buffer. */
+/** Computes `leafOf` for many messages, reusing one buffer. */
 export class LeafHashing {
   readonly #hash: Hasher
   #bytes = leafBytes(new Uint8Array(1024))
@@ -54,7 +54,7 @@ export class LeafHashing {
     const end = LEAF_DATA + data.length
     if (end > this.#bytes.length) this.#bytes = leafBytes(new Uint8Array(2 * data.length))
     const bytes = this.#bytes.subarray(0, end)
-    // Clears the key and the length that the message before left here.
+    // Clears the key and length left by the previous message.
     bytes.fill(0, 0, LEAF_KEY + KEY_BITS)
     writeLength(bytes, LEAF_DATA - LENGTH_BYTES, data.length)
     bytes.set(data, LEAF_DATA)
@@ -62,7 +62,7 @@ export class LeafHashing {
   }
 }
 
-/** @param bytes of `leafBytes`. */
+/** @param bytes output of `leafBytes`. */
 function hashLeaf(bytes: Uint8Array, hash: Hasher): TrieLeaf {
   const key = hash(withEmptyKey(bytes))
   return { key, leafHash: hash(withKey(bytes, key)) }
@@ -82,8 +82,8 @@ function leafBytes(data: Uint8Array): Uint8Array {
   return bytes
 }
 
-/** Hash input for the same leaf with an empty key. As long as no key is written, it equals the leaf's bytes without the
- *  256 zeros at their front, so one layout of a message serves both hashes. */
+/** Hash input for the same leaf with an empty key. Before a key is written, this is the leaf's encoding minus 256
+ *  leading zeros, so one buffer serves both hashes. */
 function withEmptyKey(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(KEY_BITS)
 }
@@ -99,7 +99,7 @@ export function encodeBranch(bit: number, left: Uint8Array, right: Uint8Array): 
   return fillBranch(newBranchBytes(), bit, left, right)
 }
 
-/** Buffer for `fillBranch`, with all bytes that every branch shares. */
+/** Allocates a buffer for `fillBranch`, prefilled with the bytes common to all branches. */
 export function newBranchBytes(): Uint8Array {
   const bytes = new Uint8Array(BRANCH_BYTES)
   writeLength(bytes, 0, 1)
@@ -118,8 +118,7 @@ export function setBranchBit(bytes: Uint8Array, bit: number): void {
   bytes[LENGTH_BYTES] = bit
 }
 
-/** Writes a branch into a buffer of `newBranchBytes` and returns it. An insertion hashes many branches with one
- *  buffer. */
+/** Writes a branch into a buffer from `newBranchBytes` and returns it, so that an insertion can reuse one buffer. */
 export function fillBranch(bytes: Uint8Array, bit: number, left: Uint8Array, right: Uint8Array): Uint8Array {
   setBranchBit(bytes, bit)
   bytes.set(left, BRANCH_LEFT_AT)
@@ -174,12 +173,12 @@ function writeLength(bytes: Uint8Array, at: number, length: number): void {
   bytes[at + 3] = length >>> 24
 }
 
-/** Bit `index` of a key (0 to 255), or of keys one after another; bit 0 is the most significant of byte 0. */
+/** Bit `index` of a key (0 to 255), or of concatenated keys. Bit 0 is the most significant bit of byte 0. */
 export function bitOf(key: Uint8Array, index: number): 0 | 1 {
   return (((key[index >> 3] ?? 0) >> (7 - (index & 7))) & 1) as 0 | 1
 }
 
-/** First bit in which two keys differ, each from its offset on; 256 for equal keys. */
+/** First bit at which the keys at the given offsets differ; 256 if they are equal. */
 export function firstDifferenceAt(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): number {
   for (let byte = 0; byte < HASH_BYTES; byte += 1) {
     const difference = (a[aAt + byte] ?? 0) ^ (b[bAt + byte] ?? 0)
@@ -188,7 +187,7 @@ export function firstDifferenceAt(a: Uint8Array, aAt: number, b: Uint8Array, bAt
   return KEY_BITS
 }
 
-/** The key as JSON writes it: 256 entries of 0 or 1. */
+/** A key in its JSON form: 256 entries of 0 or 1. */
 export function keyToBits(key: Uint8Array): number[] {
   return Array.from({ length: KEY_BITS }, (_, bit) => bitOf(key, bit))
 }

@@ -1,13 +1,13 @@
 import type { LeafReference } from './ports.ts'
 
-/** Damage of the store that the trie notices. No input of peers or clients causes it. */
+/** Storage corruption detected by the trie. No input from peers or clients can cause it. */
 export type TrieFailure =
   | { readonly code: 'missing-page'; readonly id: number }
   | { readonly code: 'bad-page'; readonly id: number }
   | { readonly code: 'bad-checkpoint' }
   | { readonly code: 'missing-data'; readonly reference: LeafReference }
 
-/** Thrown when the store lost or changed data of the trie. The node has to stop. */
+/** Thrown when trie data in the store is missing or corrupt. The node must stop. */
 export class TrieError extends Error {
   override readonly name = 'TrieError'
   readonly code: TrieFailure['code']

@@ -34,7 +34,7 @@ const INDEX_AT = HEIGHT_AT + 6
 const LEAF_BYTES = INDEX_AT + 4
 
 export interface ClosedTrie extends TrieHeights {
-  /** The heads of this trie and of all earlier ones, joined. */
+  /** The join of this trie's head with those of all earlier tries. */
   readonly joined: ForestNode
   readonly descriptor: Uint8Array
 }
@@ -47,10 +47,10 @@ export class ForestLog {
   #descriptorId = 0
   /** The log has the open trie's leaves up to this height. */
   #loggedHeight = 0
-  /** Names what the last block appended. It is written with the next one, by when the disk has synced most of that. */
+  /** Covers what the last block appended. Written with the next block, by which time most of that has been fsynced. */
   #checkpoint: NewCheckpoint | undefined
 
-  /** @param range of the pages that the first trie needs. */
+  /** @param range the pages that the first trie needs. */
   constructor({ first, next }: PageRange) {
     this.#firstId = first
     this.#nextId = next
@@ -90,10 +90,10 @@ export class ForestLog {
     return { first: this.#firstId, next: this.#nextId }
   }
 
-  /** Returns the writes of a final block.
+  /** Returns the writes for a final block.
    *  @param open the trie after the block.
    *  @param closing the trie that the block closed, if any.
-   *  @param blocksMax most blocks that a restart has to replay. */
+   *  @param blocksMax maximum number of blocks to replay on restart. */
   append(open: StoredTrie, closing: StoredTrie | undefined, blocksMax: number): StoredTrieWrites {
     const checkpoint = this.#checkpoint
     this.#checkpoint = undefined
@@ -115,7 +115,7 @@ export class ForestLog {
 
   #close(trie: StoredTrie): Iterable<PagePiece>[] {
     const { root, height, firstHeight } = trie
-    // The first trie may be of any size, if its chain is older than protocol 3. It is searched without a filter.
+    // The first trie can be any size if the chain predates protocol 3, so it gets no filter.
     const filter = this.#closed.length === 0 ? [] : buildFilter(listLeaves(trie))
     const pagesId = this.#nextId
     const pages: Page[] = []
@@ -145,13 +145,13 @@ export class ForestLog {
   }
 }
 
-/** Opens a closed trie with a page cache of its own, which goes when the caller is done. */
+/** Opens a closed trie with its own page cache, which is freed when the caller drops it. */
 export function readClosedTrie({ descriptor }: ClosedTrie, source: TriePages): PagedTrie {
   const pages = source.anew()
   return { root: decodeCheckpoint(descriptor.subarray(RECORD_AT), pages).root, pages }
 }
 
-/** False only if the trie does not have the key. Reads at most one record. */
+/** Bloom filter check: false means that the key is definitely absent. Reads at most one record. */
 export function passesFilter({ descriptor }: ClosedTrie, key: Uint8Array, pages: TriePages): boolean {
   const blocks = readU48(descriptor, BLOCKS_AT)
   if (blocks === 0) return true

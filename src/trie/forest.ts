@@ -1,5 +1,5 @@
-// The nodes above the tries of a forest (protocol §5, F3 and F4): a head for each trie, joins over the closed ones, and
-// the root. All have the original's encoding, so its verifier accepts a path through them.
+// The nodes above the tries of a forest (protocol §5, F3 and F4): a head per trie, joins over the closed tries, and
+// the root. All use the original DISEQ's encoding, so its verifier accepts paths through them.
 
 import { encodeForestBranch, encodeRoot, headKey } from './encoding.ts'
 import type { Hasher } from './ports.ts'
@@ -44,7 +44,7 @@ export function forestTop(closed: ForestNode, open: ForestNode, hash: Hasher): T
   return { hash: hash(encodeRoot(closed.hash, open.hash)), left: closed.hash, right: open.hash }
 }
 
-/** The steps from the root down to the head of a trie. @param index from 0; the open trie comes last. */
+/** The proof steps from the root down to a trie's head. @param index 0-based; the open trie is last. */
 export function stepsToHead(closed: ForestNode, open: ForestNode, index: number, hash: Hasher): ProofStep[] {
   const steps: ProofStep[] = [[false, { Root: rootToJson(forestTop(closed, open, hash)) }]]
   let children: ForestNode['children'] = [closed, open]

@@ -1,4 +1,4 @@
-// The trie of message data: everything a node needs. Browsers and clients take ./verify.ts alone.
+// The Merkle trie of message data, as used by a node. Browsers and clients import only ./verify.ts.
 
 export { auditTrie } from './audit.ts'
 export { createBranchHasher } from './branch-lanes.ts'

@@ -1,6 +1,5 @@
-// Inserts a group of leaves in one pass, which makes and hashes every changed page and branch once for the whole group.
-// The shape depends only on the set of keys, so neither order nor grouping of the leaves affects the root, nor do
-// leaves that the trie already has.
+// Bulk insertion: adds a group of leaves in one pass, building and hashing each changed page and branch only once. The
+// trie's shape depends only on its set of keys, so insertion order, grouping and duplicates do not affect the root.
 
 import { entryOf, PageBuilder, sideOf } from './building.ts'
 import { bitOf, encodeRoot, firstDifferenceAt, HASH_BYTES } from './encoding.ts'
@@ -10,28 +9,29 @@ import { PageSlots } from './page-slots.ts'
 import { pageCostBytes, type TriePages } from './pages.ts'
 import type { TrieRoot, TrieSide } from './root.ts'
 
-/** A page with at least this many new leaves is hashed at once. Waiting branches are garbage that the collector copies
- *  again and again, and this many keep all hashing lanes busy. */
+/** A page with at least this many new leaves is hashed immediately. The garbage collector would otherwise copy the
+ *  pending branches repeatedly, and this many are enough to fill all hashing lanes. */
 const hashedLeaves = 128
 
 export interface Inserted {
   readonly root: TrieRoot
   /** Pages of the old trie that the new one does not use. */
   readonly replacedPages: readonly PageRef[]
-  /** First bytes of the added keys, each once. */
+  /** The distinct first bytes of the added keys. */
   readonly changedBuckets: readonly number[]
-  /** Approximate growth in bytes of the pages that only memory holds. */
+  /** Approximate growth of the dirty pages, in bytes. */
   readonly grownBytes: number
   /** Growth in bytes of all pages in the store. */
   readonly storedGrowthBytes: number
   /** Number of leaves that the old trie did not have. */
   readonly added: number
-  /** Slabs that hold only the new pages; `TriePages.discard` takes them back. */
+  /** Slabs that hold only the new pages; `TriePages.discard` frees them. */
   readonly slabs: readonly Slab[]
 }
 
-/** Returns the trie with the leaves of `root` and `group`. Of several leaves with one key the first stays, whether it
- *  was in `root` or earlier in the group. `root` does not change. @throws TrieError if the source lacks a page. */
+/** Returns a trie with the leaves of both `root` and `group`, leaving `root` unchanged. For duplicate keys the first
+ *  leaf wins, whether it is in `root` or earlier in the group.
+ *  @throws TrieError if a page is missing from the source. */
 export function insertGroup(root: TrieRoot, group: LeafGroup, pages: TriePages): Inserted {
   return new Insertion(group.sorted(), pages).into(root)
 }
@@ -88,9 +88,9 @@ class Insertion {
     return this.#builder.join(this.#slots.take(base))
   }
 
-  /** Inserts the leaves of the range, which all belong below the page `ref`, and adds the new page to the slots: one
-   *  entry, or several if the page became too large. Returns false and adds nothing if the trie has all these leaves. A
-   *  leaf (`ref` undefined) can only meet leaves with its own key. */
+  /** Inserts the range's leaves, which all belong below page `ref`, and adds the new page to the slots: one entry, or
+   *  several if the page had to split. Returns false and adds nothing if all the leaves already exist. If the entry is
+   *  a leaf (`ref` undefined), the range can only hold its own key. */
   #addBelow(ref: PageRef | undefined, newest: number, start: number, end: number): boolean {
     if (ref === undefined || start === end) return false
     const page = this.#pages.load(ref)
@@ -102,7 +102,7 @@ class Insertion {
     this.#replaced.push(ref)
     this.#replacedStoredBytes += page.storedBytes
     if (ref.id === undefined) this.#replacedBytes += pageCostBytes(page)
-    // The new version replaces this page, so it need not stay in memory for long.
+    // The new version supersedes this page, so it can be evicted early.
     ref.recentlyUsed = false
     this.#builder.edit(page, newest, this.#slots, base)
     if (end - start >= hashedLeaves) {
@@ -112,8 +112,7 @@ class Insertion {
     return true
   }
 
-  /** Adds the entries of a page and inserts the leaves of the range among and below them. Returns whether a leaf was
-   *  new. */
+  /** Adds a page's entries, inserting the range's leaves between and below them. Returns whether any leaf was new. */
   #addChanged(page: Page, start: number, end: number): boolean {
     const { bytes } = page
     let isChanged = false
@@ -137,7 +136,7 @@ class Insertion {
     return isChanged
   }
 
-  /** End of the leaves from `start` on that stand before an entry and outside it. */
+  /** End of the run of leaves from `start` that sort before an entry and do not belong below it. */
   #passed(keyIn: Uint8Array, keyAt: number, bit: number, start: number, end: number): number {
     const { keys } = this.#leaves
     for (let at = start; at < end; at += 1) {
@@ -147,7 +146,7 @@ class Insertion {
     return end
   }
 
-  /** End of the leaves from `start` on that belong below a page, or that have the key of a leaf. */
+  /** End of the run of leaves from `start` that belong below a page entry, or match a leaf entry's key. */
   #inside(keyIn: Uint8Array, keyAt: number, bit: number, start: number, end: number): number {
     const { keys } = this.#leaves
     let at = start

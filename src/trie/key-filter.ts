@@ -1,5 +1,6 @@
-// A blocked Bloom filter of a closed trie's keys. It stays in the page log, so it takes no memory, and a lookup reads one
-// block. A key is a SHA-256 hash, so its own bytes choose its bits. Keys ground to fill a block only cause false positives.
+// A blocked Bloom filter over a closed trie's keys. It lives in the page log, so it uses no memory, and a lookup reads
+// one block. Keys are SHA-256 hashes, so their own bytes select the bits. Grinding keys to fill a block only causes
+// false positives.
 
 import type { Entry } from './page.ts'
 import { readU32 } from './page-layout.ts'
@@ -29,7 +30,7 @@ export function filterBlockOf(keyIn: Uint8Array, keyAt: number, blocks: number):
   return readU32(keyIn, keyAt) % blocks
 }
 
-/** False only for a key that the trie does not have. */
+/** False means that the key is definitely absent. */
 export function mayHave(block: Uint8Array, key: Uint8Array): boolean {
   for (let bit = 0; bit < bitsSet; bit += 1)
     if (((block[byteOf(key, 0, bit)] ?? 0) & maskOf(key, 0, bit)) === 0) return false

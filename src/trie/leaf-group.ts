@@ -1,5 +1,5 @@
-// The leaves of a block, in columns. They all live until the last branch above them is hashed. As objects with two
-// arrays each they filled the space for young objects, and the collector moved them to the old one.
+// A block's leaves, stored as column arrays. They all stay live until the last branch above them is hashed, so as
+// individual objects they would fill the garbage collector's young generation and be promoted to the old one.
 
 import { HASH_BYTES, LeafHashing } from './encoding.ts'
 import { copyHash } from './page-layout.ts'
@@ -13,7 +13,7 @@ export interface NewLeaf {
 
 export class LeafGroup {
   readonly count: number
-  /** 32 bytes a leaf. */
+  /** 32 bytes per leaf. */
   readonly keys: Uint8Array
   readonly hashes: Uint8Array
   readonly #heights: Float64Array
@@ -27,7 +27,7 @@ export class LeafGroup {
     this.#indexes = new Uint32Array(count)
   }
 
-  /** Makes the leaves of a block's messages, given in sequence. */
+  /** Builds the leaves for a block's messages, given in block order. */
   static ofBlock(height: number, data: readonly Uint8Array[], hash: Hasher): LeafGroup {
     const group = new LeafGroup(data.length)
     const hashing = new LeafHashing(hash)
@@ -57,21 +57,21 @@ export class LeafGroup {
     return group
   }
 
-  /** Height of the message that brings leaf `at`. @throws RangeError if there is no such leaf. */
+  /** Block height of the message behind leaf `at`. @throws RangeError if there is no such leaf. */
   heightAt(at: number): number {
     const height = this.#heights[at]
     if (height === undefined) throw new RangeError(`no leaf ${at} in a group of ${this.count}`)
     return height
   }
 
-  /** Position of that message in its block's sequence. @throws RangeError if there is no such leaf. */
+  /** That message's index in its block. @throws RangeError if there is no such leaf. */
   indexAt(at: number): number {
     const index = this.#indexes[at]
     if (index === undefined) throw new RangeError(`no leaf ${at} in a group of ${this.count}`)
     return index
   }
 
-  /** Sorted by key. Of several leaves with one key the first stays. */
+  /** Returns a copy sorted by key. For duplicate keys the first leaf wins. */
   sorted(): LeafGroup {
     const ranks = Float64Array.from({ length: this.count }, (_, at) => this.#rank(at))
     const order = Uint32Array.from({ length: this.count }, (_, at) => at)

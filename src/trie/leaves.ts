@@ -1,18 +1,18 @@
-// Visits the leaves of a trie, in the order of their keys.
+// Traverses a trie's leaves in key order.
 
 import { entryOf } from './building.ts'
 import type { Entry } from './page.ts'
 import type { TriePages } from './pages.ts'
 import type { TrieRoot } from './root.ts'
 
-/** A root, and where its pages are. */
+/** A root together with its page store. */
 export interface PagedTrie {
   readonly root: TrieRoot
   readonly pages: TriePages
 }
 
-/** @param after skips the leaves of blocks up to this height.
- *  @param limit stops after so many. */
+/** @param after skips leaves from blocks up to this height.
+ *  @param limit maximum number of leaves. */
 export function listLeaves(
   { root, pages }: PagedTrie,
   { after = 0, limit = Number.POSITIVE_INFINITY }: { readonly after?: number; readonly limit?: number } = {},

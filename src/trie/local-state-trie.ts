@@ -1,4 +1,4 @@
-// The state in the caller's own thread: the open trie, and the closed ones before it (protocol §5).
+// `StateTrie` implemented on the caller's thread: the open trie and the closed tries before it (protocol §5).
 
 import { createBranchHasher } from './branch-lanes.ts'
 import { type Checkpoint, decodeForestCheckpoint, emptyCheckpoint } from './checkpoint.ts'
@@ -26,7 +26,7 @@ import {
   type StoredTrieWrites,
 } from './stored-trie.ts'
 
-/** A trie with so many leaves is closed (protocol F1). */
+/** A trie is closed once it has this many leaves (protocol F1). */
 const fullTrieLeaves = 2 ** 17
 
 /** The open trie of a forest stays in memory, and `ForestLog` stores it. */
@@ -50,10 +50,11 @@ interface LocalStateTrieOptions extends TrieSettings {
 /** The state after a block. */
 interface Snapshot extends PagedTrie {
   readonly height: number
-  /** First block of the open trie; 0 if it began with genesis. */
+  /** First block of the open trie; 0 if it started at genesis. */
   readonly firstHeight: number
   readonly closed: readonly ClosedTrie[]
-  /** Leaves of the open trie, exact up to `fullTrieLeaves`. No checkpoint has the number, so it is counted on demand. */
+  /** Leaf count of the open trie, exact up to `fullTrieLeaves`. Not stored in checkpoints, so it is counted on
+   *  demand. */
   leaves: number | undefined
 }
 
@@ -70,7 +71,7 @@ export class LocalStateTrie implements StateTrie {
   readonly #pastMax: number
   readonly #fullLeaves: number
   #open: StoredTrie
-  /** Undefined while no trie is closed. Until then `#open` stores itself. */
+  /** Undefined until a trie is closed. Until then `#open` persists itself. */
   #log: ForestLog | undefined
   #latest: Snapshot
   /** The state before the last block. Its pages remain until the next append. */
@@ -78,13 +79,13 @@ export class LocalStateTrie implements StateTrie {
   #top: TrieTop
   /** Earlier roots of recently closed tries, by their last height. */
   readonly #closedPasts = new Map<number, PastTries>()
-  /** Pages of the trie that the next block starts, if it starts one. */
+  /** Pages for the new trie, in case the next block starts one. */
   #nextPages: TriePages | undefined
-  /** Executions of the height after the last block, the oldest first. */
+  /** Candidate executions for the next height, oldest first. */
   readonly #executions = new Map<number, Execution>()
   #nextExecution = 0
 
-  /** @throws TrieError if the checkpoint, or a page that it names, cannot be read. */
+  /** @throws TrieError if the checkpoint, or a page that it references, cannot be read. */
   constructor(options: LocalStateTrieOptions) {
     const { source, hash, checkpoint, pastMax, cachedBytesMax, rule = defaultCheckpointRule } = options
     const cache = cachedBytesMax === undefined ? {} : { cachedBytesMax }
@@ -114,7 +115,7 @@ export class LocalStateTrie implements StateTrie {
     return this.#top
   }
 
-  /** All tries, oldest first, each read when it is reached. The store has to have the writes of the last append. */
+  /** Yields all tries, oldest first, loading each lazily. The last append's writes must already be in the store. */
   *tries(): Generator<PagedTrie & { readonly first: number; readonly closed?: ClosedTrie }, void> {
     const { root, pages, firstHeight, closed } = this.#latest
     for (const trie of closed) yield { ...readClosedTrie(trie, pages), first: trie.first, closed: trie }
@@ -170,7 +171,7 @@ export class LocalStateTrie implements StateTrie {
 
   async search(key: Uint8Array, height: number, scope: SearchScope): Promise<SearchResult | undefined> {
     const state = this.#after(height) ?? this.#latest
-    // The empty trie before an era is not that of the block before it.
+    // The empty trie that starts an era is not the state after the preceding block.
     const firstHeight = state.closed[0]?.first ?? state.firstHeight
     if (height > state.height || height < Math.max(firstHeight, this.#oldestHeight)) return undefined
     if ((scope.to ?? height) < firstHeight) return undefined
@@ -179,7 +180,7 @@ export class LocalStateTrie implements StateTrie {
     const read = (trie: ClosedTrie): PagedTrie =>
       trie === unwritten && before !== undefined ? before : readClosedTrie(trie, state.pages)
     const closed = state.closed.filter(({ last }) => last < height)
-    // The trie that was open at that height may be closed by now.
+    // The trie that was open at that height may since have been closed.
     const later = state.closed[closed.length]
     const now = later === undefined ? state : { ...read(later), height: later.last }
     const root = this.#pastOf(later).at(height, key, now)
@@ -190,7 +191,7 @@ export class LocalStateTrie implements StateTrie {
     // Nothing to close: this trie holds no resources.
   }
 
-  /** One more than `pastMax` blocks back, because callers count from the block before until the store has the last. */
+  /** `pastMax` + 1 blocks back, because callers count from the previous block until the latest is stored. */
   get #oldestHeight(): number {
     return this.height - 1 - this.#pastMax
   }

@@ -1,15 +1,15 @@
-// Packs pages and other records in the form of the page log.
+// Serializes pages and other records in the page log's format.
 
 import type { Page, PageRef } from './page.ts'
 import { packPage } from './page-packing.ts'
 import { PAGE_LENGTH_BYTES, PAGE_ROOM_BYTES, type PagePiece } from './ports.ts'
 import type { TrieRoot } from './root.ts'
 
-/** Bytes of pages that are packed at a time. A large block writes tens of megabytes, and a single array for them would
- *  stay in memory until the next full garbage collection. */
+/** Chunk size for serializing pages. A large block writes tens of megabytes, and a single array that large would stay
+ *  in memory until the next full garbage collection. */
 const pieceBytes = 256 * 1024
 
-/** Packs the pages in pieces. All pages below them need their numbers first. */
+/** Serializes pages in chunks. All their child pages must already be numbered. */
 export function* packPages(pages: readonly Page[], firstId: number): Generator<PagePiece, void> {
   let id = firstId
   for (let next = 0; next < pages.length; ) {
@@ -40,15 +40,15 @@ export function packRecords(records: readonly Uint8Array[], firstId: number): Pa
   return { firstId, bytes }
 }
 
-/** Pages that only memory holds, each after those below it. Pages below a stored page are stored too. */
+/** The dirty pages (those not yet in the store), children first. A stored page's descendants are all stored. */
 export function dirtyPages(root: TrieRoot): Set<PageRef> {
   const found = new Set<PageRef>()
   for (const side of [root.left, root.right]) if (side?.below !== undefined) addDirty(side.below, found)
   return found
 }
 
-/** Recursion is as deep as pages are nested: 255 at most, and only if an attacker finds keys that agree in many
- *  bits. */
+/** Recursion depth equals page nesting: at most 255, and that only if an attacker finds keys with long common
+ *  prefixes. */
 function addDirty(ref: PageRef, found: Set<PageRef>): void {
   if (ref.id !== undefined) return
   for (const below of ref.page?.below ?? []) if (below !== undefined) addDirty(below, found)

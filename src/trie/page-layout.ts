@@ -1,4 +1,4 @@
-// The bytes of a page's entries: where each part stands, and how numbers are written. page.ts says what they mean.
+// Byte layout of a page's entries: field offsets and integer encoding. page.ts describes the fields.
 
 import { firstDifferenceAt, HASH_BYTES } from './encoding.ts'
 
@@ -12,13 +12,13 @@ export const BIT = GAP + 1
 export const NEWEST = BIT + 1
 export const INDEX = NEWEST + 6
 
-/** Writes the bit of the branch at the left of the entry at `start`. Both keys have to be written, so it is not for a
- *  page's first entry. */
+/** Writes the bit of the branch to the left of the entry at `start`. Needs both adjacent keys to be written, so it does
+ *  not apply to a page's first entry. */
 export function setGap(bytes: Uint8Array, start: number): void {
   bytes[start + GAP] = firstDifferenceAt(bytes, start - ENTRY_BYTES, bytes, start)
 }
 
-/** Offsets of an entry's hash and of the hash of the branch at its left, for an entry at `start`. */
+/** For the entry at `start`: the offsets of its hash and of the hash of the branch to its left. */
 export function hashOffset(start: number): number {
   return start + HASH
 }
@@ -60,7 +60,7 @@ export function writeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value
 }
 
-/** Heights and page numbers. At a thousand a second 2^48 of them last eight thousand years. */
+/** For heights and page numbers. At 1,000 per second, 2^48 values last eight thousand years. */
 export function readU48(bytes: Uint8Array, at: number): number {
   return ((bytes[at] ?? 0) * 256 + (bytes[at + 1] ?? 0)) * 2 ** 32 + readU32(bytes, at + 2)
 }

@@ -1,4 +1,4 @@
-// Writes entries and pages in the form that memory and the store share (page-layout.ts).
+// Serializes entries and pages in the layout shared by memory and disk (page-layout.ts).
 
 import { HASH_BYTES, KEY_BITS } from './encoding.ts'
 import type { LeafGroup } from './leaf-group.ts'
@@ -39,14 +39,14 @@ export function packLeaf(bytes: Uint8Array, start: number, leaves: LeafGroup, at
   return height
 }
 
-/** Also writes the two zeros behind the index, because the memory may have held another page. */
+/** Also zeroes the two bytes after the index, because the memory may have held another page. */
 function writeIndex(bytes: Uint8Array, start: number, index: number): void {
   writeU32(bytes, start + INDEX, index)
   bytes[start + INDEX + 4] = 0
   bytes[start + INDEX + 5] = 0
 }
 
-/** Writes a page in the log's form. All pages below need their numbers before. */
+/** Writes a page in the log's format. All its child pages must already be numbered. */
 export function packPage(bytes: Uint8Array, start: number, page: Page): void {
   const sizeBytes = page.count * ENTRY_BYTES
   bytes[start] = sizeBytes >>> 8

@@ -1,18 +1,18 @@
-// Plan of a new page, slot by slot in the order of keys: entries kept from the old page, leaves of the group, and newly
-// made entries. All pages of an insertion share one stack, because the pages below a page are finished first. As
-// objects, one for each leaf and each change, these plans were a third of an insertion's garbage.
+// The plan for a new page, as slots in key order: entries kept from the old page, leaves of the group, and newly built
+// entries. All pages of an insertion share one stack, because child pages are finished first. With an object per leaf
+// and change, these plans would make up a third of an insertion's garbage.
 
 import { HASH_BYTES, KEY_BITS } from './encoding.ts'
 import type { LeafGroup } from './leaf-group.ts'
 import type { Entry, Page } from './page.ts'
 import { PAGE_ENTRIES_MAX } from './page-layout.ts'
 
-/** Code of a slot whose entry stands in the other column. No page has this many entries. */
+/** Code for a slot whose entry is in `#entries`. Not a valid index in any page. */
 const MADE = PAGE_ENTRIES_MAX
 
 export class PageSlots {
   readonly leaves: LeafGroup
-  /** For an entry of the old page its place there; for leaf 0, 1, 2 … the code −1, −2, −3 … */
+  /** For an entry of the old page, its index there; for leaf 0, 1, 2 …, the code −1, −2, −3 … */
   readonly #codes: number[] = []
   readonly #entries: (Entry | undefined)[] = []
   #size = 0
@@ -44,23 +44,23 @@ export class PageSlots {
     this.#size += 1
   }
 
-  /** Place in the old page; negative for other slots. */
+  /** Index in the old page; negative for other slots. */
   keptAt(slot: number): number {
     const code = this.#codes[slot] ?? MADE
     return code === MADE ? -1 : code
   }
 
-  /** Place in the group; negative for other slots. */
+  /** Index in the group; negative for other slots. */
   leafAt(slot: number): number {
     return -1 - (this.#codes[slot] ?? MADE)
   }
 
-  /** The newly made entry; undefined for other slots. */
+  /** The newly built entry; undefined for other slots. */
   madeAt(slot: number): Entry | undefined {
     return this.#codes[slot] === MADE ? this.#entries[slot] : undefined
   }
 
-  /** Number of slots from this one on whose entries were neighbours in the old page. */
+  /** Length of the run of slots, starting at this one, whose entries were adjacent in the old page. */
   runAt(slot: number): number {
     const first = this.keptAt(slot)
     let run = 1
@@ -68,7 +68,8 @@ export class PageSlots {
     return run
   }
 
-  /** Removes the slots from `base` on and returns them as entries. @param page the old page, if a slot refers to it. */
+  /** Pops the slots starting at `base` and returns them as entries. @param page the old page, if a slot refers to
+   *  it. */
   take(base: number, page?: Page): Entry[] {
     const entries: Entry[] = []
     for (let slot = base; slot < this.#size; slot += 1) {
@@ -81,12 +82,12 @@ export class PageSlots {
     return entries
   }
 
-  /** Removes the slots from `base` on. */
+  /** Pops the slots starting at `base`. */
   cut(base: number): void {
     this.#size = base
   }
 
-  /** Call when the hashes of all new entries from `base` on are computed. */
+  /** Call once all new entries starting at `base` are hashed. */
   markHashed(base: number): void {
     for (let slot = base; slot < this.#size; slot += 1) {
       const entry = this.madeAt(slot)

@@ -28,20 +28,20 @@ import {
 } from './page-layout.ts'
 import { PAGE_ROOM_BYTES } from './ports.ts'
 
-/** Reference to a page. The content never changes; the page itself may be in memory, in the store or in both. */
+/** A reference to an immutable page, which may be in memory, in the store or both. */
 export class PageRef {
-  /** Number in the store; undefined until the page is handed over for writing. */
+  /** Page number in the store; undefined until the page is queued for writing. */
   id: number | undefined
-  /** Undefined while only the store has the page. */
+  /** Undefined while the page is not in memory. */
   page: Page | undefined
   recentlyUsed = false
   /** A newer version replaced the page, so the latest trie does not use it. */
   isReplaced = false
-  /** Place among the pages that `TriePages` may drop from memory; undefined for others. */
+  /** Index in the eviction ring of `TriePages`; undefined if the page is not evictable. */
   ringAt: number | undefined
-  /** Slab that counts this page as live; undefined if the page has bytes of its own. */
+  /** The slab in which this page is live; undefined if the page has its own buffer. */
   slab: Slab | undefined
-  /** Place in that slab's `refs`. */
+  /** Index in that slab's `refs`. */
   slabAt = 0
 
   constructor(id: number | undefined, page: Page | undefined) {
@@ -50,24 +50,24 @@ export class PageRef {
   }
 }
 
-/** One unpacked entry of a page. Hashes and keys are given by their place in memory, so that they are copied once. */
+/** An unpacked page entry. Hashes and keys are given as buffer and offset, so that they are copied only once. */
 export interface Entry {
   readonly keyIn: Uint8Array
   readonly keyAt: number
   readonly hashIn: Uint8Array
   readonly hashAt: number
-  /** Hash of the branch at its left, if the entry comes from a page and neither it nor its neighbour changed. */
+  /** Hash of the branch to its left, if the entry comes from a page and neither it nor its neighbour changed. */
   readonly branchIn: Uint8Array | undefined
   readonly branchAt: number
-  /** Greatest height of a block that brought a leaf below; for a leaf its own. */
+  /** Height of the newest block that added a leaf below; for a leaf, its own block's height. */
   readonly newest: number
-  /** Position of a leaf in its block's sequence. */
+  /** For a leaf, its message's index in the block. */
   readonly index: number
-  /** First bit in which the leaves below differ; 256 for a leaf. */
+  /** First bit at which the leaves below differ; 256 for a leaf. */
   readonly bit: number
   /** Undefined for a leaf. */
   readonly below: PageRef | undefined
-  /** The branches above need new hashes. */
+  /** Whether the branches above must be rehashed. */
   readonly isChanged: boolean
   /** Round that computes the hash; 0 if the hash is known. */
   level: number
@@ -91,7 +91,7 @@ export class Page {
   readonly #slab: Slab | undefined
   readonly #use: number
 
-  /** @param place of the entries, and the slab that holds them, if any. */
+  /** @param place the entries' location, and the slab that holds them, if any. */
   constructor(
     bytes: Uint8Array,
     below: readonly (PageRef | undefined)[] = NO_PAGES,
@@ -105,7 +105,7 @@ export class Page {
     this.#use = place.slab?.uses ?? 0
   }
 
-  /** Other pages overwrote this one: it belonged to a trie that is no longer kept. */
+  /** Whether the page's memory has been reused, because it belonged to a discarded trie. */
   get isGone(): boolean {
     return this.#slab !== undefined && this.#slab.uses !== this.#use
   }
@@ -115,13 +115,13 @@ export class Page {
     return this.start + at * ENTRY_BYTES
   }
 
-  /** First bit in which the leaves below entry `at` differ; 256 for a leaf. */
+  /** First bit at which the leaves below entry `at` differ; 256 for a leaf. */
   bit(at: number): number {
     const bit = this.bytes[this.offset(at) + BIT] ?? 0
     return bit === 0 ? KEY_BITS : bit
   }
 
-  /** Greatest height of a block that brought a leaf below entry `at`. */
+  /** Height of the newest block that added a leaf below entry `at`. */
   newest(at: number): number {
     return readU48(this.bytes, this.offset(at) + NEWEST)
   }
@@ -131,13 +131,13 @@ export class Page {
     return this.count * ENTRY_BYTES + PAGE_ROOM_BYTES
   }
 
-  /** First bit in which the leaves of the page differ. The page needs at least two entries. */
+  /** First bit at which the page's leaves differ. Requires at least two entries. */
   get ownBit(): number {
     return this.gap(this.splitOf(0, this.count))
   }
 
-  /** Finds the entry to which the bits of `key` lead.
-   *  @param onBranch called with each range on the way, and the entry at which its branch splits it. */
+  /** Finds the entry that the bits of `key` lead to.
+   *  @param onBranch called with each range along the path, and the entry at which it splits. */
   onPath(key: Uint8Array, onBranch?: (start: number, split: number, end: number) => void): number {
     let [start, end] = [0, this.count]
     while (end - start > 1) {
@@ -169,12 +169,13 @@ export class Page {
     }
   }
 
-  /** Bit of the branch at the left of entry `at`, which is at least 1. */
+  /** Bit of the branch to the left of entry `at`. Requires `at` ≥ 1. */
   gap(at: number): number {
     return this.bytes[this.offset(at) + GAP] ?? 0
   }
 
-  /** Entry at whose left the branch of the range `[start, end)` stands. The range needs at least two entries. */
+  /** The entry at which the range `[start, end)` splits: the first on the right of its branch. Requires at least two
+   *  entries. */
   splitOf(start: number, end: number): number {
     let split = start + 1
     for (let at = start + 2; at < end; at += 1) if (this.gap(at) < this.gap(split)) split = at
@@ -187,7 +188,7 @@ export class Page {
     return branchOffset(this.offset(this.splitOf(start, end)))
   }
 
-  /** Copy of the hash of the branch at the left of entry `at`, which is at least 1. */
+  /** Copy of the hash of the branch to the left of entry `at`. Requires `at` ≥ 1. */
   branchHash(at: number): Uint8Array {
     const start = branchOffset(this.offset(at))
     return this.bytes.slice(start, start + HASH_BYTES)
@@ -200,17 +201,17 @@ export class Page {
   }
 }
 
-/** Memory that many pages share; slab.ts says why, and when it is used again. */
+/** A buffer shared by many pages. slab.ts explains why, and when it is reused. */
 export class Slab {
   readonly bytes: Uint8Array
   /** Bytes of the live pages in it (`PageRef.slab`). */
   liveBytes = 0
-  /** The live pages. A reference to an abandoned version would keep all pages below it in memory. */
+  /** The live pages only: a reference to a superseded version would keep all its descendants in memory. */
   readonly refs: (PageRef | undefined)[] = []
   isSparse = false
-  /** The slab waits for reuse. */
+  /** Whether the slab is on the free list. */
   isSpare = false
-  /** Number of times that the slab was reused. A page of an earlier use is gone. */
+  /** Generation counter, incremented on reuse. Pages from an earlier generation are invalid. */
   uses = 0
   #usedBytes = 0
 
@@ -218,7 +219,7 @@ export class Slab {
     this.bytes = new Uint8Array(sizeBytes)
   }
 
-  /** Reserves so many bytes and returns their offset; undefined if there is not enough room. */
+  /** Reserves `sizeBytes` bytes and returns their offset; undefined if they do not fit. */
   take(sizeBytes: number): number | undefined {
     const start = this.#usedBytes
     if (start + sizeBytes > this.bytes.length) return undefined
@@ -226,7 +227,7 @@ export class Slab {
     return start
   }
 
-  /** Empties the slab for another use. */
+  /** Resets the slab for reuse. */
   clear(): void {
     this.uses += 1
     this.liveBytes = 0
@@ -243,7 +244,7 @@ export class Slab {
     this.liveBytes += page.count * ENTRY_BYTES
   }
 
-  /** The page of `ref` in this slab is no longer live. */
+  /** Marks the page of `ref` as no longer live in this slab. */
   leave(ref: PageRef, page: Page): void {
     ref.slab = undefined
     this.refs[ref.slabAt] = undefined
@@ -251,8 +252,8 @@ export class Slab {
   }
 }
 
-/** Reads a stored page; undefined if the bytes are not one.
- *  @param place start of the bytes, and their slab. */
+/** Decodes a stored page; undefined if the bytes are not a valid page.
+ *  @param place the bytes' offset and their slab. */
 export function decodePage(
   bytes: Uint8Array,
   { start, sizeBytes, slab }: { start: number; sizeBytes: number; slab: Slab | undefined } = {

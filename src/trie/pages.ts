@@ -1,5 +1,5 @@
-// Pages in memory. A page is loaded at its first use and dropped when pages that the store has too take too much
-// memory. A trie is a value: the content behind a `TrieRoot` never changes, only the part of it that memory holds.
+// The trie's page cache. Pages are loaded on first use, and clean pages are evicted when they exceed the memory limit.
+// Tries are immutable: the content behind a `TrieRoot` never changes, only which part of it is in memory.
 
 import { fillBranch, HASH_BYTES, newBranchBytes } from './encoding.ts'
 import { TrieError } from './errors.ts'
@@ -9,7 +9,7 @@ import type { BranchHasher, BranchTasks, Hasher, StoredPage, TriePageSource } fr
 import { SlabKeeper, type SlabRow } from './slab.ts'
 
 const DEFAULT_CACHED_BYTES_MAX = 32 * 1024 * 1024
-/** Approximate memory of a page beside its bytes: objects, and unused space in its slab (measured). */
+/** Approximate per-page memory overhead: objects, and unused space in its slab (measured). */
 const PAGE_OVERHEAD_BYTES = 400
 
 export interface TriePagesOptions {
@@ -17,7 +17,7 @@ export interface TriePagesOptions {
   readonly hash: Hasher
   /** Hashes many branches at once, if that is faster than `hash` one by one. */
   readonly hashBranches?: BranchHasher
-  /** Bound for pages that the store has too; 32 MiB by default. At least one page stays, whatever its size. */
+  /** Memory limit for clean pages; 32 MiB by default. At least one page is kept, whatever its size. */
   readonly cachedBytesMax?: number
 }
 
@@ -26,15 +26,15 @@ export function pageCostBytes(page: Page): number {
   return page.count * ENTRY_BYTES + PAGE_OVERHEAD_BYTES
 }
 
-/** Finds the page of a reference in memory, or loads it from the store. All roots of a store share one instance. */
+/** Resolves page references from memory or from the store. All roots of a store share one instance. */
 export class TriePages {
   readonly #options: TriePagesOptions
   readonly hash: Hasher
   readonly hashBranches: BranchHasher
   readonly #source: TriePageSource
   readonly #cachedBytesMax: number
-  /** Pages that the store has too, in a clock: a page used since the hand last passed stays for another round. This
-   *  approximates least-recently-used at the cost of one assignment for each use. */
+  /** Clean pages, in a ring for CLOCK eviction: a page used since the hand last passed gets a second chance. This
+   *  approximates LRU at the cost of one assignment per use. */
   readonly #ring: PageRef[] = []
   readonly #slabs = new SlabKeeper()
   #hand = 0
@@ -52,28 +52,28 @@ export class TriePages {
     this.hashBranches = options.hashBranches ?? oneByOne(hash)
   }
 
-  /** The same store, with nothing in memory yet. */
+  /** Returns an empty cache over the same store. */
   anew(): TriePages {
     return new TriePages(this.#options)
   }
 
-  /** Memory of the pages that may be dropped. */
+  /** Memory used by evictable pages. */
   get heldBytes(): number {
     return this.#heldBytes
   }
 
-  /** As `SlabKeeper.waitingBytes`. */
+  /** See `SlabKeeper.waitingBytes`. */
   get waitingBytes(): number {
     return this.#slabs.waitingBytes
   }
 
-  /** Room for new pages. */
+  /** Returns an allocator for new pages. */
   newRow(): SlabRow {
     return this.#slabs.newRow()
   }
 
-  /** Returns the page of `ref`. Throws `TrieError` if the source lacks it or holds something else, and `RangeError` if
-   *  it belonged to a trie that is no longer kept (`compact`). */
+  /** Returns the page of `ref`. Throws `TrieError` if it is missing from the source or corrupt, and `RangeError` if it
+   *  belonged to a discarded trie (`compact`). */
   load(ref: PageRef): Page {
     ref.recentlyUsed = true
     if (ref.page !== undefined && !ref.page.isGone) return ref.page
@@ -84,7 +84,7 @@ export class TriePages {
     return page
   }
 
-  /** The bytes stored under a number, which the next read may overwrite. @throws TrieError if there are none. */
+  /** The bytes stored under a page number; valid only until the next read. @throws TrieError if there are none. */
   record(id: number): Uint8Array {
     const bytes = this.#source.get(id)
     if (bytes === undefined) throw new TrieError({ code: 'missing-page', id })
@@ -96,8 +96,8 @@ export class TriePages {
     return this.#source.from(id)
   }
 
-  /** Takes a stored page into memory alone, so that it is written again. The pages above it have to be in memory alone
-   *  already. @throws TrieError if the source lacks the page. */
+  /** Loads a stored page and marks it dirty, so that it is rewritten. Its ancestors must already be dirty.
+   *  @throws TrieError if the page is missing from the source. */
   reclaim(ref: PageRef): Page {
     const page = ref.page ?? this.#read(ref)
     if (ref.ringAt !== undefined) this.#takeOff(ref.ringAt, page)
@@ -106,7 +106,7 @@ export class TriePages {
     return page
   }
 
-  /** Call when the source has the page: from then on memory may drop it. */
+  /** Marks a page clean and evictable. Call once the source has it. */
   hold(ref: PageRef): void {
     if (ref.page === undefined) return
     if (ref.isReplaced) {
@@ -120,27 +120,27 @@ export class TriePages {
     while (this.#heldBytes > this.#cachedBytesMax && this.#ring.length > 1) this.#letOneGo()
   }
 
-  /** The latest trie no longer uses this version. If the source has it, its memory is freed at once, and users of an
-   *  older trie load it again. Otherwise it stays for as long as that older trie is kept. */
+  /** Releases a page version that the latest trie no longer uses. A clean page is freed immediately, and readers of an
+   *  older trie reload it. A dirty page stays in memory as long as that older trie is kept. */
   release(ref: PageRef): void {
     ref.isReplaced = true
     if (ref.ringAt !== undefined) this.#remove(ref.ringAt)
     else this.#slabs.leave(ref)
   }
 
-  /** Frees mostly empty slabs by copying their remaining pages together. Call it once for each latest trie, and never
-   *  during an insertion. Until the next call the trie before it remains usable, with all tries built on either. */
+  /** Frees mostly empty slabs by compacting their live pages. Call it once per latest trie, and never during an
+   *  insertion. Until the next call, the previous trie remains usable, as do all tries built on either. */
   compact(): void {
     this.#slabs.compact()
   }
 
-  /** Call when the group became part of the latest trie. */
+  /** Call once the group is part of the latest trie. */
   keep({ slabs }: { readonly slabs: readonly Slab[] }): void {
     this.#slabs.keep(slabs)
   }
 
-  /** Takes back the memory of pages made for a trie that will never be the latest. Nobody may read or extend that trie
-   *  afterwards. A group that was kept stays as it is. */
+  /** Frees the pages built for a trie that will never become the latest. That trie must not be read or extended
+   *  afterwards. Has no effect on a group that was kept. */
   discard({ slabs }: { readonly slabs: readonly Slab[] }): void {
     this.#slabs.discard(slabs)
   }
@@ -158,13 +158,13 @@ export class TriePages {
   }
 
   #letOneGo(): void {
-    // Two rounds are enough: pages that the first round spares as recently used can go in the second, and at least one
-    // page has no page below it.
+    // Two passes suffice: pages spared as recently used in the first can be evicted in the second, and at least one
+    // page has no child in memory.
     for (let passed = 0; passed <= 2 * this.#ring.length; passed += 1) {
       if (this.#hand >= this.#ring.length) this.#hand = 0
       const ref = this.#ring[this.#hand]
       if (ref === undefined) break
-      // If a page went before those below it, they could not be found again, only loaded a second time.
+      // Evicting a page before its children would make them unreachable, and they would be loaded a second time.
       if (!ref.recentlyUsed && !hasPagesBelow(ref)) {
         this.#remove(this.#hand)
         this.#slabs.trim()
@@ -184,7 +184,7 @@ export class TriePages {
     ref.page = undefined
   }
 
-  /** The last of the ring takes the place of the page that was there. */
+  /** Removes a page from the ring by moving the last element into its slot. */
   #takeOff(at: number, page: Page): void {
     const ref = this.#ring[at]
     const last = this.#ring.pop()

@@ -1,7 +1,7 @@
-// Restores the trie after an earlier block from the present one. A leaf names its block, so the older trie consists of
-// the leaves that are not newer. Computing all of it again would cost as much as all later insertions. Instead each
-// block notes the old hashes of those of the 256 parts (by the first byte of the key) that it changes, and only the
-// part with the wanted key is computed again.
+// Reconstructs the trie as of an earlier block from the current one. Each leaf records its block, so the older trie
+// consists of the leaves that are no newer. Rebuilding all of it would cost as much as all later insertions. Instead,
+// keys are split into 256 buckets by their first byte, each block records the old hashes of the buckets that it
+// changes, and only the bucket with the requested key is rebuilt.
 
 import { entryOf, PageBuilder, sideOf } from './building.ts'
 import { bitOf, HASH_BYTES, KEY_BITS } from './encoding.ts'
@@ -13,7 +13,7 @@ import { EMPTY_TRIE, type TrieRoot, type TrieSide } from './root.ts'
 const BUCKET_BITS = 8
 const BUCKETS = 2 ** BUCKET_BITS
 
-/** Hashes of the parts that a block changed, as they were before it; null for an empty part. */
+/** Undo record: the previous hashes of the buckets that a block changed; null for an empty bucket. */
 interface Note {
   readonly height: number
   readonly before: ReadonlyMap<number, Uint8Array | null>
@@ -21,9 +21,9 @@ interface Note {
 
 export class PastTries {
   readonly #blocksMax: number
-  /** Notes of consecutive blocks, the latest last. */
+  /** Undo records of consecutive blocks, oldest first. */
   readonly #notes: Note[] = []
-  /** Hashes that were computed from the leaves because notes were missing. */
+  /** Hashes recomputed from the leaves because undo records were missing. */
   readonly #remade = new Map<number, ReadonlyMap<number, Uint8Array | null>>()
 
   /** @param blocksMax number of earlier blocks whose trie can be restored. */
@@ -31,19 +31,20 @@ export class PastTries {
     this.#blocksMax = blocksMax
   }
 
-  /** Call when a block became final. @param before the trie without it. @param changedBuckets first bytes of the keys
-   *  it added. */
+  /** Call when a block becomes final.
+   *  @param before the trie before the block.
+   *  @param changedBuckets first bytes of the keys that it added. */
   note(height: number, before: PagedTrie, changedBuckets: readonly number[]): void {
     const hashes = new Map(changedBuckets.map((bucket) => [bucket, hashOf(partOf(before, bucket))]))
     this.#notes.push({ height, before: hashes })
-    // Until the store has the block, callers count from the one before.
+    // Until the block is stored, callers count from the previous one.
     const oldest = height - 1 - this.#blocksMax
     if (this.#notes.length > this.#blocksMax + 1) this.#notes.shift()
     for (const each of this.#remade.keys()) if (each < oldest) this.#remade.delete(each)
   }
 
-  /** Returns the trie after block `height`, which serves only for proofs of `key`.
-   *  @param latest the present trie. */
+  /** Returns the trie after block `height`, valid only for proofs of `key`.
+   *  @param latest the current trie. */
   at(height: number, key: Uint8Array, latest: PagedTrie & { readonly height: number }): TrieRoot {
     if (height === latest.height) return latest.root
     const { pages } = latest
@@ -69,16 +70,15 @@ export class PastTries {
     return rootOf(toSide(left), toSide(right), pages)
   }
 
-  /** Hashes of all parts after block `height`. They come from the notes of later blocks or, if those are missing after
-   *  a restart, from the leaves. */
+  /** Hashes of all buckets after block `height`. They come from the undo records of later blocks or, if a restart lost
+   *  those, from the leaves. */
   #hashesAt(height: number, latest: PagedTrie): ReadonlyMap<number, Uint8Array | null> {
     const hashes = new Map<number, Uint8Array | null>()
     const oldest = this.#notes[0]
     const isNoted = oldest !== undefined && oldest.height <= height + 1
     if (!isNoted) return this.#remadeAt(height, latest)
     for (let bucket = 0; bucket < BUCKETS; bucket += 1) hashes.set(bucket, hashOf(partOf(latest, bucket)))
-    // From the latest block down, so that the earliest block above `height` has the last word: it noted the hash of
-    // that time.
+    // Apply newest first, so that the earliest block above `height` wins: it recorded the hash as of `height`.
     for (const note of this.#notes.toReversed()) {
       if (note.height <= height) break
       for (const [bucket, hash] of note.before) hashes.set(bucket, hash)
@@ -128,8 +128,8 @@ export class PastTries {
   }
 }
 
-/** Part in which a walk along the bits of `key` ends: another one than the key's own if that is empty, and undefined on
- *  an empty side. */
+/** The bucket in which the path for `key` ends. Differs from the key's own bucket if that is empty; undefined on an
+ *  empty side of the root. */
 function bucketOnPath(key: Uint8Array, hashes: ReadonlyMap<number, Uint8Array | null>): number | undefined {
   let candidates = [...hashes].flatMap(([bucket, hash]) => (hash === null ? [] : [bucket]))
   for (let bit = 0; bit < BUCKET_BITS; bit += 1) {
@@ -141,7 +141,7 @@ function bucketOnPath(key: Uint8Array, hashes: ReadonlyMap<number, Uint8Array | 
   return candidates[0]
 }
 
-/** All leaves whose key begins with one byte: their entries in ascending order, and the hash of their node. */
+/** A bucket, i.e. all leaves with the same first key byte: their entries in key order, and their subtree's hash. */
 interface Part {
   readonly entries: readonly Entry[]
   readonly hash: Uint8Array | null
@@ -157,7 +157,7 @@ function partOf({ root, pages }: PagedTrie, bucket: number): Part {
   const side = bucket < BUCKETS / 2 ? root.left : root.right
   if (side === null) return EMPTY_PART
   let entry = entryOf(side)
-  // Ends, because each page is at a greater bit than the one above it.
+  // Terminates, because each page's bit is greater than its parent's.
   for (;;) {
     if (entry.bit >= BUCKET_BITS || entry.below === undefined) {
       const hash = entry.hashIn.slice(entry.hashAt, entry.hashAt + HASH_BYTES)
@@ -180,7 +180,7 @@ function partOf({ root, pages }: PagedTrie, bucket: number): Part {
   }
 }
 
-/** Stands for a part without the wanted key. */
+/** A hash-only placeholder for a bucket that is not on the requested key's path. */
 function closedEntry(bucket: number, hash: Uint8Array): Entry {
   const key = new Uint8Array(HASH_BYTES)
   key[0] = bucket

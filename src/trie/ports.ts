@@ -1,12 +1,12 @@
-// Functions that the trie needs from storage and crypto.
+// The trie's interfaces to storage and hashing.
 
-/** SHA-256. It returns fresh bytes and keeps no reference to its argument, which the caller overwrites. */
+/** SHA-256. Must return a new array and must not retain its argument, which the caller overwrites. */
 export type Hasher = (bytes: Uint8Array) => Uint8Array
 
-/** Branches to hash, in columns: the bit of each (1 to 255), the places of its children's hashes, and the place for its
- *  own. */
+/** Branches to hash, as column arrays: each one's bit (1 to 255), the locations of its children's hashes, and where to
+ *  write its own. */
 export interface BranchTasks {
-  /** Number of rows. Columns may be longer; the rest has no meaning. */
+  /** Number of rows. Columns may be longer; the excess is ignored. */
   readonly count: number
   readonly bits: readonly number[]
   readonly leftIn: readonly Uint8Array[]
@@ -20,31 +20,31 @@ export interface BranchTasks {
 /** Hashes branches, none of which is a child of another. */
 export type BranchHasher = (tasks: BranchTasks) => void
 
-/** Names the message that first put a leaf into the trie. The leaf's data is read there, never copied. */
+/** Identifies the message that first added a leaf. The leaf's data is read from that message, never copied. */
 export interface LeafReference {
   /** Height of the block, an integer below 2^48. */
   readonly height: number
-  /** Position in that block's sequence, from 0, u32. */
+  /** Index in that block, from 0, u32. */
   readonly index: number
 }
 
-/** Bytes that a log adds to each page: a page's number, plus its bytes, plus these, is the number of the next. */
+/** The log's per-page overhead: a page's number + its size + this overhead is the next page's number. */
 export const PAGE_ROOM_BYTES = 6
-/** The first bytes of these hold the page's length (big-endian) and stand before the page; the others follow it and
- *  belong to the log. */
+/** The part of the overhead that precedes the page and holds its length (big-endian). The rest follows the page and is
+ *  reserved for the log. */
 export const PAGE_LENGTH_BYTES = 2
 
-/** Pages of the log: from `first` on, before `next`. */
+/** The half-open range `[first, next)` of page numbers. */
 export interface PageRange {
   readonly first: number
   readonly next: number
 }
 
-/** Consecutive pages in the form of the log. */
+/** Consecutive pages in the log's format. */
 export interface PagePiece {
   /** Number of the first page, if there is one. */
   readonly firstId: number
-  /** The log may keep these bytes and write into its own part of them. */
+  /** The log may retain this buffer and write to the bytes reserved for it. */
   readonly bytes: Uint8Array
 }
 
@@ -63,8 +63,8 @@ export function nextPageId({ id, bytes }: StoredPage): number {
 export interface TriePageSource {
   /** The bytes written under this number, or undefined if there are none. The next call may overwrite them. */
   get(id: number): Uint8Array | undefined
-  /** The page of this number and some pages after it, in the order of the log; empty if there is none. The next call
-   *  may overwrite their bytes. */
+  /** This page and some that follow it, in log order; empty if there is no such page. The next call may overwrite their
+   *  bytes. */
   from(id: number): readonly StoredPage[]
 }
 
@@ -82,5 +82,5 @@ export function pagesOf({ firstId, bytes }: PagePiece): StoredPage[] {
   return pages
 }
 
-/** The data of the message that a leaf names; undefined only if the store is damaged. */
+/** Returns the data of the message that a leaf refers to; undefined only if the store is corrupt. */
 export type LeafDataSource = (reference: LeafReference) => Uint8Array | undefined

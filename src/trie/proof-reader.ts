@@ -1,7 +1,7 @@
-// Reads proofs from outside. It decides only whether the input has the form of a proof; `verify.ts` decides the rest.
+// Parses untrusted trie proofs. Checks only their structure; `verify.ts` does the verification.
 //
-// The original's reader accepts more than it writes: unknown fields, missing fields for null, a list instead of an
-// object. This reader accepts only the written form, so a proof carries no unread data. Portable.
+// The original DISEQ's parser is lenient: it accepts unknown fields, missing fields for null, and a list instead of an
+// object. This one accepts only the canonical form, so a proof cannot carry unchecked data. Portable.
 
 import {
   type AbsenceProof,
@@ -15,12 +15,12 @@ import {
 
 type Reading<T> = { readonly ok: true; readonly proof: T } | { readonly ok: false; readonly reason: string }
 
-/** Reads an inclusion proof from a parsed JSON value. Never throws; the reason is for people. */
+/** Reads an inclusion proof from a parsed JSON value. Never throws; the reason is human-readable. */
 export function readProofValue(value: unknown): Reading<MerkleProof> {
   return readingOf(() => ({ nodes: readSteps(fieldsOf(value, ['nodes'], 'the proof').nodes) }))
 }
 
-/** As `readProofValue`, for an absence proof. */
+/** Like `readProofValue`, for an absence proof. */
 export function readAbsenceProofValue(value: unknown): Reading<AbsenceProof> {
   return readingOf(() => {
     const names = isObject(value) && Object.hasOwn(value, 'earlier') ? ['earlier'] : []
@@ -62,7 +62,7 @@ function readSteps(value: unknown): ProofStep[] {
   })
 }
 
-/** Fields of each kind of node: bytes, and null is allowed in all but `key`. */
+/** The fields of each kind of node. All hold bytes, and all but `key` may be null. */
 const NODE_FIELDS = {
   Root: ['hash', 'left', 'right'],
   Branch: ['key', 'hash', 'left', 'right'],
@@ -81,7 +81,7 @@ function readNode(value: unknown, where: string): ProofNode {
     const bytes = fields[name]
     node[name] = bytes === null && name !== 'key' ? null : readBytes(bytes, `the ${name} of ${where}`)
   }
-  // All fields of this kind are present and have their types, because the loop above read them by its list.
+  // The cast is safe: the loop above has read and type-checked every field of this kind.
   return { [kind]: node } as unknown as ProofNode
 }
 
@@ -105,7 +105,7 @@ function readBytes(value: unknown, where: string): JsonBytes {
   return value
 }
 
-/** An integer from 0 to 255, but not -0, whose text differs. */
+/** An integer from 0 to 255, excluding -0, which has a different text form. */
 function isByte(value: unknown): value is number {
   return (
     typeof value === 'number' &&

@@ -1,4 +1,4 @@
-// Proofs as plain JSON values, in the shape the original's serde_json gave them. Portable.
+// Trie proofs as plain JSON values, in the shape that serde_json produced in the original DISEQ. Portable.
 
 /** Bytes in JSON: a list of numbers from 0 to 255. */
 export type JsonBytes = readonly number[]
@@ -9,7 +9,7 @@ export interface ProofRoot {
   readonly right: JsonBytes | null
 }
 export interface ProofBranch {
-  /** One entry, the index of the bit. In a forest also none for a join, and sixteen for a head. */
+  /** One entry: the bit index. In a forest, a join has no entries and a head has sixteen. */
   readonly key: JsonBytes
   readonly hash: JsonBytes | null
   readonly left: JsonBytes | null
@@ -27,15 +27,15 @@ export type ProofNode =
   | { readonly Branch: ProofBranch }
   | { readonly Leaf: ProofLeaf }
 
-/** A node, and the side on which the node before it refers to it: true for right. False at the root. */
+/** A node and which child of the previous node it is: true for right. False for the root. */
 export type ProofStep = readonly [boolean, ProofNode]
 
-/** Proves that the trie has a message: the nodes from the root down to its leaf. */
+/** Inclusion proof: the nodes from the root down to a message's leaf. */
 export interface MerkleProof {
   readonly nodes: readonly ProofStep[]
 }
 
-/** Proves that no leaf has `key`: the nodes on the way to the place of such a leaf (README.md). */
+/** Proves that no leaf has `key`: the nodes on the path to where that leaf would be (README.md). */
 export interface AbsenceProof {
   readonly absent: true
   /** 256 entries of 0 or 1. */
@@ -46,10 +46,10 @@ export interface AbsenceProof {
   readonly earlier?: readonly (readonly ProofStep[])[]
 }
 
-/** A path has the root, at most 255 branches (bits 1 to 255, each once) and a leaf. Nobody can find keys for a path that
- *  is nearly so long, which leaves room for the nodes of a forest. */
+/** A path has the root, at most 255 branches (bits 1 to 255, each once) and a leaf. Finding keys for a path anywhere
+ *  near that long is infeasible, which leaves room for a forest's nodes. */
 export const PROOF_NODES_MAX = 257
-/** Most tries in one absence proof. */
+/** Maximum number of tries in an absence proof. */
 export const PROOF_TRIES_MAX = 128
 
 /** All fields, in the order of the original's structs. */
@@ -68,12 +68,13 @@ const FIELD_ORDER = [
   'Leaf',
 ]
 
-/** Exact reply of `POST /merkle_proof`: fields in the original's order, no blanks. Also writes absence proofs. */
+/** The exact response body of `POST /merkle_proof`: fields in the original DISEQ's order, no whitespace. Also
+ *  serializes absence proofs. */
 export function proofToJsonText(proof: MerkleProof | AbsenceProof): string {
   return toJsonText(proof)
 }
 
-/** JSON text of a proof or root. The order in which its fields were set does not matter. */
+/** Serializes a proof or root as JSON, with a fixed field order. */
 export function toJsonText(value: MerkleProof | AbsenceProof | ProofRoot): string {
   return JSON.stringify(value, FIELD_ORDER)
 }

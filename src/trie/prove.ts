@@ -1,4 +1,5 @@
-// Makes proofs: the nodes from the root along a key's own bits. README.md says why they prove inclusion and absence.
+// Builds trie proofs: the nodes on the path that a key's bits select. README.md explains why they prove inclusion and
+// absence.
 
 import { bitOf, equalBytes, HASH_BYTES, keyToBits } from './encoding.ts'
 import { TrieError } from './errors.ts'
@@ -8,7 +9,7 @@ import type { LeafDataSource, LeafReference } from './ports.ts'
 import type { AbsenceProof, MerkleProof, ProofStep } from './proof.ts'
 import { rootToJson, type TrieRoot, type TrieSide, topOf } from './root.ts'
 
-/** A leaf: its key, and the message that first brought it. */
+/** A leaf: its key and the message that first added it. */
 export interface LeafNode {
   readonly key: Uint8Array
   readonly hash: Uint8Array
@@ -19,7 +20,7 @@ export interface LeafNode {
 export interface TriePath {
   /** The root and the branches. */
   readonly steps: readonly ProofStep[]
-  /** Whether the path leaves the last of them to the right. */
+  /** Whether the path continues to the right of the last step. */
   readonly isRight: boolean
   /** End of the path: the leaf with the key, otherwise the leaf that proves its absence; undefined on an empty side. */
   readonly leaf: LeafNode | undefined
@@ -33,8 +34,8 @@ interface BranchOnPath {
   readonly right: Uint8Array
 }
 
-/** Proves that the trie has a leaf with this 32-byte `key`. Returns undefined if there is none, where the original
- *  returned another leaf's proof. Calls `dataOf` at most once. */
+/** Proves that the trie has a leaf with this 32-byte `key`. Returns undefined if there is none (the original DISEQ
+ *  returned another leaf's proof). Calls `dataOf` at most once. */
 export function inclusionOf(
   path: TriePath,
   key: Uint8Array,

@@ -1,4 +1,4 @@
-// The root, which identifies a trie. The chain keeps that of the latest block.
+// The root, which identifies a trie. The chain state holds the latest block's root.
 
 import { toHex } from '../crypto/portable/hex.ts'
 import type { Hash } from '../types/index.ts'
@@ -18,11 +18,11 @@ export interface TrieSide {
   readonly hash: Uint8Array
   /** Key of the leaf, or of any leaf below. */
   readonly key: Uint8Array
-  /** Greatest height of a block that brought a leaf below; for a leaf its own. */
+  /** Height of the newest block that added a leaf below; for a leaf, its own block's height. */
   readonly newest: number
-  /** Position of a leaf in its block's sequence; 0 for a page. */
+  /** For a leaf, its message's index in the block; 0 for a page. */
   readonly index: number
-  /** First bit in which the leaves differ; 256 for a leaf. */
+  /** First bit at which the leaves differ; 256 for a leaf. */
   readonly bit: number
   /** Undefined for a leaf. */
   readonly below: PageRef | undefined
@@ -51,7 +51,7 @@ export function stateRootOf(root: Pick<TrieTop, 'hash'>): Hash {
   return root.hash === null ? EMPTY_STATE_ROOT : (toHex(root.hash) as Hash)
 }
 
-/** The root as the original writes it in JSON and in the first node of a proof. */
+/** The root in the original DISEQ's JSON form, also used as the first node of a proof. */
 export function rootToJson({ hash, left, right }: TrieTop): ProofRoot {
   const bytes = (each: Uint8Array | null) => (each === null ? null : Array.from(each))
   return { hash: bytes(hash), left: bytes(left), right: bytes(right) }

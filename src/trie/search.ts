@@ -7,10 +7,10 @@ import { isThere, pathTo, type TriePath } from './prove.ts'
 import { topOf } from './root.ts'
 
 export interface SearchScope {
-  /** Searches only the tries that have a block of these heights. By default all. */
+  /** Restricts the search to tries with a block in this height range. Defaults to all. */
   readonly from?: number | undefined
   readonly to?: number | undefined
-  /** Most paths to return for a key that is absent. */
+  /** Maximum number of paths to return for an absent key. */
   readonly pathsMax: number
 }
 
@@ -26,7 +26,7 @@ interface SearchedState {
   readonly closed: readonly ClosedTrie[]
   readonly open: PagedTrie
   readonly read: (closed: ClosedTrie) => PagedTrie
-  /** A closed trie that the log may not have yet, so that its filter cannot be read. */
+  /** A closed trie that may not be in the log yet, so its filter cannot be read. */
   readonly unwritten: ClosedTrie | undefined
 }
 

@@ -1,38 +1,37 @@
-// Memory for pages, many in one slab. With an array of its own each page cost the garbage collector more than its
-// hashing: three allocations, each visited in every collection. Pages are never changed, only abandoned. When little of
-// a slab is still in use, its pages are copied together with those of other such slabs. The old slab then serves new
-// pages as soon as nobody can read its old ones. When the collector had to find such slabs, a node held twice the
-// memory.
+// Slab allocator for trie pages. With an array per page, garbage collection would cost more than hashing: three
+// allocations each, visited in every collection. Pages are immutable and only ever abandoned. When a slab is mostly
+// dead, its live pages are compacted with those of other sparse slabs, and it is reused as soon as no reader can reach
+// its old pages. Leaving such slabs to the garbage collector doubles a node's memory use.
 
 import { Page, type PageRef, Slab } from './page.ts'
 import { copyBytes, ENTRY_BYTES } from './page-layout.ts'
 
-/** Slabs double in size up to the largest, so that a single leaf does not take a slab for hundreds. */
+/** Slabs double in size up to a maximum, so that inserting one leaf does not allocate room for hundreds. */
 const smallestBytes = 4 * 1024
 const largestBytes = 64 * 1024
-/** A slab with a smaller share of live bytes is emptied. */
+/** A slab whose live fraction falls below this is compacted. */
 const usefulShare = 0.6
-/** Most slabs of the largest size that wait for reuse; the garbage collector takes further ones. A checkpoint frees
- *  about this many at once, and the pages of the next one use them again. */
+/** Maximum number of full-size slabs on the free list; further ones are garbage collected. A checkpoint frees about
+ *  this many at once, and the next checkpoint's pages reuse them. */
 const spareMax = 1024
-/** After this many blocks the slabs that were not needed meanwhile go to the garbage collector. */
+/** Free slabs that go unused for this many blocks are left to the garbage collector. */
 const spareBlocks = 64
-/** Most sparse slabs that wait for the next block. Beyond this number, which a mere reader reaches when no block comes,
- *  they are emptied at once and go to the garbage collector. */
+/** Maximum number of sparse slabs that wait for the next block. Reads alone can exceed it on an idle chain; the slabs
+ *  are then compacted immediately and left to the garbage collector. */
 const sparseMax = 1024
 
-/** Fills one slab after another. */
+/** A bump allocator that fills one slab after another. */
 export class SlabRow {
   readonly #spares: Slab[]
   #slab: Slab | undefined
   #nextBytes = smallestBytes
 
-  /** @param spares cleared slabs of the largest size; the row takes the last when it needs one of that size. */
+  /** @param spares the free list of full-size slabs; the row pops one when it needs that size. */
   constructor(spares: Slab[] = []) {
     this.#spares = spares
   }
 
-  /** Reserves room for a page. */
+  /** Allocates space for a page. */
   room(sizeBytes: number): { readonly slab: Slab; readonly start: number } {
     const start = this.#slab?.take(sizeBytes)
     if (this.#slab !== undefined && start !== undefined) return { slab: this.#slab, start }
@@ -44,7 +43,7 @@ export class SlabRow {
     return this.room(sizeBytes)
   }
 
-  /** Puts no further pages into `slab`. */
+  /** Stops allocating from `slab`. */
   end(slab: Slab): void {
     if (this.#slab !== slab) return
     this.#slab = undefined
@@ -52,23 +51,23 @@ export class SlabRow {
   }
 }
 
-/** Tracks the slabs of a trie's pages, and empties those that are mostly unused. */
+/** Tracks the slabs that hold a trie's pages, and compacts the sparse ones. */
 export class SlabKeeper {
   readonly #spares: Slab[] = []
   readonly #row = new SlabRow(this.#spares)
-  /** A row of their own for loaded pages: most are replaced soon, and then their whole slab is free at once. */
+  /** A separate row for loaded pages: most are replaced soon, which frees their whole slab at once. */
   readonly #loaded = new SlabRow(this.#spares)
   #sparse: Slab[] = []
-  /** Groups that were kept or discarded, by their lists of slabs. */
+  /** Groups already kept or discarded, identified by their slab lists. */
   readonly #settled = new WeakSet<readonly Slab[]>()
   /** Calls of `compact` since spares were last dropped, and the fewest spares seen meanwhile. */
   #blocks = 0
   #idleSpares = 0
-  /** Emptied slabs that the trie before the latest may still use. */
+  /** Compacted slabs that the previous trie may still use. */
   #left: Slab[] = []
 
-  /** Memory of the slabs that wait to be emptied, to become unused or to be reused: at most 64 MiB for each of the
-   *  three, plus one block's. */
+  /** Memory in slabs that await compaction, release or reuse: at most 64 MiB for each of the three, plus one block's
+   *  worth. */
   get waitingBytes(): number {
     const waiting = [...this.#sparse, ...this.#left, ...this.#spares]
     return waiting.reduce((sum, { bytes }) => sum + bytes.length, 0)
@@ -79,7 +78,7 @@ export class SlabKeeper {
     return new SlabRow(this.#spares)
   }
 
-  /** Room for a page that was loaded from the store. */
+  /** Allocates space for a page loaded from the store. */
   roomForLoaded(sizeBytes: number): { readonly slab: Slab; readonly start: number } {
     return this.#loaded.room(sizeBytes)
   }
@@ -94,21 +93,21 @@ export class SlabKeeper {
     this.#sparse.push(slab)
   }
 
-  /** Call when the group in these slabs became part of the latest trie. */
+  /** Call once the group in these slabs is part of the latest trie. */
   keep(slabs: readonly Slab[]): void {
     this.#settled.add(slabs)
   }
 
-  /** Call when nobody will read these slabs again. A group that was kept or discarded before stays untouched, because
-   *  other pages may use its slabs by now. */
+  /** Frees slabs that will never be read again. Ignores a group that was already kept or discarded, because other pages
+   *  may be using its slabs. */
   discard(slabs: readonly Slab[]): void {
     if (this.#settled.has(slabs)) return
     this.#settled.add(slabs)
     for (const slab of slabs) this.#giveBack(slab)
   }
 
-  /** Empties sparse slabs. Call it once between two latest tries, while nobody builds or reads. The next call frees
-   *  their memory for new pages. */
+  /** Compacts sparse slabs. Call it once between two latest tries, with no insertion or read in progress. The next call
+   *  makes their memory available for new pages. */
   compact(): void {
     this.#dropIdleSpares()
     for (const slab of this.#left) this.#giveBack(slab)
@@ -120,11 +119,11 @@ export class SlabKeeper {
     if (this.#sparse.length > sparseMax) this.#emptied()
   }
 
-  /** Copies the remaining pages out of all sparse slabs and returns these slabs. */
+  /** Copies the live pages out of all sparse slabs and returns those slabs. */
   #emptied(): Slab[] {
     const sparse = this.#sparse
     this.#sparse = []
-    // End the rows in all of them first. Otherwise a page could be copied into a sparse slab and then out again.
+    // Stop allocating from all of them first, or a page could be copied into a sparse slab and then out again.
     for (const slab of sparse) for (const row of [this.#row, this.#loaded]) row.end(slab)
     for (const slab of sparse) for (const ref of slab.refs) if (ref !== undefined) this.#move(ref)
     return sparse
@@ -141,7 +140,7 @@ export class SlabKeeper {
   }
 
   #giveBack(slab: Slab): void {
-    // A slab that stood twice among the spares would be given to two rows.
+    // A slab that was on the free list twice would be handed to two rows.
     if (slab.isSpare || slab.bytes.length !== largestBytes || this.#spares.length >= spareMax) return
     slab.clear()
     slab.isSpare = true

@@ -1,11 +1,11 @@
-// The trie of the last final block, and its way to the store. A block alone writes nothing of the trie, because the
-// leaves follow from the blocks. Now and then a checkpoint writes all new pages to the end of a log, piece by piece
-// along with the blocks that become final meanwhile; the last piece names the root. A restart loads the last complete
-// checkpoint and inserts the messages of later blocks.
+// The trie of the last final block, persisted by incremental checkpoints. A block by itself writes no trie data,
+// because the leaves can be derived from the blocks. Periodically, a checkpoint appends all dirty pages to a log, in
+// pieces that accompany the blocks finalized meanwhile; the last piece records the root. Recovery loads the last
+// complete checkpoint and replays the messages of later blocks.
 //
-// The log is cleaned from its beginning when it takes more than twice the size of the trie. Pages in its oldest part
-// that the trie still uses join the next checkpoint like changed pages, and once that is complete the oldest part can
-// be deleted. So each page is written once, and now and then once more.
+// The log is compacted from its start once it exceeds twice the trie's size. Live pages in its oldest part are marked
+// dirty and join the next checkpoint; once that completes, the oldest part can be deleted. So each page is written
+// once, and occasionally rewritten.
 
 import {
   type Checkpoint,
@@ -25,36 +25,35 @@ import { PastTries } from './past.ts'
 import { nextPageId, type PagePiece, type PageRange } from './ports.ts'
 import type { TrieRoot, TrieSide } from './root.ts'
 
-/** The trie's writes with a final block. */
+/** The trie writes that accompany a final block. */
 export interface TrieWrites {
-  /** Pages to append to the log in this order, before the next block is appended. Each piece is made on request. */
+  /** Pages to append to the log, in order, before the next block is appended. Pieces are produced lazily. */
   readonly pages: Iterable<PagePiece> | AsyncIterable<PagePiece>
-  /** Undefined unless a checkpoint became complete. */
+  /** Undefined unless a checkpoint has just completed. */
   readonly checkpoint: NewCheckpoint | undefined
 }
 
 export interface NewCheckpoint {
-  /** Record that replaces the last checkpoint's. All pages written so far have to be durable first. */
+  /** The record that replaces the previous checkpoint's. All pages written so far must be durable first. */
   readonly bytes: Uint8Array
   /** Once the record is stored, pages before this one can be deleted. */
   readonly firstPageId: number
 }
 
 export interface CheckpointRule {
-  /** A checkpoint begins when pages that only memory holds take more than this, in bytes, */
+  /** A checkpoint starts when dirty pages exceed this many bytes, */
   readonly dirtyBytesMax: number
   /** … or when a restart would have to insert more leaves than this, */
   readonly leavesMax: number
   /** … or read more blocks than this. */
   readonly blocksMax: number
-  /** Fewest bytes of pages to write with a block. If more came since the last block, more are written. */
+  /** Minimum bytes of pages to write per block. Scales up if the last block dirtied more. */
   readonly pieceBytes: number
-  /** The log is cleaned when it takes more than twice the size of the trie plus these bytes. */
+  /** The log is compacted when it exceeds twice the trie's size plus this many bytes. */
   readonly slackBytes: number
 }
 
-/** Measured on one core: a restart inserts some sixty thousand leaves a second, and reads a thousand small blocks a
- *  second. */
+/** Measured on one core: recovery inserts about 60,000 leaves/s and reads 1,000 small blocks/s. */
 export const defaultCheckpointRule: CheckpointRule = {
   dirtyBytesMax: 64 * 1024 * 1024,
   leavesMax: 150_000,
@@ -63,7 +62,7 @@ export const defaultCheckpointRule: CheckpointRule = {
   slackBytes: 32 * 1024 * 1024,
 }
 
-/** Bytes of the log to clean for each new byte. Cleaning pauses while a checkpoint is written, which is a third to half
+/** Log bytes to compact per new byte. Compaction pauses while a checkpoint is being written, which is a third to half
  *  of the time. */
 const cleanedPerGrownByte = 4
 
@@ -74,11 +73,11 @@ export interface TrieStep {
 }
 
 interface Writing extends Omit<Checkpoint, 'nextId'> {
-  /** Pages still to write, each after those below it. */
+  /** Pages still to write, children first. */
   readonly pending: Set<PageRef>
 }
 
-/** Writes as this trie makes them, without a thread in between. */
+/** Writes produced on the same thread, and therefore synchronously iterable. */
 export interface StoredTrieWrites extends TrieWrites {
   readonly pages: Iterable<PagePiece>
 }
@@ -93,26 +92,26 @@ export class StoredTrie {
   #root: TrieRoot
   #height: number
   #nextId: number
-  /** The first block of this trie; 0 if it began with genesis. */
+  /** The first block of this trie; 0 if it started at genesis. */
   #firstHeight: number
   /** Start of the log for the last complete checkpoint. */
   #firstId: number
-  /** Start of the log for the present trie. Pages before it were cleaned; the last complete checkpoint needs them until
-   *  the next one is complete. */
+  /** Start of the log for the current trie. Earlier pages have been compacted, but the last complete checkpoint needs
+   *  them until the next one completes. */
   #cleanedTo: number
-  /** Bytes of the trie's pages in the log. */
+  /** Total size of the trie's pages in the log. */
   #storedBytes: number
   readonly #dead = new DeadPages()
   #writing: Writing | undefined
-  /** Pages handed over for writing with the last block. The store has them before the next append. */
+  /** Pages queued for writing with the last block. They are in the store before the next append. */
   #given: PageRef[] = []
   #dirtyBytes = 0
   #leavesSince = 0
   #blocksSince = 0
   #grownSince = 0
 
-  /** @param checkpoint stored last; undefined for the empty trie of genesis.
-   *  @param pastMax number of earlier blocks whose trie can be restored.
+  /** @param checkpoint the last one stored; undefined for the empty trie at genesis.
+   *  @param pastMax number of earlier blocks whose trie can be reconstructed.
    *  Throws `TrieError` (`bad-checkpoint`). */
   constructor({
     pages,
@@ -140,8 +139,8 @@ export class StoredTrie {
     this.#firstHeight = firstHeight
   }
 
-  /** An empty trie for the next block, which continues the log. Nothing may be appended to this one any more. All pages
-   *  of `log` are deleted with the new trie's first checkpoint. */
+  /** Returns an empty trie for the next block that continues the same log. This trie must not be appended to
+   *  afterwards. The new trie's first checkpoint deletes all pages in `log`. */
   anew(pages: TriePages, log: PageRange, rule: CheckpointRule): StoredTrie {
     const checkpoint = emptyCheckpoint(this.#height, log.next)
     const next = new StoredTrie({ pages, checkpoint, pastMax: this.#pastMax, rule })
@@ -160,29 +159,29 @@ export class StoredTrie {
     return this.#height
   }
 
-  /** The first block of this trie; 0 if it began with genesis. */
+  /** The first block of this trie; 0 if it started at genesis. */
   get firstHeight(): number {
     return this.#firstHeight
   }
 
-  /** Pages that the log needs for the last complete checkpoint: from `first` on, before `next`. Later pages belong to
-   *  no checkpoint. Read this before the first `append`. */
+  /** The pages `[first, next)` that the last complete checkpoint needs. Later pages belong to no checkpoint. Read this
+   *  before the first `append`. */
   get pageRange(): PageRange {
     return { first: this.#firstId, next: this.#nextId }
   }
 
-  /** Pages of the log that the present root may use. */
+  /** The pages of the log that the current root may use. */
   get liveRange(): PageRange {
     return { first: this.#cleanedTo, next: this.#nextId }
   }
 
-  /** Approximate size in bytes of the pages that only memory holds. */
+  /** Approximate size of the dirty pages, in bytes. */
   get dirtyBytes(): number {
     return this.#dirtyBytes
   }
 
-  /** Appends the next final block and returns its writes. The store has to have the writes of the append before, and no
-   *  trie may have been built on this block's. @throws TrieError if the store lacks a page. */
+  /** Appends the next final block and returns its writes. The previous append's writes must already be in the store,
+   *  and no trie may have been built on top of this block's. @throws TrieError if a page is missing from the store. */
   append({ height, inserted }: TrieStep): StoredTrieWrites {
     if (height !== this.#height + 1)
       throw new RangeError(`block ${height} does not follow block ${this.#height}`)
@@ -217,9 +216,9 @@ export class StoredTrie {
     if (ref.id !== undefined) this.#dead.add(ref.id)
   }
 
-  /** Moves the live pages in the oldest part of the log to the next checkpoint. No trie may have been built on the
-   *  present one: it would know these pages by other references and look for them at their old places.
-   *  @param budget most bytes of the log to look at. */
+  /** Log compaction: moves the live pages in the log's oldest part into the next checkpoint. No trie may have been
+   *  built on top of the current one, because it would hold separate references to these pages' old offsets.
+   *  @param budget maximum bytes of the log to scan. */
   #clean(budget: number): void {
     const end = this.#cleanedTo + budget
     while (this.#cleanedTo < end && this.#isLogLarge()) {
@@ -238,15 +237,14 @@ export class StoredTrie {
     return this.#nextId - this.#cleanedTo > 2 * this.#storedBytes + this.#rule.slackBytes
   }
 
-  /** Takes a stored page and those above it into memory alone, if the trie still uses it. */
+  /** Marks a stored page and its ancestors dirty, if the trie still uses it. */
   #reclaim(id: number, bytes: Uint8Array): void {
     const wanted = decodePage(bytes)
     if (wanted === undefined) throw new TrieError({ code: 'bad-page', id })
     // Leaves are never removed, so the bits of this key lead to the page or to its replacement.
     const key = bytes.subarray(0, HASH_BYTES)
     if (!this.#leadsTo(id, key, wanted.ownBit)) return
-    // From the top down: otherwise a page above could be dropped and loaded again with new references to the pages
-    // below.
+    // Go top down, or an ancestor could be evicted and reloaded with new references to its children.
     for (let ref = this.#sideOf(key)?.below; ref !== undefined; ) {
       const isWanted = ref.id === id
       if (ref.id !== undefined) {
@@ -259,7 +257,7 @@ export class StoredTrie {
     }
   }
 
-  /** @param ownBit of the page, which cannot stand below a greater bit. */
+  /** @param ownBit the page's own bit; the search stops at any greater bit. */
   #leadsTo(id: number, key: Uint8Array, ownBit: number): boolean {
     const side = this.#sideOf(key)
     let [ref, bit] = [side?.below, side?.bit ?? KEY_BITS]
@@ -299,8 +297,7 @@ export class StoredTrie {
   #writePiece({ pending, ...checkpoint }: Writing): StoredTrieWrites {
     const pages = this.#givePages(pending)
     if (pending.size > 0) return { pages, checkpoint: undefined }
-    // Until this write is done, blocks are executed on the trie before this one, which may need the pages to be
-    // deleted.
+    // Until this write completes, blocks execute on the previous trie, which may need the pages that would be deleted.
     const { height, firstId } = checkpoint
     if (height === this.#height && firstId > this.#firstId) return { pages, checkpoint: undefined }
     this.#writing = undefined
@@ -310,7 +307,7 @@ export class StoredTrie {
     return { pages, checkpoint: { bytes, firstPageId: firstId } }
   }
 
-  /** Hands over the next piece for writing. */
+  /** Queues the next piece for writing. */
   #givePages(pending: Set<PageRef>): Iterable<PagePiece> {
     const firstId = this.#nextId
     const pages: Page[] = []

@@ -1,10 +1,10 @@
-// Checks proofs against a root hash that the caller trusts, such as a finalised header's `stateRoot`. Browsers and
-// clients import the trie through this file, so all its imports are portable. It hashes the nodes exactly as they were
-// sent; the original's verifier filled in hashes itself and so accepted forged proofs.
+// Verifies trie proofs against a trusted root hash, such as a final header's `stateRoot`. This is the trie's entry
+// point for browsers and clients, so all its imports are portable. Nodes are hashed exactly as received; the original
+// DISEQ's verifier filled in hashes itself and so accepted forged proofs.
 //
-// The bits of the wanted key choose one child at every node of a trie, and each node is bound to the one before by its
-// hash. So a trie allows exactly one path for a key. That path ends at the key's leaf, at another leaf or at an empty
-// side of the root. In a forest the prover chooses the trie, so absence takes a path in each.
+// The key's bits select one child at every node, and each node is bound to its parent by its hash, so a trie has
+// exactly one path per key. That path ends at the key's leaf, at another leaf or at an empty side of the root. In a
+// forest the prover chooses the trie, so an absence proof needs a path in every trie.
 
 import { sha256 } from '../crypto/portable/hash.ts'
 import {
@@ -35,8 +35,8 @@ export { keyFromBits, keyToBits } from './encoding.ts'
 export * from './proof.ts'
 export * from './proof-reader.ts'
 
-/** Reasons to refuse a proof. `malformed`: the input does not have the form of a proof (`readProofValue` says
- *  where). */
+/** Reasons for rejecting a proof. `malformed`: the input is not structured as a proof (`readProofValue` gives
+ *  details). */
 export type ProofRefusal =
   | 'malformed'
   | 'wrong-length'
@@ -57,11 +57,11 @@ export type ProofRefusal =
   | 'side-is-not-empty'
   | 'trie-left-out'
 
-/** The consecutive tries of a forest that a proof is about. */
+/** The consecutive tries of a forest that a proof covers. */
 export interface ProvenTries {
-  /** Height of the first block of the oldest. */
+  /** First block height of the oldest trie. */
   readonly first: number
-  /** Height of the last block of the newest; 0 if that trie is open. */
+  /** Last block height of the newest trie; 0 if it is open. */
   readonly last: number
 }
 
@@ -75,8 +75,8 @@ export function keyOfData(data: Uint8Array): Uint8Array {
   return keyOf(data, sha256)
 }
 
-/** Checks that a message with this `data` is in the trie with this root hash (32 bytes). A `key` that the caller has
- *  from elsewhere must be that of the data. Takes at most 259 hashes. */
+/** Checks that a message with this `data` is in the trie with this root hash (32 bytes). If `key` is given, it must be
+ *  the data's key. Computes at most 259 hashes. */
 export function checkInclusion({
   rootHash,
   key,
@@ -98,9 +98,9 @@ export function checkInclusion({
 }
 
 /** Checks that no leaf has this 32-byte `key` in the trie with this root hash (32 bytes; all zero for the empty trie,
- *  as in headers). The root has to be that of a canonical trie, as in a finalised header. Takes at most 259 hashes
- *  for each path.
- *  @param isPartial accepts a proof for some consecutive tries of a forest. Otherwise it has to cover all. */
+ *  as in headers). The root must belong to a canonical trie, as in a final header. Computes at most 259 hashes per
+ *  path.
+ *  @param isPartial accepts a proof that covers only some consecutive tries of a forest, rather than all. */
 export function checkAbsence({
   rootHash,
   key,
@@ -129,7 +129,8 @@ export function checkAbsence({
   return isWhole || isPartial ? accept(heads) : refuse('trie-left-out')
 }
 
-/** Two heads are neighbours if their paths part at one node, and then keep as close to each other as they can. */
+/** Two heads are adjacent if their paths diverge at one node, after which the left path only turns right and the right
+ *  path only turns left. */
 function areAdjacent(left: Head | undefined, right: Head | undefined): boolean {
   const fork = left?.edges.lastIndexOf('0') ?? -1
   if (left === undefined || right === undefined || fork < 0) return false
@@ -145,8 +146,8 @@ function refuse(reason: ProofRefusal): Verdict {
   return { ok: false, reason }
 }
 
-/** The empty trie has no hash. Its proof is a root of nulls, and its trusted hash is all zeros, which no SHA-256
- *  gives. */
+/** The empty trie has no hash. Its proof is a root of nulls, and its trusted hash is all zeros, which has no known
+ *  SHA-256 preimage. */
 function checkEmptyTrie(nodes: readonly ProofStep[]): Verdict {
   const [first] = nodes
   if (first === undefined || nodes.length > 1) return refuse('wrong-length')
@@ -157,7 +158,7 @@ function checkEmptyTrie(nodes: readonly ProofStep[]): Verdict {
   return hash === null && left === null && right === null ? { ok: true } : refuse('hash-mismatch')
 }
 
-/** End of the path along a key's bits, or the reason why the nodes do not show it. */
+/** Where the path for a key ends, or why the nodes do not form a valid path. */
 type Path =
   | {
       readonly kind: 'leaf'
@@ -186,13 +187,13 @@ interface Edge {
   readonly bit: number
 }
 
-/** Bits of the wanted key that chose the path. */
+/** The key bits that selected the path. */
 interface Walked {
   readonly key: Uint8Array
   readonly bits: readonly number[]
 }
 
-/** Follows the nodes and refuses the first that does not fit. */
+/** Walks the nodes and rejects at the first invalid one. */
 function followPath(rootHash: Uint8Array, key: Uint8Array, nodes: readonly ProofStep[]): Path {
   const [first, ...others] = nodes
   if (first === undefined || nodes.length > PROOF_NODES_MAX) return refused('wrong-length')
@@ -280,7 +281,7 @@ function toLeaf([isRight, node]: ProofStep, edge: Edge, walked: Walked): Path {
   if (leaf === undefined) return refused('bad-leaf')
   const wrong = checkHash(node, encodeLeaf(leaf.key, leaf.data), edge.hash)
   if (wrong !== undefined) return wrong
-  // In a canonical trie a leaf stands where its own bits lead.
+  // In a canonical trie, a leaf lies on the path that its own key selects.
   const isOnPath = walked.bits.every((bit) => bitOf(leaf.key, bit) === bitOf(walked.key, bit))
   if (!isOnPath) return refused('leaf-off-its-path')
   const isOfData = equalBytes(keyOf(leaf.data, sha256), leaf.key)
@@ -304,8 +305,8 @@ function contentOf({ prefix, key: keyBits, data }: ProofLeaf) {
   return { key, data: Uint8Array.from(data) }
 }
 
-/** The node as sent has the expected hash and also states it. A null `hash`, which the original ignored, is refused, so
- *  that a proof has one form. */
+/** Checks that the node hashes to the expected value and that its `hash` field agrees. A null `hash`, which the
+ *  original DISEQ ignored, is rejected so that each proof has a single form. */
 function checkHash(node: ProofNode, encoded: Uint8Array, expected: Uint8Array | null): Refused | undefined {
   const hash = sha256(encoded)
   if (expected === null || !equalBytes(hash, expected)) return refused('hash-mismatch')
