@@ -1,3 +1,5 @@
+// Formats durations for display.
+
 /** Formats a duration in a human-friendly unit. */
 export function durationOf(ms: number): string {
   if (ms < 10) return `${Math.round(ms * 10) / 10} ms`

@@ -39,7 +39,7 @@ export function setOfGenesis(genesis: Genesis): ValidatorSet {
   return { ...rules, validators, convicted: [], bytes, hash: validatorsHash }
 }
 
-/** Makes any set but that of genesis. */
+/** Builds a set other than the genesis set. */
 export function makeSet(fields: Omit<ValidatorSet, 'bytes' | 'hash'>, sha256: Sha256): ValidatorSet {
   const writer = new ByteWriter(4096).text(setLabel).u16(fields.protocol).u32(fields.number)
   writer.u64(fields.firstEra).u32(fields.eraBlocks)
@@ -50,8 +50,8 @@ export function makeSet(fields: Omit<ValidatorSet, 'bytes' | 'hash'>, sha256: Sh
   return { ...fields, bytes, hash: bytesToHex(sha256(bytes)) as Hash }
 }
 
-/** Decodes any set but that of genesis, if this release knows its rules. The caller compares its hash with that in a final
- *  header. */
+/** Decodes a set other than the genesis set, if this release supports its protocol version. The caller must check its
+ *  hash against a final header. */
 export function decodeSet(bytes: Uint8Array, sha256: Sha256): Decoded<ValidatorSet> {
   const decoded = decodeAnySet(bytes, sha256)
   if (!decoded.ok || decoded.value.protocol <= protocolNumber) return decoded

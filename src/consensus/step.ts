@@ -23,12 +23,12 @@ type Rule = (state: CoreState, outputs: Output[]) => boolean
 
 /** In protocol order. When a rule fires, evaluation restarts from the top. */
 const rules: readonly Rule[] = [
-  commitEarly, // K3: an absent validator, to come back
-  commitPool, // K1, K3: one pool commitment a height, when there is a reason
-  propose, // P1, P2, P3: the leader repeats a notarized block, else makes a fresh one
-  notarize, // V1, P4, P5: the first proposal of the view, if justified and right
+  commitEarly, // K3: an absent validator commits early to rejoin
+  commitPool, // K1, K3: one pool commitment per height, once triggered
+  propose, // P1, P2, P3: the leader re-proposes a notarized block, or builds a new one
+  notarize, // V1, P4, P5: the first proposal of the view, if justified and valid
   finalize, // V2: on N(v,B), unless nullify(v) was sent
-  nullify, // V3, V4: when the view brings no block; never after finalize
+  nullify, // V3, V4: when the view yields no block; never after finalize
   armTimers, // V9
 ]
 

@@ -1,1 +1,3 @@
+// Quorum arithmetic over voting power.
+
 export * from './quorum.ts'

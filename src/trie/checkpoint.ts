@@ -86,7 +86,7 @@ export interface ForestCheckpoint extends Pick<Checkpoint, 'height' | 'firstId' 
   readonly openHash: Uint8Array
 }
 
-// Height, first page number, next page number, newest descriptor: u64 each · 4, in place of the sides · open hash 32.
+// Height, first page number, next page number, newest descriptor: u64 each · 4, instead of the sides · open hash 32.
 const IS_FOREST = 4
 
 export function encodeForestCheckpoint(checkpoint: ForestCheckpoint): Uint8Array {

@@ -1,6 +1,6 @@
-// The bytes that are hashed for a node, exactly as the original DISEQ hashed them (bincode of the struct with its
-// `hash` left out), and the bits of a key. Layouts are fixed, so they are written out rather than made by a general
-// encoder. Used by the insertion on nodes and by the verifier in browsers: imports nothing that is not portable.
+// Hash encoding of trie nodes, identical to the original DISEQ's (bincode of the struct without its `hash`), and bit
+// access to keys. The layouts are fixed, so they are written by hand rather than with a general encoder. Used by both
+// insertion in a node and the verifier in browsers, so all imports must be portable.
 //
 //   Root    00 · left · right: each 00, or 01 · length 32 (u64 little-endian) · 32 bytes     43 or 83 bytes
 //   Branch  length 1 · bit index · 00 · 01 length 32 left · 01 length 32 right             92 bytes
@@ -8,7 +8,7 @@
 //   Head    length 16 · first height · last height · 00 · left · right, as in a root        67 or 107 bytes
 //   Leaf    00 · length 256 · one byte for each bit of the key · 00 · 01 length data       275 bytes and the data
 //
-// No two kinds have a length in common, so a hash of one is never that of another.
+// No two kinds share a length, so one kind of node can never be passed off as another.
 
 import type { Hasher } from './ports.ts'
 

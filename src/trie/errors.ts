@@ -1,3 +1,5 @@
+// Errors for missing or corrupt trie data.
+
 import type { LeafReference } from './ports.ts'
 
 /** Storage corruption detected by the trie. No input from peers or clients can cause it. */

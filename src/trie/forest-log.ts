@@ -1,5 +1,5 @@
-// Stores a forest in the page log. Nothing is rewritten or compacted, so a message costs the same at any length of the
-// chain. README.md explains the layout.
+// Persists a forest of tries in the append-only page log. Nothing is rewritten or compacted, so the cost per message is
+// independent of the chain's length. README.md explains the layout.
 //
 //   a closed trie   its pages · the blocks of its key filter · its descriptor
 //   descriptor      previous descriptor u48 (0: none) · filter u48 · filter blocks u48 · the trie's checkpoint record

@@ -1,15 +1,15 @@
-// The trie cut into pages. A page is a connected piece of the trie: up to sixteen entries in the order of their keys,
-// each a leaf or a deeper page, and the branches that join them. The keys determine the shape of the piece: the branch
-// of a range of entries is at the smallest bit in which two neighbours of the range differ, and that bit is unique. So
-// a page of n entries has n − 1 branches, and each is stored beside the entry at its right.
+// Trie pages, the unit of storage and caching. A page is a connected part of the trie: up to sixteen entries in key
+// order, each a leaf or a child page, and the branches that join them. The keys determine its shape: a range of entries
+// branches at the lowest bit index at which two adjacent keys differ, and that bit is unique. So a page of n entries has
+// n − 1 branches, and each is stored with the entry to its right.
 //
-// Memory and store hold the same bytes, 110 for each entry (memory holds them in a `Slab`):
+// The layout is the same in memory (in a `Slab`) and on disk, 110 bytes per entry:
 //
 // key 32 · hash 32 · hash of the branch at its left 32 · bit of that branch u8
 // · 0 for a leaf, for a page the bit of its own first branch u8 · newest height below u48 · for a leaf its index u32
 // and two zeros, for a page its number u48
 //
-// A page's key is that of any leaf below it: all of them agree in the bits before the page's own.
+// A page's key is that of any leaf below it: they all share the bits before the page's own bit.
 
 import { bitOf, HASH_BYTES, KEY_BITS } from './encoding.ts'
 import {

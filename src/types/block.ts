@@ -1,3 +1,5 @@
+// Blocks: header, attached pool commitments and derived content.
+
 import type { Batch, Message, PoolCommitment } from './message.ts'
 import type { BatchId, BlockId, Hash, Height, MessageId, TimeMs, ValidatorIndex, View } from './primitives.ts'
 

@@ -1,3 +1,5 @@
+// Consensus messages: votes, quorum certificates, proposals and equivocation evidence.
+
 import type { Block } from './block.ts'
 import type { PoolCommitment } from './message.ts'
 import type { BlockId, Height, ValidatorIndex, View } from './primitives.ts'

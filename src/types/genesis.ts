@@ -1,3 +1,5 @@
+// Genesis: the chain's fault model, limits and initial validators.
+
 import type { Hash, PeerId, PublicKey, TimeMs, VrfPublicKey } from './primitives.ts'
 
 export type FaultModel = 'byzantine' | 'crash' | 'synchronous'

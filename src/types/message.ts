@@ -1,3 +1,5 @@
+// Client messages, the batches that carry them, and pool commitments.
+
 import type { BatchId, Height, MessageId, PublicKey, TimeMs, ValidatorIndex } from './primitives.ts'
 
 /** A client's message (protocol §2). */

@@ -1,3 +1,5 @@
+// Scalar types: hashes, ids, keys, heights and times.
+
 import type { Brand } from './brand.ts'
 
 /** 32 bytes as 64 lower-case hex digits. */

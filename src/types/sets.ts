@@ -1,3 +1,5 @@
+// Validator sets, change requests and checkpoints.
+
 import type { ProtocolLimits, Validator } from './genesis.ts'
 import type { BlockId, Hash, Height, TimeMs, ValidatorIndex } from './primitives.ts'
 
