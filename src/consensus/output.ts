@@ -57,7 +57,7 @@ export type Output =
   | { readonly kind: 'evidence'; readonly pair: readonly [Statement, Statement] }
   /** Schedules `woken` for this time on the monotonic clock. Replaces the previous request. */
   | { readonly kind: 'wake'; readonly atMs: number }
-  /** A1: the core considers itself offline until it receives `back`. */
+  /** A1: the core considers itself away (offline) until it receives `back`. */
   | { readonly kind: 'away'; readonly reason: 'late-timer' | 'far-behind' }
   /** X1: two blocks are final at one height, which violates the fault model. */
   | { readonly kind: 'fork'; readonly finalizations: readonly [Finalization, Finalization] }

@@ -158,7 +158,7 @@ function finalizableOf(state: TimedCore): BlockId | undefined {
   const { timed, own } = state.views.get(state.view) ?? {}
   const { nowMs, deltaMs, enteredMs, presentFromMs } = state.synchrony
   if (timed?.firstMs === undefined || own?.finalize !== undefined || own?.nullify) return undefined
-  // A1: a frame that arrived while this validator was offline may have reached the others much earlier.
+  // A1: a frame that arrived while this validator was away may have reached the others much earlier.
   if (!isPresent(state) || (timed.heardMs ?? 0) <= presentFromMs) return undefined
   const overMs = timed.firstMs + 2 * deltaMs
   if (overMs <= enteredMs) return undefined

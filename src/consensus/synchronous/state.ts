@@ -45,7 +45,7 @@ export interface Synchrony {
   cameMs: number
   /** When the current view was entered. */
   enteredMs: number
-  /** A1: no notarize, finalize or proposal is signed before this time. Infinite while the validator is offline. */
+  /** A1: no notarize, finalize or proposal is signed before this time. Infinite while the validator is away. */
   presentFromMs: number
   /** σ: when the validator first held the last finalization, its own commitment, and commitments of power > f. */
   collectedMs?: number

@@ -32,7 +32,7 @@ export function beginTimes({ heardOf, synchrony }: TimedCore): void {
   if (synchrony.begunMs.length > heightsBehind + 1) synchrony.begunMs.shift()
 }
 
-/** A1: the validator marks itself offline. */
+/** A1: the validator marks itself away (offline). */
 export function goAway(synchrony: Synchrony): void {
   synchrony.presentFromMs = Number.POSITIVE_INFINITY
 }
