@@ -49,7 +49,7 @@ export interface SigningView {
   readonly code: (typeof signingCodes)[number]
   /** The same in words, without a subject: "signs", "signs nothing: …", "away for 40 s". */
   readonly reason: string
-  /** Reason why a node that is no validator could not sign if it became one now. */
+  /** Why a follower could not sign if it became a validator now. */
   readonly obstacle?: string
   readonly obstacleCode?: (typeof signingCodes)[number]
 }
@@ -60,7 +60,7 @@ export interface PeerView {
   readonly direction: 'inbound' | 'outbound'
   /** The peer's index if it is a validator's node. */
   readonly validator: ValidatorIndex | null
-  /** Height of its last final block, if it told. */
+  /** Its final height, if it has reported one. */
   readonly finalHeight: Height | null
   /** Round trip of the last ping or request; null before the first. */
   readonly latencyMs: number | null
@@ -91,9 +91,9 @@ export interface StatusView {
   /** Number of the newest rules that it knows. */
   readonly protocol: number
   readonly faultModel: FaultModel
-  /** Number of the rules in force at the next height. */
+  /** The protocol version in effect at the next height. */
   readonly rules: number
-  /** Blocks of an era; 0 if the chain has none. */
+  /** Blocks per era; 0 if the chain has no eras. */
   readonly eraBlocks: number
   readonly peerId: PeerId
   /** This node's index in the validator set; null if it only follows. */
@@ -140,7 +140,7 @@ export interface MembershipView {
   readonly state: 'joins' | 'leaves' | 'left'
   /** First height of its new state. */
   readonly from: Height
-  /** Whether the network can do without this node. */
+  /** Whether it is safe to stop this node. */
   readonly mayStop: boolean
   /** The same in words: "becomes a validator at height 9". */
   readonly reason: string

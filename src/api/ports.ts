@@ -112,7 +112,7 @@ export type BlockView =
   | {
       readonly kind: 'final'
       readonly block: Block
-      /** In the block's order. */
+      /** In block order. */
       readonly messages: readonly SequencedMessage[]
       readonly finalization: Finalization
     }
@@ -364,7 +364,7 @@ export interface ProofPort {
 
 /** Validators' signatures of a statement for contracts on Ethereum. */
 export interface Attested {
-  /** Power that a contract demands. */
+  /** The voting power that a contract requires. */
   readonly threshold: number
   /** As they came, ascending by validator. */
   readonly attestations: readonly (Attestation & { readonly power: number })[]

@@ -1,59 +1,60 @@
-// Replies with signatures for contracts on Ethereum (docs/ethereum.md). Addresses and signatures are in hex, without `0x`.
+// Response types for the attestations that Ethereum contracts verify (docs/ethereum.md). Addresses and signatures are
+// in hex, without `0x`.
 import type { BlockId } from '../types/index.ts'
 
 interface CardJson {
   readonly validator: number
   readonly address: string
-  /** The voting key's signature of the address. */
+  /** The address binding: the voting key's signature over the address. */
   readonly card: string
 }
 
 interface Attested {
-  /** Power that a contract demands. */
+  /** The voting power that a contract requires. */
   readonly threshold: number
-  /** Ascending by validator. The node does not check the signatures. */
+  /** Sorted by validator index. The node does not verify the signatures. */
   readonly attestations: readonly (CardJson & { readonly power: number; readonly signature: string })[]
-  /** Validators that answered without a signature. */
+  /** Validators that responded without a signature. */
   readonly declined: readonly number[]
-  /** Validators that did not answer. */
+  /** Validators that did not respond. */
   readonly silent: readonly number[]
 }
 
-/** Signatures of validators that a block is final. */
+/** Validators' attestations that a block is final. */
 export interface AttestationsReply extends Attested {
   readonly height: number
   readonly id: BlockId
-  /** Base64 of its encoding. */
+  /** The encoded header, in base64. */
   readonly header: string
 }
 
-/** Signatures of validators over all messages of a namespace in some blocks. */
+/** Validators' attestations of a namespace's complete contents in a range of blocks. */
 export interface RangeAttestationsReply extends Attested {
   readonly namespace: string
   readonly from: number
   readonly to: number
   readonly count: number
   readonly root: string
-  /** Base64 of the encoding of these five fields. */
+  /** The encoding of the five fields above, in base64. */
   readonly range: string
 }
 
 interface SignedListJson {
   readonly height: number
-  /** Base64 of the list, as contracts take it. */
+  /** The list in the contracts' encoding, in base64. */
   readonly list: string
-  /** The cards of which it is made. */
+  /** The address bindings that the list was built from. */
   readonly cards: readonly CardJson[]
   readonly attestations: readonly (CardJson & { readonly signature: string })[]
 }
 
-/** The lists of attesters that a node keeps. */
+/** The attester lists that a node retains. */
 export interface AttestersReply {
-  /** The list of the newest validators; absent until it is signed. */
+  /** The list for the latest validator set; absent until it is signed. */
   readonly newest?: SignedListJson
   readonly cards: readonly CardJson[]
   /** Oldest first. */
   readonly changes: readonly SignedListJson[]
-  /** Whether more lists follow the height of the last one. */
+  /** Whether there are more lists above the last one's height. */
   readonly hasMore: boolean
 }

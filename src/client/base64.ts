@@ -1,13 +1,13 @@
-// Bytes <-> base64, with functions that browsers and Node share.
+// Base64 encoding and decoding, using only APIs available in both browsers and Node.
 import { demandBytes } from '../codec/index.ts'
 
-// The arguments of one call are limited; this many are safe everywhere.
+// Engines limit the number of arguments per call; this many is safe everywhere.
 const chunkBytes = 8_192
 
 /** Standard base64 with padding. @throws TypeError for anything but bytes. */
 export function toBase64(bytes: Uint8Array): string {
   demandBytes(bytes)
-  // Several times faster, where the platform has it.
+  // The native method is several times faster, where available.
   const native = (bytes as { toBase64?: () => string }).toBase64?.()
   if (native !== undefined) return native
   let binary = ''

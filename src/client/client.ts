@@ -1,4 +1,4 @@
-// A typed client of a node's /v1 API, for Node and browsers. It needs only fetch.
+// A typed client for a node's /v1 API, for Node and browsers. It depends only on fetch.
 import { linksUpTo, newestHeaderOf, withLinks } from '../proofs/attach-sets.ts'
 import type { SetLinkJson } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
@@ -59,7 +59,7 @@ export class Client {
   readonly #http: HttpOptions
   readonly #outbox: Outbox
   readonly #withSets: boolean
-  /** The links of the last proof, by its chain and validator set. */
+  /** Cache of the last proof's validator set links, keyed by chain and validator set. */
   #lastLinks: { readonly key: string; readonly links: readonly SetLinkJson[] } | undefined
 
   constructor(options: ClientOptions) {
@@ -98,8 +98,8 @@ export class Client {
     return followBlocks(this.#http, options)
   }
 
-  /** The messages of a namespace in order, up to the latest block. Trusts the node; `VerifiedClient.namespace` proves that
-   *  none is missing. To continue later, pass the last one's `${height}/${index + 1}` as `from`.
+  /** Yields a namespace's messages in order, up to the latest block. Trusts the node; `VerifiedClient.namespace` proves
+   *  completeness. To resume later, pass the last message's `${height}/${index + 1}` as `from`.
    *  @throws ClientError; status 410 if the node has pruned the start. */
   read(
     namespace: string,
@@ -248,7 +248,7 @@ export class Client {
   async wait(id: string, { timeoutMs = 60_000 } = {}): Promise<MessageState> {
     const deadline = this.#http.now() + demandDuration('timeoutMs', timeoutMs)
     const node = this.#http.nodes[0] ?? ''
-    // Each node in turn, because one may be cut off from the validators.
+    // Rotate through the nodes, because one may be partitioned from the validators.
     let startAt = 0
     const watch = watchdog(this.#http, { rescue: this.#outbox.rescueOf(id), deadline })
     const state = await askUntil(this.#http, { deadline, hasAnswered: false }, async () => {
@@ -324,14 +324,14 @@ export class Client {
     return withLinks(proof, links)
   }
 
-  /** @param node one that has the block of this height. */
+  /** @param node a node that has the block at this height. */
   #linksUpTo(height: number, node?: string): Promise<readonly SetLinkJson[]> {
     const http = node === undefined ? this.#http : { ...this.#http, nodes: [node] }
     return linksUpTo(height, async (after) => {
       try {
         return (await requestJson(http, { path: setsPath(after) })).body
       } catch (error) {
-        // A node without this route knows no changes of validators.
+        // A node without this route predates validator set changes.
         if (error instanceof ClientError && error.status === 404) return undefined
         throw error
       }

@@ -1,9 +1,10 @@
-// Durations in milliseconds that programs pass: 0, fractions and Infinity are allowed. Timers accept fewer values.
+// Validates user-supplied durations in milliseconds and adapts them for timers: unlike timers, the API allows 0,
+// fractions and Infinity.
 
-/** The longest timer of every platform, about 24 days. A longer one would end at once. */
+/** The longest delay that every platform supports, about 24 days. A longer timer would fire immediately. */
 export const timerMaxMs = 2 ** 31 - 1
 
-/** @throws RangeError with the option's name if the value is not a duration. */
+/** @throws RangeError naming the option if the value is not a duration. */
 export function demandDuration(name: string, ms: unknown): number {
   if (typeof ms === 'number' && ms >= 0) return ms
   throw new RangeError(
@@ -11,7 +12,7 @@ export function demandDuration(name: string, ms: unknown): number {
   )
 }
 
-/** Signal that aborts a request after this time; undefined for no limit. */
+/** An abort signal for a request timeout; undefined for no limit. */
 export function timeoutSignal(ms: number): AbortSignal | undefined {
   return ms === Infinity ? undefined : AbortSignal.timeout(Math.min(Math.ceil(ms), timerMaxMs))
 }

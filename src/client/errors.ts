@@ -1,32 +1,32 @@
-// Failures between a client and a node. Branch on `code`; the message is one sentence for people.
+// Client errors. Programs should branch on `code`; the message is a human-readable sentence.
 
 import type { MessageId } from '../types/index.ts'
 
 export type ClientErrorCode =
-  /** No answer: nothing listens there, or the connection broke. */
+  /** No response: nothing is listening, or the connection broke. */
   | 'unreachable'
-  /** No answer in time. */
+  /** No response within the timeout. */
   | 'timeout'
-  /** The node refused the request and will refuse it again (4xx). */
+  /** The node rejected the request, and retrying will not help (4xx). */
   | 'refused'
-  /** The node stayed full or not ready for the whole waiting time (503, 429). */
+  /** The node stayed full or not ready until the retries timed out (503, 429). */
   | 'busy'
   /** The node failed (5xx). */
   | 'failed'
-  /** An answer that the API does not describe. The address is probably not a node of this software. */
+  /** A response that does not conform to the API. The address is probably not a DISEQ node. */
   | 'bad-reply'
-  /** An invalid proof: the node lies, or belongs to another network. */
+  /** An invalid proof: the node is faulty or belongs to another network. */
   | 'bad-proof'
-  /** The node has another chain than the followed one: another network runs there now, or always did. */
+  /** The node is on a different chain than the one being followed. */
   | 'other-chain'
 
 export class ClientError extends Error {
   readonly code: ClientErrorCode
   /** The node's address. */
   readonly node: string
-  /** HTTP status, if there was a reply. */
+  /** The HTTP status, if there was a response. */
   readonly status: number | undefined
-  /** Messages that a node accepted before the wait for them failed. They may become final later. */
+  /** Messages that a node accepted before the wait for finality failed. They may still become final. */
   readonly ids: readonly MessageId[] | undefined
 
   constructor(
@@ -53,7 +53,7 @@ export function isPruned(error: ClientError): boolean {
   return error.status === 410
 }
 
-/** @throws ClientError if a node has another chain. Nodes that are too old to name theirs are not checked. */
+/** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */
 export function demandChain(node: string, own: string | undefined, wanted: string | undefined): void {
   if (own === undefined || wanted === undefined || own === wanted) return
   throw new ClientError(

@@ -1,5 +1,5 @@
-// Reads Server-Sent Events by the HTML standard. A line ends only at LF, CR or CRLF, whatever its text contains and
-// however the stream is divided into chunks.
+// A Server-Sent Events parser that follows the HTML standard. Only LF, CR or CRLF ends a line, regardless of the
+// line's content or of chunk boundaries.
 
 /** Fields of one event; absent ones are undefined. */
 export interface ServerEvent {
@@ -12,23 +12,24 @@ export interface ServerEvent {
 export class EventReader {
   readonly #maxLength: number
   readonly #onTooLong: () => Error
-  /** Decodes UTF-8 without a byte order mark. */
+  /** Decodes UTF-8 and strips a byte order mark. */
   readonly #decoder = new TextDecoder()
-  /** Parts of the unfinished line. It may come in many chunks, which are joined once. */
+  /** Fragments of the incomplete line, joined only once because there may be many. */
   #parts: string[] = []
-  /** Lines of the unfinished event. */
+  /** Lines of the incomplete event. */
   #lines: string[] = []
   #length = 0
-  /** The last line ended with CR, so a line feed at the start of the next chunk belongs to it. */
+  /** The last chunk ended with CR, so an LF at the start of the next one is part of the same line break. */
   #isAfterReturn = false
 
-  /** @param maxLength most characters of one event. Beyond it `after` throws the error of `onTooLong`. */
+  /** @param maxLength maximum characters per event. Beyond that, `after` throws the error from `onTooLong`. */
   constructor(maxLength: number, onTooLong: () => Error) {
     this.#maxLength = maxLength
     this.#onTooLong = onTooLong
   }
 
-  /** Adds a chunk and returns the events that end with it. An event that the stream's end interrupts never counts. */
+  /** Consumes a chunk and returns the events that it completes. An event cut off by the end of the stream is
+   *  discarded. */
   after(chunk: Uint8Array): ServerEvent[] {
     let text = this.#decoder.decode(chunk, { stream: true })
     if (text === '') return []

@@ -1,5 +1,5 @@
-// Sends one request to one node and interprets the answer. Proxies may stand before the node, or another service at its
-// address, so only answers of a node itself count as its word.
+// Sends one HTTP request to one node and classifies the response. A proxy may be in front of the node, or another
+// service may be at its address, so only responses from the node itself are authoritative.
 import { timeoutSignal } from './durations.ts'
 import { ClientError } from './errors.ts'
 import { pageOrigin, unreachable } from './unreachable.ts'
@@ -8,7 +8,7 @@ export interface Exchange {
   readonly fetch: typeof globalThis.fetch
   readonly node: string
   readonly path: string
-  /** Body of a POST. Without it the request is a GET. */
+  /** The POST body. Without it, the request is a GET. */
   readonly json?: string | undefined
   readonly timeoutMs: number
 }
@@ -17,7 +17,7 @@ export interface Reply {
   readonly status: number
   readonly body: unknown
   readonly node: string
-  /** Hash of the node's genesis; undefined if the node is too old to send it. */
+  /** The node's genesis hash; undefined if the node is too old to send it. */
   readonly genesisHash: string | undefined
 }
 
@@ -26,17 +26,17 @@ export interface HeardReply extends Reply {
   readonly statusText: string
 }
 
-/** Most bytes of one reply: the largest block in JSON, with room. A node that sends more is hostile. */
+/** Maximum response size: the largest block in JSON, plus headroom. A node that sends more is malicious. */
 export const maxReplyBytes = 64 * 1024 * 1024
 
 const problemPrefix = 'urn:diseq:problem:'
 
-/** @throws ClientError if there is no answer, or one that no node gives. */
+/** @throws ClientError if there is no response, or it cannot have come from a node. */
 export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange): Promise<HeardReply> {
   const accept = 'application/json'
   const post = { method: 'POST', headers: { 'content-type': 'application/json', accept }, body: json ?? null }
-  // Caches keep final blocks for ever, but another network may have taken this address since. In a browser the header would
-  // cost a CORS preflight; elsewhere the option may not exist (Cloudflare Workers refuse it).
+  // Force revalidation: caches keep final blocks forever, but another network may now be at this address. In a browser
+  // the header would cost a CORS preflight; elsewhere the option may be unsupported (Cloudflare Workers reject it).
   const get =
     pageOrigin() === undefined
       ? { headers: { accept, 'cache-control': 'max-age=0' } }
@@ -49,7 +49,7 @@ export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange)
     })
     const text = await textOf(response, node)
     const { ok, redirected, status, statusText, headers } = response
-    // Most redirections turn a POST into a GET.
+    // Most redirects turn a POST into a GET.
     if (redirected && !ok && json !== undefined) {
       const sentence = `${node} redirects to ${new URL(response.url).origin}: use that address`
       throw new ClientError('bad-reply', sentence, { node, status })
@@ -76,15 +76,15 @@ export function genesisHashOf({ headers }: Response): string | undefined {
   return headers.get('diseq-genesis-hash') ?? undefined
 }
 
-/** Whether a node says that it does not have the requested thing now. Proxies and other services answer 404 too, and so
- *  does a node for an unknown route. */
+/** Whether a 404 is a node's own "resource not found". Proxies and other services also return 404, and so does a node
+ *  for an unknown route. */
 export function isNotThere({ status, body }: Pick<Reply, 'status' | 'body'>): boolean {
   if (status !== 404) return false
   const { type, detail } = (body ?? {}) as { type?: unknown; detail?: unknown }
   return type === `${problemPrefix}not-found` && !String(detail).startsWith('There is no such route')
 }
 
-/** Error for a reply without success. */
+/** Maps an unsuccessful response to an error. */
 export function errorOfReply({
   status,
   statusText,
@@ -102,7 +102,7 @@ export function errorOfReply({
     )
   }
   const { type } = (body ?? {}) as { type?: unknown }
-  // A node without validators is not worth a wait while another one can be asked.
+  // Fail over instead of retrying a node that reaches no validator.
   if ((status === 503 && type !== `${problemPrefix}no-validator`) || status === 429)
     return new ClientError('busy', `${node} is busy: ${sentence}`, { node, status })
   const code = type === `${problemPrefix}other-chain` ? 'other-chain' : status >= 500 ? 'failed' : 'refused'
@@ -122,14 +122,14 @@ async function textOf(response: Response, node: string): Promise<string> {
   return text + decoder.decode()
 }
 
-/** Error for an answer without end. */
+/** The error for an oversized response. */
 export function tooLarge(node: string): ClientError {
   return new ClientError('bad-reply', `${node} sent a response larger than ${maxReplyBytes >> 20} MiB`, {
     node,
   })
 }
 
-/** Yields the chunks of a body, and cancels it if the caller stops. Written by hand because not all browsers iterate
+/** Yields a body's chunks, and cancels it if the caller stops early. Not all browsers support async iteration of
  *  streams. */
 export async function* chunksOf(body: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
   const reader = body.getReader()
@@ -140,12 +140,12 @@ export async function* chunksOf(body: ReadableStream<Uint8Array>): AsyncGenerato
       yield value
     }
   } finally {
-    // An error while cancelling needs no handling.
+    // Cancellation errors are ignored.
     reader.cancel().catch(() => undefined)
   }
 }
 
-/** Parses JSON. Errors of proxies in between often are not JSON, and then their status is enough. */
+/** Parses a JSON body. Error responses from proxies are often not JSON, in which case the status is enough. */
 function parseBody(text: string, { ok, status, headers, url }: Response, node: string): unknown {
   const isJson = /^application\/([a-z.-]+\+)?json\b/i.test(headers.get('content-type') ?? '')
   if (!isJson) {
@@ -161,7 +161,7 @@ function parseBody(text: string, { ok, status, headers, url }: Response, node: s
   }
 }
 
-/** Sentence of a problem document (RFC 9457). */
+/** The message of a problem details document (RFC 9457). */
 function problemSentence(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined
   const { detail, title } = body as { detail?: unknown; title?: unknown }
@@ -169,7 +169,7 @@ function problemSentence(body: unknown): string | undefined {
   return typeof title === 'string' && title !== '' ? title : undefined
 }
 
-/** @param field that every such reply of a node has, because other services send JSON too. */
+/** @param field a field that a node's response always has, to distinguish it from another service's JSON. */
 export function bodyOf<T>({ body, node, status }: Reply, field?: string): T {
   const isObject = typeof body === 'object' && body !== null
   if (isObject && (field === undefined || field in body)) return body as T

@@ -1,4 +1,4 @@
-// Proof of a group: messages that one block holds next to each other. It is the list of their proofs of finality.
+// Verifies an atomic group: messages that are adjacent in one block. Its proof is the list of their finality proofs.
 import {
   type FinalBlockHeader,
   type ProvenMessage,
@@ -9,7 +9,7 @@ import {
 
 export interface ProvenGroup {
   readonly block: FinalBlockHeader
-  /** In the block's order. */
+  /** In block order. */
   readonly messages: readonly ProvenMessage[]
 }
 

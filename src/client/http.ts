@@ -1,11 +1,11 @@
-// Sends a request to one of several nodes. Tries the next node if one does not answer, and waits if one is full.
-// Repeating a request is harmless, because equal messages have equal ids.
+// HTTP requests with failover and retries: tries the next node if one does not respond, and backs off while one is
+// busy. Requests are idempotent, because identical messages have the same id.
 import { demandDuration, sleep } from './durations.ts'
 import { ClientError, isPruned } from './errors.ts'
 import { errorOfReply, exchange, isNotThere, type Reply } from './exchange.ts'
 
 export interface HttpOptions {
-  /** Base addresses without a slash at the end, such as `http://127.0.0.1:8080`. */
+  /** Base URLs without a trailing slash, such as `http://127.0.0.1:8080`. */
   readonly nodes: readonly string[]
   readonly fetch: typeof globalThis.fetch
   /** Timeout for one response, including its body. Must be positive. */
@@ -31,10 +31,10 @@ export interface ClientOptions extends Partial<Omit<HttpOptions, 'nodes'>> {
   readonly withSets?: boolean
 }
 
-/** Adds the defaults. @throws TypeError for no or an invalid address, RangeError for an invalid time. */
+/** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for an invalid duration. */
 export function httpOptionsOf(options: ClientOptions): HttpOptions {
   const { nodes, fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000 } = options
-  // A list without addresses would be waited on for ever.
+  // With an empty list, the client would wait forever.
   if (!Array.isArray(nodes) || nodes.length === 0)
     throw new TypeError('nodes: expected a list of at least one address')
   if (demandDuration('timeoutMs', timeoutMs) === 0)
@@ -51,22 +51,22 @@ export function httpOptionsOf(options: ClientOptions): HttpOptions {
 
 export interface Request {
   readonly path: string
-  /** Path of the same resource on nodes that do not know `path` yet. */
+  /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
-  /** Body of a POST. Without it the request is a GET. */
+  /** The POST body. Without it, the request is a GET. */
   readonly json?: string
-  /** Index of the node to ask first. */
+  /** Index of the node to try first. */
   readonly startAt?: number
-  /** Also asks the other nodes after a 404, because they may know more. */
+  /** After a 404, also try the other nodes, which may be further ahead. */
   readonly isElsewhereAsked?: boolean
   readonly timeoutMs?: number
 }
 
-/** Wait for a busy node that names no time. */
+/** The retry delay if a busy node sends no Retry-After. */
 const retryAfterDefaultMs = 1_000
 const retryAfterMaxMs = 30_000
 
-/** Returns the reply of the first node that gives one: 2xx, or a node's own 404, which callers may expect.
+/** Returns the first usable response from any node: 2xx, or a node's own 404, which callers may expect.
  *  @throws ClientError */
 export async function requestJson(options: HttpOptions, request: Request): Promise<Reply> {
   const { nodes } = options
@@ -81,7 +81,8 @@ export async function requestJson(options: HttpOptions, request: Request): Promi
       if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
       notFound = reply
     } catch (error) {
-      // Another node may be able to answer. A refusal is the same on all nodes, unless a block was pruned.
+      // Fail over to the next node, except on a rejection: all nodes reject the same requests, unless the cause is
+      // pruning.
       if (!(error instanceof ClientError)) throw error
       if (isPruned(error)) {
         pruned = error
@@ -91,7 +92,7 @@ export async function requestJson(options: HttpOptions, request: Request): Promi
       lastError = error
     }
   }
-  // The block is there, perhaps on a node that did not answer.
+  // The block exists, and a node that failed may still have it.
   if (pruned !== undefined) throw lastError ?? pruned
   if (notFound !== undefined) return notFound
   throw lastError ?? new TypeError('a client needs the address of at least one node')
@@ -118,14 +119,14 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
   }
 }
 
-/** Reads seconds or an HTTP date. */
+/** Parses Retry-After: seconds or an HTTP date. */
 function retryAfterMs(header: string | null): number {
   if (header === null) return retryAfterDefaultMs
   const ms = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()
   return Number.isFinite(ms) ? Math.min(Math.max(ms, 0), retryAfterMaxMs) : retryAfterDefaultMs
 }
 
-/** Programs pass lines of files and `URL` objects too. */
+/** Also tolerates untrimmed lines from files, and `URL` objects. */
 function baseAddress(node: string): string {
   const address = String(node).trim()
   const isAddress = /^https?:\/\//i.test(address) && URL.canParse(address)

@@ -1,4 +1,4 @@
-// Everything that applications import to talk to a node.
+// The public API of the client library.
 export type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
 export { fromBase64, toBase64 } from './base64.ts'
 export {

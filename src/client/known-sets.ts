@@ -1,5 +1,5 @@
-// The validator sets that a client knows. When a proof names a later one, the client fetches the changes from the node that
-// sent the proof. Each is proven by the set before it, so any node can tell them.
+// The client's cache of verified validator sets. When a proof refers to a later set, the client fetches the changes
+// from the node that sent it. Each change is proven by the previous set, so the node need not be trusted.
 import { newestHeaderOf, withLinks } from '../proofs/attach-sets.ts'
 import { type SetChainJson, type SetLinkJson, type Trust, type Verdict, verifySets } from '../proofs/index.ts'
 import { ClientError } from './errors.ts'
@@ -21,7 +21,7 @@ export class KnownSets {
     return this.#trust
   }
 
-  /** A verified proof with the links that it needs to verify with the trust that this began with. */
+  /** Attaches to a verified proof the links needed to verify it against the initial trust root. */
   attachTo(proof: unknown): unknown {
     const height = this.#links.length === 0 ? 0 : (newestHeaderOf(proof)?.height ?? 0)
     return withLinks(
@@ -30,8 +30,8 @@ export class KnownSets {
     )
   }
 
-  /** Result of a check, which is repeated if it fails for a validator set that the node can prove.
-   *  @param check reads `trust` each time. */
+  /** Runs a check. If it fails on an unknown validator set, fetches the changes from the node and runs it again.
+   *  @param check must read `trust` on every call. */
   async judge<T extends object>(
     node: string,
     check: () => Verdict<T> | undefined,
@@ -43,13 +43,14 @@ export class KnownSets {
     return this.#trust === before ? verdict : check()
   }
 
-  /** Fetches all changes after the newest known set from a node. A node that has none, or proves none, changes nothing. */
+  /** Fetches and verifies a node's changes after the latest known set. Does nothing if it has none or its proof is
+   *  invalid. */
   async learn(node: string): Promise<void> {
     for (;;) {
       const before = this.#trust
       const from = before.sets.at(-1)?.from ?? 1
       const proof = await this.#changesAfter(node, from - 1)
-      // Another request may have learned some of them meanwhile.
+      // A concurrent request may have fetched some of them.
       if (this.#trust !== before) continue
       if (proof === undefined) return
       const verdict = verifySets({ trust: before, proof })
@@ -60,7 +61,7 @@ export class KnownSets {
     }
   }
 
-  /** Undefined if there are none, or if the node cannot tell. */
+  /** Undefined if there are none, or if the request fails. */
   async #changesAfter(node: string, height: number): Promise<unknown> {
     try {
       const { status, body } = await requestJson({ ...this.#http, nodes: [node] }, { path: setsPath(height) })

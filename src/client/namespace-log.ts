@@ -1,4 +1,4 @@
-// Reads a namespace like a log, and lists namespaces. All of it trusts the node.
+// Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from './base64.ts'
 import { ClientError, demandChain } from './errors.ts'
 import { bodyOf } from './exchange.ts'
@@ -25,7 +25,7 @@ export interface LogMessage extends BlockMessage {
   readonly time: number
 }
 
-/** The blocks that an answer covers. */
+/** The range of blocks that a response covers. */
 interface Covered {
   /** The oldest block that the node retains. */
   readonly firstHeight: number
@@ -37,9 +37,9 @@ export interface LogPage extends Covered {
   readonly messages: readonly LogMessage[]
   /** `from` of the next page, or of a later poll. Null at the end with `order: 'desc'`. */
   readonly next: string | null
-  /** Whether no more messages are final within the bounds. */
+  /** Whether the requested range has no more final messages. */
   readonly isEnd: boolean
-  /** The chain of `next`. */
+  /** The chain that `next` refers to. */
   readonly genesisHash: string | undefined
 }
 
@@ -68,7 +68,7 @@ type PageJson = Omit<LogPage, 'messages'> & {
 
 const behindPollMs = 250
 
-/** @param previous the page that this one continues, perhaps from another node. */
+/** @param previous the preceding page, possibly from another node. */
 export async function readPage(
   http: HttpOptions,
   namespace: string,

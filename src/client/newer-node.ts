@@ -1,19 +1,19 @@
-// Finds a node that has more blocks than the one a client follows. A node that is cut off from the validators still
-// answers, and sends heartbeats for ever.
+// Finds a node that is ahead of the one that a client is streaming from. A node that is partitioned from the
+// validators keeps responding and sending heartbeats indefinitely.
 import { type HttpOptions, requestJson } from './http.ts'
 import type { NodeStatus } from './replies.ts'
 
 const askTimeoutMs = 5_000
 
 export interface Followed {
-  /** Place of the followed node in the list, which is read round and round. */
+  /** Index of the current node, modulo the number of nodes. */
   readonly at: number
-  /** The height for which the client waits. */
+  /** The height that the client is waiting for. */
   readonly next: number | undefined
   readonly genesisHash: string | undefined
 }
 
-/** Steps from the followed node to the first one after it that has the block as final; 0 if none has. */
+/** The distance from the current node to the next one that has finalized the block; 0 if none has. */
 export async function stepsToAhead(http: HttpOptions, followed: Followed): Promise<number> {
   const { nodes } = http
   const others = nodes.slice(1).map((_, at) => nodes[(followed.at + at + 1) % nodes.length] ?? '')
@@ -30,7 +30,7 @@ async function hasBlock(http: HttpOptions, { next, genesisHash }: Followed): Pro
     const isOther = genesisHash !== undefined && (reply.genesisHash ?? genesisHash) !== genesisHash
     return !isOther && (reply.body as NodeStatus).finalHeight >= next
   } catch {
-    // A node without an answer has nothing to offer.
+    // Treat an unresponsive node as not ahead.
     return false
   }
 }

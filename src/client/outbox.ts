@@ -1,8 +1,8 @@
-// Chooses the nodes that get a client's messages, and keeps their order across nodes (protocol O5).
+// Routes a client's messages to nodes, and preserves their order across failover and fanout (protocol O5).
 //
-// A node keeps the order of the messages that it acknowledges. The client adds one rule: before a node gets a new submission,
-// it gets every one that was acknowledged earlier and may still be pending. Each node then holds a prefix of the same
-// sequence, so it does not matter whose batches reach a block first.
+// A node preserves the order of the messages that it acknowledges. The client adds one rule: before a node gets a new
+// submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
+// same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../types/index.ts'
 import { ClientError } from './errors.ts'
 import type { Reply } from './exchange.ts'
@@ -14,30 +14,30 @@ import { jsonOf, type Submission, submitTo } from './submission.ts'
 import { mayHaveArrived } from './unreachable.ts'
 import { overdueMs, type Rescue, statesOf } from './waiting.ts'
 
-/** With `fanout`: time that the other nodes get after the first acknowledgement, and time for which a node that failed gets
+/** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and how long a failed node gets
  *  no extra copies. */
 const copyGraceMs = 1_000
 const copyPauseMs = 10_000
 
-/** The client's knowledge of one node. A failure replaces it, because the node may have lost its messages. */
+/** Per-node state. Reset after a failure, because the node may have lost its messages. */
 interface Lane {
   readonly node: string
   readonly failedAtMs: number
-  /** The node has all entries of the log before this position, and those at the positions in `ahead`. */
+  /** The node has all log entries before this position, plus those at the positions in `ahead`. */
   next: number
   readonly ahead: Set<number>
   catchingUp?: Promise<void> | undefined
 }
 
-/** Checks a node's answer. @param isRepeated the node may know the messages from another node's copy, so its `duplicates`
- *  say nothing. @throws ClientError, which counts as a failure of that node. */
+/** Validates a node's response. @param isRepeated the node may already have the messages through another node, so its
+ *  `duplicates` are meaningless. @throws ClientError, which counts as a failure of that node. */
 type Reader<T> = (reply: Reply, isRepeated: boolean) => T & { readonly ids: readonly MessageId[] }
 
 interface Sent<T> {
   readonly answer: ReturnType<Reader<T>>
   readonly node: string
   readonly rescue: Rescue | undefined
-  /** Call when none of the messages is pending any more. */
+  /** Call once none of the messages is pending. */
   readonly onSettled: () => void
 }
 
@@ -46,7 +46,7 @@ export class Outbox {
   readonly #http: HttpOptions
   readonly #fanout: number
   readonly #log = new SentLog()
-  /** In the order in which they are tried. */
+  /** In failover order. */
   #lanes: Lane[]
 
   /** @throws RangeError for an invalid `fanout`. */
@@ -59,7 +59,8 @@ export class Outbox {
     this.#fanout = Math.min(fanout, this.#lanes.length)
   }
 
-  /** Resolves when a node has acknowledged the messages. @throws ClientError of a refusal, or of the last node. */
+  /** Resolves once a node has acknowledged the messages. @throws ClientError for a rejection, or the last node's
+   *  error. */
   async send<T>(
     messages: readonly OutgoingMessage[],
     options: Omit<Submission, 'json'>,
@@ -79,7 +80,7 @@ export class Outbox {
     return { answer, node, rescue: this.#rescuer(entry), onSettled: () => this.#log.delete(entry) }
   }
 
-  /** For a wait by id. It does nothing if this client has not sent the message, or no longer has it. */
+  /** The resend hook for `wait(id)`. It does nothing if this client did not send the message or no longer has it. */
   rescueOf(id: string): Rescue {
     let rescue: Rescue | undefined
     return async (ids, busyTimeoutMs) => {
@@ -89,7 +90,7 @@ export class Outbox {
     }
   }
 
-  /** Gives a submission to `fanout` nodes. A node that fails is replaced by the next, until one has acknowledged. */
+  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it. */
   async #submit<T>(submission: Submission, read: Reader<T>) {
     const http = this.#http
     const end = this.#log.end
@@ -135,7 +136,7 @@ export class Outbox {
     return { ...first, lanes: acknowledged.map(({ lane }) => lane) }
   }
 
-  /** Whether the node may lack an entry before `end`. */
+  /** Whether the node may be missing an entry before `end`. */
   #lacks(lane: Lane, end: number): boolean {
     if (this.isSpread) return false
     if (lane.next < this.#log.start && lane.ahead.size === 0) lane.next = this.#log.start
@@ -144,7 +145,7 @@ export class Outbox {
     return lane.next < end
   }
 
-  /** Resends the entries before `end` that the node lacks. Concurrent calls share the work. */
+  /** Resends the entries before `end` that the node is missing. Concurrent calls are coalesced. */
   async #catchUp(lane: Lane, end: number, http: HttpOptions): Promise<void> {
     while (this.#lacks(lane, end)) {
       lane.catchingUp ??= this.#resendAll(lane, http).finally(() => {
@@ -165,13 +166,13 @@ export class Outbox {
       await resend(http, lane.node, { sent, before: evicted })
     } catch (error) {
       if (!(error instanceof ClientError) || !isRefusal(error)) throw error
-      // It concerns earlier messages, so another node may still take the new ones.
+      // The rejection concerns earlier messages, so another node may still accept the new ones.
       throw new ClientError('failed', error.message, { node: lane.node, cause: error })
     }
     for (const { at } of sent) if (at >= lane.next) lane.ahead.add(at)
   }
 
-  /** Each call asks the next node whether it has heard of the messages. If it has not, it gets them. */
+  /** Each call asks the next node whether it has seen the messages, and resends them there if not. */
   #rescuer(entry: Entry): Rescue {
     const { holders } = entry
     const others = this.#lanes.map(({ node }) => node).filter((node) => node !== holders[0])
@@ -194,7 +195,8 @@ export class Outbox {
     }
   }
 
-  /** Resends an entry to a node, in its order. New messages go there too, unless that node is cut off itself. */
+  /** Resends an entry to a node, preserving order. New messages also fail over to that node, unless it is not ready
+   *  either. */
   async #moveTo(node: string, entry: Entry, http: HttpOptions): Promise<void> {
     const lane = this.#lanes.find((each) => each.node === node)
     if (lane === undefined) return
@@ -208,7 +210,7 @@ export class Outbox {
     this.#lanes.sort((a, b) => Number(b === lane) - Number(a === lane))
   }
 
-  /** Moves a node to the end of the list, unless another call has done so. */
+  /** Moves a node to the end of the failover order, unless a concurrent call already has. */
   #demote(lane: Lane): void {
     if (this.isSpread || !this.#lanes.includes(lane)) return
     this.#lanes = [...this.#lanes.filter((other) => other !== lane), laneOf(lane.node, this.#http.now())]
@@ -219,7 +221,7 @@ function laneOf(node: string, failedAtMs: number): Lane {
   return { node, failedAtMs, next: 0, ahead: new Set() }
 }
 
-/** A refusal is the same on all nodes. */
+/** All nodes reject the same requests, so failover does not help. */
 function isRefusal(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'refused'
 }

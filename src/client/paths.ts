@@ -1,16 +1,16 @@
-// API paths that both clients use.
+// URL builders shared by `Client` and `VerifiedClient`.
 
 export interface Range {
   readonly from: number
   readonly limit?: number
 }
 
-/** Path of consecutive headers. */
+/** The path for a range of headers. */
 export function headersPath(range: Range): string {
   return `/v1/headers?${rangeQuery(range)}`
 }
 
-/** Path of the changes of the validator set in blocks above a height. */
+/** The path for validator set changes in blocks above a height. */
 export function setsPath(after: number): string {
   return `/v1/validators/sets?after=${after}`
 }
@@ -22,7 +22,7 @@ export interface MessageProofOptions {
   readonly height?: number | undefined
 }
 
-/** Path of the proof of a message's place. */
+/** The path for the proof of a message's position. */
 export function messageProofPath(id: string, { withTrie, height }: MessageProofOptions): string {
   const query = [...(withTrie ? ['trie=true'] : []), ...(height === undefined ? [] : [`height=${height}`])]
   return `/v1/messages/${id}/proof${query.length === 0 ? '' : `?${query.join('&')}`}`
@@ -30,12 +30,12 @@ export function messageProofPath(id: string, { withTrie, height }: MessageProofO
 
 export interface Paths {
   readonly path: string
-  /** The same path on nodes that do not know `path` yet. */
+  /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
 }
 
-/** Path of a namespace's proof for consecutive blocks. The name stands in the query, because proxies decode paths, and
- *  the names "." and ".." would lead elsewhere in a path. */
+/** The paths for a namespace proof over a range of blocks. The name goes in the query, because proxies decode paths,
+ *  and "." and ".." would be resolved as path segments. */
 export function namespacePaths(namespace: string, range: Range): Paths {
   const name = encodeURIComponent(namespace)
   const query = rangeQuery(range)
@@ -43,7 +43,7 @@ export function namespacePaths(namespace: string, range: Range): Paths {
   return /^\.\.?$/.test(name) ? { path } : { path, olderPath: `/v1/namespaces/${name}/blocks?${query}` }
 }
 
-/** Nodes give as many as they allow. None reads `Infinity`, and early ones read fifteen digits at most. */
+/** Nodes clamp the limit to their own maximum, but none parses `Infinity`, and older ones parse at most 15 digits. */
 export function limitText(limit: number): string {
   return String(Math.min(limit, limitMax))
 }

@@ -1,4 +1,4 @@
-// Replies of a node as its /openapi.json describes them, and messages to send.
+// Types and JSON conversions for a node's responses (as specified in its /openapi.json) and for outgoing messages.
 import { demandBytes } from '../codec/index.ts'
 import type { BlockId, Hash, MessageId, PeerId } from '../types/index.ts'
 import { fromBase64, toBase64 } from './base64.ts'
@@ -8,7 +8,8 @@ export interface OutgoingMessage {
   readonly data: Uint8Array
   /** 1 to 64 bytes of UTF-8. */
   readonly namespace?: string
-  /** A 32-bit nonce that makes equal data distinct; `Date.now()` does not fit. By default 0, so that resending is harmless. */
+  /** A 32-bit nonce that makes identical data distinct; `Date.now()` does not fit. Defaults to 0, so resending is
+   *  idempotent. */
   readonly timestamp?: number
   /** The last height whose block may include it. */
   readonly expiresAt?: number
@@ -18,16 +19,16 @@ export interface OutgoingMessage {
 export interface MessageState {
   readonly id: MessageId
   readonly state: 'pending' | 'final' | 'expired' | 'refused'
-  /** Height of its block and its place there; only for `final`. */
+  /** Its position: block height and index in the block. Only for `final`. */
   readonly height?: number
   readonly index?: number
   readonly reason?: string
-  /** The message adds nothing to the chain, because an equal one came earlier in the call or was sent before. Messages
-   *  are equal if namespace, data, timestamp and `expiresAt` are. Another timestamp makes a different message. */
+  /** The message was deduplicated, because an identical one came earlier in the call or was sent before. Messages are
+   *  identical if namespace, data, timestamp and `expiresAt` match; a different timestamp makes a different message. */
   readonly isDuplicate?: true
 }
 
-/** Places of messages that are equal to an earlier one of the call, or that the node knew. */
+/** Indexes of messages that duplicate an earlier one in the call, or that the node already knew. */
 export function duplicatesOf(ids: readonly MessageId[], known: readonly number[]): ReadonlySet<number> {
   const places = new Set(known)
   const seen = new Set<MessageId>()
@@ -38,38 +39,38 @@ export function duplicatesOf(ids: readonly MessageId[], known: readonly number[]
   return places
 }
 
-/** Whether a validator signs, or the reason why not. */
+/** Whether a validator is signing, and if not, why. */
 export interface SigningStatus {
   readonly isSigning: boolean
-  /** Code for programs. The node's /openapi.json lists all codes. */
+  /** Machine-readable code. The node's /openapi.json lists all codes. */
   readonly code: string
-  /** The code in words: "signs", "signs nothing: …". */
+  /** Human-readable form of the code. */
   readonly reason: string
-  /** Reason why a node that is no validator could not sign if it became one now. */
+  /** Why a follower could not sign if it became a validator now. */
   readonly obstacle?: string
-  /** The same as a code. Replies of earlier versions lack it. */
+  /** Machine-readable form of `obstacle`. Absent in earlier releases. */
   readonly obstacleCode?: string
 }
 
 export interface NodeStatus {
-  /** How the network is, as the node sees it. Replies of earlier versions lack this, and the next four. */
+  /** The network's health, as seen by the node. This and the next four fields are absent in earlier releases. */
   readonly health?: { readonly state: 'well' | 'weak' | 'halted' | 'behind'; readonly sentence: string }
-  /** Problems that need the operator. */
+  /** Problems that require operator action. */
   readonly alarms?: readonly { readonly name: string; readonly problem: string; readonly remedy: string }[]
   readonly faultModel?: string
-  /** Number of the rules in force at the next height. */
+  /** The protocol version in effect at the next height. */
   readonly rules?: number
-  /** Blocks of an era; 0 if the chain has none. */
+  /** Blocks per era; 0 if the chain has no eras. */
   readonly eraBlocks?: number
   readonly chainId: string
   readonly genesisHash: Hash
   readonly version: string
-  /** Number of the newest rules that the node knows. Missing in replies of earlier versions. */
+  /** The latest protocol version that the node supports. Absent in earlier releases. */
   readonly protocol?: number
   readonly peerId: PeerId
-  /** The node's index among the validators; null if it only follows. */
+  /** The node's validator index; null for a follower. */
   readonly validator: number | null
-  /** The first block that the node has; absent from older releases, which have all. */
+  /** The oldest block that the node retains. Absent in earlier releases, which never prune. */
   readonly firstHeight?: number
   readonly finalHeight: number
   readonly finalBlockId: BlockId
@@ -80,33 +81,33 @@ export interface NodeStatus {
   readonly height: number
   readonly view: number
   readonly isReady: boolean
-  /** Reason why it is not ready. */
+  /** Why the node is not ready. */
   readonly reason?: string
-  /** Code of the reason, for programs: catching-up, no-validators, no-quorum, forked, outdated. */
+  /** Machine-readable reason: catching-up, no-validators, no-quorum, forked or outdated. */
   readonly reasonCode?: string
-  /** Signing with the node's own voting key. Nodes of earlier versions send neither this nor `warnings`. */
+  /** Signing status of the node's own voting key. This and `warnings` are absent in earlier releases. */
   readonly signing?: SigningStatus
   /** Problems that need the operator's attention. */
   readonly warnings?: readonly { readonly code: string; readonly reason: string }[]
-  /** Only of a node that becomes a validator or is none any more. */
+  /** Present only if the node is joining, is leaving or has left the validator set. */
   readonly membership?: {
     readonly state: 'joins' | 'leaves' | 'left'
     readonly from: number
-    /** Whether the network can do without this node. */
+    /** Whether it is safe to stop this node. */
     readonly mayStop: boolean
     readonly reason: string
   }
-  /** Delays of the last ten minutes; only in the synchronous fault model. */
+  /** Delays over the last ten minutes; only in the synchronous fault model. */
   readonly synchrony?: {
-    /** The longest delay between honest validators that genesis allows. */
+    /** The genesis file's bound on the delay between honest validators. */
     readonly deltaMs: number
-    /** Power that answers within it, the node's own included. */
+    /** Voting power that responds within that bound, including the node's own. */
     readonly reachedPower: number
     /** Longest round trip to a validator. */
     readonly longestDelayMs: number
-    /** Longest time for which the node stood still. */
+    /** The node's longest local stall. */
     readonly longestPauseMs: number
-    /** How often the validator took itself for away since its start. */
+    /** How many times since startup the validator has considered itself offline and paused voting. */
     readonly timesAway: number
   }
   readonly peerCount: number
@@ -117,7 +118,7 @@ export interface NodeStatus {
   readonly pool: {
     readonly messageCount: number
     readonly sizeBytes: number
-    /** The bound of `sizeBytes`. Missing in replies of earlier versions. */
+    /** The limit on `sizeBytes`. Absent in earlier releases. */
     readonly maxBytes?: number
   }
   readonly startedAt: number
@@ -126,28 +127,28 @@ export interface NodeStatus {
 export interface PeerReply {
   readonly peerId: PeerId
   readonly address: string
-  /** The peer's index among the validators; null if it only follows. */
+  /** The peer's validator index; null for a follower. */
   readonly validator: number | null
-  /** Height of its last final block, if it told. */
+  /** Its final height, if it has reported one. */
   readonly finalHeight: number | null
 }
 
-/** The validators of a height. */
+/** The validator set at a height. */
 export interface ValidatorsReply {
   readonly powerTotal: number
-  /** Power that may fail. */
+  /** The faulty voting power that the set tolerates. */
   readonly faultyMax: number
-  /** Power that decides. */
+  /** The voting power needed to decide. */
   readonly quorum: number
-  /** The place is the validator's index. Who has left keeps it, with power 0. */
+  /** Indexed by validator index. A validator that has left keeps its entry, with power 0. */
   readonly validators: readonly ValidatorReply[]
-  /** Missing from here on in replies of earlier versions. */
+  /** This and the following fields are absent in earlier releases. */
   readonly height?: number
   /** First height of this set. */
   readonly from?: number
-  /** Changes of the validators until then. */
+  /** The number of validator set changes up to this set. */
   readonly number?: number
-  /** Base64 of the set's encoding. */
+  /** The encoded set, in base64. */
   readonly set?: string
 }
 
@@ -161,7 +162,7 @@ export interface ValidatorReply {
 }
 
 export interface BlockMessage {
-  /** Place in the block. */
+  /** Index in the block. */
   readonly index: number
   readonly id: MessageId
   readonly data: Uint8Array<ArrayBuffer>
@@ -183,7 +184,7 @@ export interface BlockReply {
   } | null
 }
 
-/** The header fields that most programs read. The reply has all of them. */
+/** The most commonly used header fields. The response contains all of them. */
 export interface BlockHeader {
   readonly view: number
   readonly leader: number
@@ -192,16 +193,16 @@ export interface BlockHeader {
   readonly messageCount: number
 }
 
-/** @throws TypeError, RangeError if a field has no value that JSON can express. */
+/** @throws TypeError, RangeError if a field's value cannot be represented in JSON. */
 export function checkMessage({ data, timestamp, expiresAt }: OutgoingMessage): void {
   demandBytes(data)
-  // JSON has null for these, which means 0 to a node.
+  // JSON would encode these as null, which a node reads as 0.
   if (typeof timestamp === 'number' && !Number.isFinite(timestamp))
     throw new RangeError(`timestamp: expected an integer below 2³², got ${timestamp}`)
   if (Number.isNaN(expiresAt)) throw new RangeError('expiresAt: expected a height, got NaN')
 }
 
-/** A message in the API's form. @throws as `checkMessage`. */
+/** Converts a message to the API's JSON form. @throws as `checkMessage`. */
 export function messageToJson(message: OutgoingMessage): object {
   checkMessage(message)
   const { data, namespace, timestamp, expiresAt } = message
@@ -214,27 +215,27 @@ export function blockFromJson(value: BlockJson): BlockReply {
   return { ...value, messages }
 }
 
-/** A block in the API's form. */
+/** A block in the API's JSON form. */
 export type BlockJson = Omit<BlockReply, 'messages'> & {
   readonly messages: readonly (Omit<BlockMessage, 'data'> & { readonly data: string })[]
 }
 
-/** A block of the stream: complete, or with the messages of one namespace. */
+/** A streamed block: complete, or filtered by namespace. */
 export interface FollowedBlock {
   readonly height: number
   readonly id: BlockId
   readonly time: number
-  /** Set when one namespace is followed. */
+  /** Set when following one namespace. */
   readonly namespace?: string
-  /** Set when several are followed. */
+  /** Set when following several namespaces. */
   readonly namespaces?: readonly string[]
   readonly messages: readonly BlockMessage[]
-  /** The chain of `height`. A program that stores both can continue later, and is told if another network runs there by
-   *  then. Absent if the node is too old to send it. */
+  /** The chain that `height` refers to. Store both to resume later and detect whether the node has switched networks.
+   *  Absent if the node is too old to send it. */
   readonly genesisHash?: Hash
 }
 
-/** @param data JSON of an event. */
+/** @param data an event's JSON data. */
 export function followedFromJson(data: string): FollowedBlock {
   const block = JSON.parse(data) as BlockJson & Pick<FollowedBlock, 'namespace' | 'namespaces'>
   const { height, id, time, namespace, namespaces, messages } = block
@@ -247,19 +248,19 @@ export function followedFromJson(data: string): FollowedBlock {
 }
 
 export interface PoolReply {
-  /** Totals of the whole pool. */
+  /** Totals for the whole pool. */
   readonly messageCount: number
   readonly sizeBytes: number
-  /** Expected wait of a message that arrives now; null if the next block or two take all messages. Undefined for an
-   *  older node. */
+  /** Expected queueing delay for a message that arrives now; null if the next block or two will drain the pool.
+   *  Undefined for an older node. */
   readonly expectedWaitMs?: number | null
   readonly messages: readonly (Omit<BlockMessage, 'index'> & PoolPlace)[]
 }
 
 export interface PoolPlace {
-  /** Time at which the node first had the message. */
+  /** When the node first received the message. */
   readonly receivedAt: number
-  /** Validators that listed it for this height. Undefined for an older node. */
+  /** Validators whose pool commitments for this height list it. Undefined for an older node. */
   readonly listedBy?: readonly number[]
 }
 

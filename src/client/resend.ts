@@ -1,4 +1,5 @@
-// Resends acknowledged messages to another node, oldest first and in few requests (protocol O5).
+// Resends acknowledged messages to another node after a failover, oldest first and merged into few requests (protocol
+// O5).
 import type { MessageId } from '../types/index.ts'
 import { ClientError } from './errors.ts'
 import { type HttpOptions, requestJson } from './http.ts'
@@ -6,7 +7,7 @@ import type { NodeStatus } from './replies.ts'
 import { type Acknowledged, maxMessagesPerRequest, mergedBytesMax, submitTo } from './submission.ts'
 import { askUntil, type KnownState, statesOf } from './waiting.ts'
 
-/** Assumed lower bound of the block interval, and so of an era's duration. */
+/** Assumed minimum block interval, which gives a lower bound on an era's duration. */
 const blockMinMs = 5
 
 interface Part {
@@ -16,8 +17,8 @@ interface Part {
   sizeBytes: number
 }
 
-/** Resolves when the node has acknowledged all messages of `sent` that can still become final.
- *  @param before older messages that cannot be resent. Those that the node has pending are awaited first.
+/** Resolves once the node has acknowledged all messages in `sent` that can still become final.
+ *  @param before older messages that cannot be resent. Any that are pending at the node are awaited first.
  *  @throws ClientError */
 export async function resend(
   options: HttpOptions,
@@ -34,7 +35,7 @@ export async function resend(
   const open = sent.filter(({ ids }) => ids.some(isOpen))
   if (open.length === 0) return
   const { genesisHash, finalHeight = 0, firstHeight = 1, eraBlocks = 0 } = await statusOf(http)
-  // A node that has pruned an era no longer knows its messages, and the chain would take them a second time (E4).
+  // A node that has pruned an era no longer knows its messages, so resending them would sequence them twice (E4).
   const knownSinceMs = firstHeight > 1 && eraBlocks > 0 ? http.now() - eraBlocks * blockMinMs : -Infinity
   const parts: Part[] = []
   for (const { json, ids, isGroup, atMs, genesisHash: chain } of open) {
@@ -65,8 +66,8 @@ function append(parts: Part[], message: string): void {
   } else parts.push({ messages: [message], isGroup: false, sizeBytes })
 }
 
-/** A node refuses a whole request for one message that is no longer valid, so a refused part is halved until that message is
- *  left out. The same handles a node or proxy with a lower size limit. */
+/** A node rejects a whole request if one message is no longer valid, so a rejected part is bisected until that message
+ *  is isolated and dropped. This also handles a node or proxy with a lower size limit. */
 async function submitPart(
   http: HttpOptions,
   node: string,
@@ -89,7 +90,7 @@ async function untilNonePending(http: HttpOptions, ids: readonly MessageId[]): P
   const [node = ''] = http.nodes
   const patience = { deadline: http.now() + http.busyTimeoutMs, hasAnswered: false }
   const ask = async () => ([...(await statesAt(http, ids)).values()].includes('pending') ? undefined : true)
-  // The first request stands alone, because a node that fails is left at once and not asked again.
+  // The first request is not retried, so that a failing node causes an immediate failover.
   if ((await ask()) ?? (await askUntil(http, patience, ask))) return
   throw new ClientError('busy', `${node} is busy: earlier messages of this client are still pending`, {
     node,

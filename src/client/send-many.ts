@@ -1,5 +1,5 @@
-// Sends a stream of groups of messages, a bounded number at a time. To keep their order, only one request awaits its
-// acknowledgement; groups that arrive meanwhile share the next request.
+// Sends a stream of message groups through a bounded window. To preserve order, only one request is unacknowledged at
+// a time; groups that arrive in the meantime are merged into the next request.
 import { isBytes } from '../codec/index.ts'
 import { ClientError } from './errors.ts'
 import type { MessageState, OutgoingMessage } from './replies.ts'
@@ -39,10 +39,10 @@ interface Sender {
   send(messages: Group, options: SendOptions): Promise<States>
 }
 
-/** Groups per node that are read but not yet yielded. A wait for finality takes some block times, and in order one request
- *  fills while the other is in flight. */
+/** Window size per node, in groups read but not yet yielded. Waiting for finality takes several block times, and in
+ *  ordered mode one request fills while another is in flight. */
 const windowPerNode = { spread: 1, spreadAwaited: 4, ordered: 8 } as const
-/** Bytes of a message in JSON besides its data and namespace, at most. */
+/** Maximum JSON overhead per message, excluding its data and namespace. */
 const fieldBytes = 80
 
 /** See `Client.sendMany`. */
@@ -56,7 +56,7 @@ export async function* sendMany(
   const underWay: Promise<States>[] = []
   const queue = new GroupQueue(client, options)
   const iterator = Symbol.asyncIterator in groups ? groups[Symbol.asyncIterator]() : groups[Symbol.iterator]()
-  /** Resolves with whether there may be further groups. */
+  /** Resolves to whether there may be more groups. */
   const read = async (): Promise<boolean> => {
     let sent: Promise<States>
     let hasMore = true
@@ -68,7 +68,7 @@ export async function* sendMany(
       sent = Promise.reject(error)
       hasMore = false
     }
-    // The error is thrown in its turn. Until then it must not count as unhandled.
+    // The error is thrown in order, later. Until then it must not count as an unhandled rejection.
     sent.catch(() => undefined)
     underWay.push(sent)
     return hasMore
@@ -129,7 +129,7 @@ class GroupQueue {
     })
   }
 
-  /** Sends nothing more. */
+  /** Stops sending and drops the queued groups. */
   close(): void {
     this.#isClosed = true
     this.#queued = []
@@ -141,7 +141,7 @@ class GroupQueue {
     this.#isSending = false
   }
 
-  /** Number of queued groups that fit the next request. */
+  /** The number of queued groups that fit in the next request. */
   #mergeCount(): number {
     if (flagsOf(this.#options).isGroup) return 1
     let count = 0
@@ -154,7 +154,7 @@ class GroupQueue {
     return over < 0 ? this.#queued.length : Math.max(1, over)
   }
 
-  /** Resolves when the groups are acknowledged. If one of them is not, the queue is closed. */
+  /** Resolves once the groups are acknowledged. Closes the queue if one of them fails. */
   async #send(groups: readonly Queued[]): Promise<void> {
     let onAccepted = () => {}
     const accepted = new Promise<void>((resolve) => {
@@ -170,7 +170,8 @@ class GroupQueue {
     } catch (error) {
       const isInvalid = !(error instanceof ClientError) || error.code === 'refused'
       if (isInvalid && groups.length > 1) {
-        // Groups before the invalid one are still sent, and the error counts messages within that group.
+        // Retry one by one, so that groups before the invalid one are sent and the error's index is relative to that
+        // group.
         for (const group of groups) if (!this.#isClosed) await this.#send([group])
         return
       }

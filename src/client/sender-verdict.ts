@@ -1,12 +1,12 @@
-// Decides who sent a message (docs/signed-messages.md). The verdict depends only on the message and its height, so all
-// readers agree, wherever they start, and keep no state.
+// Verifies the sender of a signed message (docs/signed-messages.md). The verdict depends only on the message and its
+// height, so readers are stateless and agree wherever they start.
 import { decodeEnvelope, encodeSenderStatement } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { Hash, Message, PublicKey } from '../types/index.ts'
 
-/** A signed message counts in this many blocks, the last being its `expiresAt`. No era is shorter, so the chain skips every
- *  further copy that would count. */
+/** A signed message is valid in this many blocks, ending at its `expiresAt`. No era is shorter, so the chain
+ *  deduplicates every replay within that window. */
 export const signedLifeBlocks = 8_192
 
 /** The part of a `Trust` that signed messages need. */

@@ -1,12 +1,12 @@
-// The submissions that nodes have acknowledged to a client, in that order, for resending after a failover.
+// A bounded log of the submissions that nodes have acknowledged, in that order, for resending after a failover.
 import type { MessageId } from '../types/index.ts'
 import type { Acknowledged } from './submission.ts'
 
-/** Most memory of the log. The oldest entries are evicted first. */
+/** The log's memory limit. The oldest entries are evicted first. */
 const logBytesMax = 32 * 1024 * 1024
 const bytesPerId = 96
 const bytesPerEntry = 512
-/** Most namespaces whose last evicted message is remembered. */
+/** Maximum number of namespaces whose last evicted message is tracked. */
 const evictedMax = 10_000
 
 export interface Entry extends Acknowledged {
@@ -14,7 +14,7 @@ export interface Entry extends Acknowledged {
   readonly at: number
   /** Index of each namespace's last message in `ids`. */
   readonly lastOf: ReadonlyMap<string | undefined, number>
-  /** Nodes that acknowledged it when it was sent, or when it was overdue. */
+  /** Nodes that acknowledged it, either initially or when it was resent as overdue. */
   readonly holders: string[]
 }
 
@@ -25,7 +25,7 @@ export class SentLog {
   #end = 0
   #sizeBytes = 0
 
-  /** Position of the oldest entry, or one before it. */
+  /** A position at or before the oldest entry. */
   get start(): number {
     return this.#start
   }
@@ -60,7 +60,7 @@ export class SentLog {
     return entry
   }
 
-  /** Call when none of the entry's messages is pending any more. */
+  /** Call once none of the entry's messages is pending. */
   delete(entry: Entry): void {
     if (this.#entries.delete(entry.at)) this.#sizeBytes -= sizeOf(entry)
   }

@@ -24,17 +24,16 @@ export interface SequencerOptions extends ClientOptions {
 }
 
 export interface SequencedBatch {
-  /** The block of the batch, after which the next batch is searched. */
+  /** The batch's block. Pass it as `after` to get the next batch. */
   readonly block: TrustedBlock
   /** Data of the namespace's messages, in order; at least one. */
   readonly transactions: readonly Uint8Array<ArrayBuffer>[]
   readonly ids: readonly MessageId[]
-  /** Proofs of the namespace for all blocks from the one after the last batch up to this one. Each continues the one
-   *  before. */
+  /** Consecutive namespace proofs that cover every block after the previous batch, up to and including this one. */
   readonly proofs: readonly unknown[]
 }
 
-/** Blocks in one request. */
+/** Blocks per request. */
 const pageBlocks = 100
 
 export class NamespaceSequencer {
@@ -92,8 +91,7 @@ export class NamespaceSequencer {
         trusted = this.#trustedOf(page.block)
         continue
       }
-      // A second request, for a proof that ends with the batch: only the last block of a proof has its own
-      // finalization.
+      // Request a second proof that ends at the batch, because only a proof's last block carries its own finalization.
       const to = found.header.height
       const exact = await this.#verified.namespace(namespace, { from, to, trusted })
       const whole = [...proofs, exact?.proof]

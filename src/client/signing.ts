@@ -31,7 +31,7 @@ export async function signMessage({
   readonly sender: MessageSender
 }): Promise<OutgoingMessage & { readonly timestamp: number; readonly expiresAt: number }> {
   checkMessage(message)
-  // A copy, because the caller may reuse its buffer while the signer works.
+  // Copy the data, because the caller may reuse its buffer while signing is in progress.
   const unsigned = { ...message, data: new Uint8Array(message.data), timestamp: message.timestamp ?? 0 }
   if (!Number.isSafeInteger(unsigned.expiresAt) || unsigned.expiresAt < 1)
     throw new RangeError(
@@ -45,7 +45,7 @@ export async function signMessage({
   const bytes = encodeSenderStatement(publicKey, unsigned, trust.sha256)
   const input = signingInput({ kind: 'message', genesisHash: trust.genesis.hash, bytes })
   const signature = new Uint8Array(await sender.sign(new Uint8Array(input)))
-  // Nodes would accept the message, and every reader would skip it.
+  // Nodes would accept a bad signature, but every reader would skip the message.
   if (!trust.verifySignature({ publicKey, message: input, signature }))
     throw new RangeError('sender.sign: its result is not an Ed25519 signature by sender.publicKey')
   return { ...unsigned, data: encodeEnvelope({ sender: publicKey, signature, content: unsigned.data }) }

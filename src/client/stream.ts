@@ -1,5 +1,5 @@
-// Follows the final blocks of a network. Reads one node's stream of events, and another's if that ends, so that every
-// block is reported once and in order, even if single nodes or their proxies fail.
+// Streams a network's final blocks over Server-Sent Events, with failover between nodes. Every block is delivered
+// exactly once and in order, even if individual nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
 import { stepsToAhead } from './newer-node.ts'
 import { ClientError, demandChain, isPruned } from './errors.ts'
@@ -25,14 +25,14 @@ export interface FollowOptions {
   readonly signal?: AbortSignal
 }
 
-/** A node that is silent for so long is left. Nodes send something every 15 seconds. */
+/** Idle timeout, after which the client fails over. Nodes send something at least every 15 seconds. */
 const silenceTimeoutMs = 45_000
 const retryDefaultMs = 1_000
 const retryMaxMs = 30_000
 
-/** Blocks in order of height, each once, until `signal` aborts. Nodes that are gone are tried again for ever.
- *  @throws ClientError if a node refuses the request, if none answers at the start (busy ones have `busyTimeoutMs`), or
- *  if no answer can be read; `other-chain` if a node has another chain than before. */
+/** Yields each block once, in height order, until `signal` aborts. Nodes that go down are retried indefinitely.
+ *  @throws ClientError if a node rejects the request, none responds at the start (busy nodes get `busyTimeoutMs`), or
+ *  all responses are malformed; `other-chain` if a node is on a different chain. */
 export async function* followBlocks(
   http: HttpOptions,
   options: FollowOptions,
@@ -43,18 +43,18 @@ export async function* followBlocks(
   const startedAt = http.now()
   let { from: next, genesisHash } = options
   let hasAnswered = false
-  /** Consecutive nodes that did not answer, that sent unreadable data, and that had nothing new. */
+  /** Counts of consecutive nodes that did not respond, that sent malformed data, and that had nothing new. */
   let failures = 0
   let unreadable = 0
   let idle = 0
   /** Consecutive nodes that have pruned the next block. */
   let pruned = 0
-  /** The last failure of a node that may have it. */
+  /** The last error from a node that may still have the block. */
   let lastError: ClientError | undefined
   for (let turn = 0; !isAborted(signal) && (next ?? 0) <= to; turn++) {
     const node = nodes[turn % nodes.length] ?? ''
     let retryMs = retryDefaultMs
-    /** Since the last heartbeat. */
+    /** Whether the stream has advanced since the last heartbeat. */
     let hasNews = true
     try {
       for await (const told of toldBy(http, node, { signal, namespace, from: next, since, to })) {
@@ -105,7 +105,7 @@ export async function* followBlocks(
       if (unreadable >= nodes.length) throw error
     }
     idle += 1
-    // Another node is asked at once. The pause follows a whole round without anything new.
+    // Fail over immediately, and pause only after a full round without progress.
     if (idle >= nodes.length && !isAborted(signal)) await http.sleep(retryMs, signal)
   }
 }
@@ -118,7 +118,7 @@ type Told =
   | { readonly kind: 'open'; readonly genesisHash: string | undefined }
   | { readonly kind: 'retry'; readonly ms: number }
   | { readonly kind: 'heartbeat' }
-  /** All blocks up to this height were reported. */
+  /** A progress marker: all blocks up to this height have been delivered. */
   | { readonly kind: 'place'; readonly height: number }
   | { readonly kind: 'block'; readonly block: FollowedBlock }
 
@@ -130,7 +130,7 @@ interface Wanted {
   readonly signal: AbortSignal | undefined
 }
 
-/** Everything that one node sends until its stream ends. */
+/** Yields the events of one node's stream until it ends. */
 async function* toldBy(http: HttpOptions, node: string, options: Wanted): AsyncGenerator<Told> {
   const controller = new AbortController()
   const end = (): void => controller.abort()
@@ -205,7 +205,7 @@ function unreadableEvent(node: string, why: string, cause?: unknown): ClientErro
   return new ClientError('bad-reply', `${node} sent a malformed event: ${why}`, { node, cause })
 }
 
-/** Calls `end` after a time without `heard`. */
+/** An idle timer: calls `end` unless `heard` is called in time. */
 class Silence {
   readonly #end: () => void
   #timer: ReturnType<typeof setTimeout>

@@ -1,13 +1,14 @@
-// A submission: the messages of one `POST /v1/messages`, encoded once, and the request that gives them to one node.
+// Encodes and posts a submission: the messages of one `POST /v1/messages`, serialized once and sent to one node at a
+// time.
 import type { MessageId } from '../types/index.ts'
 import { ClientError } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import { messageToJson, type OutgoingMessage } from './replies.ts'
 
-/** Most messages of one request, by the API's rule. */
+/** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
-/** Most bytes of a request that the client merges from several. nginx refuses more than 1 MiB by default. */
+/** Maximum size of a merged request. nginx rejects more than 1 MiB by default. */
 export const mergedBytesMax = 1_000_000
 
 const groupRetryMs = 250
@@ -22,12 +23,12 @@ export interface Submission {
 /** A submission that a node has acknowledged. */
 export interface Acknowledged extends Submission {
   readonly ids: readonly MessageId[]
-  /** Hash of that node's genesis, if it sent one. */
+  /** That node's genesis hash, if it sent one. */
   readonly genesisHash: string | undefined
   readonly atMs: number
 }
 
-/** The value itself if it is an array, or else an array of it. */
+/** Wraps the value in an array, unless it is one. */
 export function listOf<T>(value: T | readonly T[]): readonly T[] {
   return Array.isArray(value) ? value : [value as T]
 }
@@ -51,7 +52,8 @@ export async function submitTo(
     try {
       return await requestJson({ ...http, nodes: [node] }, request)
     } catch (error) {
-      // A node may refuse a group while it is pending in another node's batch, and accepts it once that is final.
+      // A node may reject a group while it is pending in another node's batch, but accepts it once that batch is
+      // final.
       const mayPass = isRepeated && isGroup && error instanceof ClientError && error.status === 409
       if (!mayPass || http.now() >= deadline) throw error
       await http.sleep(groupRetryMs)

@@ -1,5 +1,4 @@
-// Explains to people why a node did not answer. Node's fetch has the reason in the error's cause; browsers do not
-// reveal it.
+// Turns fetch failures into readable errors. Node's fetch puts the reason in the error's cause; browsers hide it.
 import { ClientError } from './errors.ts'
 
 const sentences: Readonly<Record<string, string>> = {
@@ -25,7 +24,7 @@ const sentences: Readonly<Record<string, string>> = {
   ERR_SSL_PACKET_LENGTH_TOO_LONG: 'TLS: it speaks plain HTTP; use http://',
 }
 
-/** Failures of a connection that was there, so that the request may have arrived. */
+/** Failures of an established connection, after which the request may have arrived. */
 const brokenLater = [
   'ECONNRESET',
   'EPIPE',
@@ -35,7 +34,7 @@ const brokenLater = [
   'UND_ERR_BODY_TIMEOUT',
 ]
 
-/** Whether a node may have taken a request that failed. Browsers never tell. */
+/** Whether a node may have received a failed request. Browsers never reveal this. */
 export function mayHaveArrived(error: ClientError): boolean {
   const code = codeOf(error.cause)
   return error.code !== 'busy' && (code === undefined || !(code in sentences) || brokenLater.includes(code))
@@ -44,7 +43,7 @@ export function mayHaveArrived(error: ClientError): boolean {
 /** Error for a failed `fetch`. */
 export function unreachable(node: string, error: unknown): ClientError {
   const page = pageOrigin()
-  // Browsers hide everything about another origin that does not admit the page, even that it answered.
+  // Browsers hide everything about a cross-origin request that CORS blocks, even whether there was a response.
   const isOtherOrigin = page !== undefined && new URL(node).origin !== page
   const why = isOtherOrigin
     ? `is unreachable, or blocked by the browser: ${conditionOf(node, page)}`
@@ -52,11 +51,11 @@ export function unreachable(node: string, error: unknown): ClientError {
   return new ClientError('unreachable', `${node} ${why}`, { node, cause: error })
 }
 
-/** Condition on which browsers let a page call a node of another origin. */
+/** The condition under which browsers allow a cross-origin request to the node. */
 function conditionOf(node: string, page: string): string {
   if (page.startsWith('https:') && node.startsWith('http:'))
     return 'a page loaded over https: may only call https: addresses'
-  // Files and sandboxed frames have no origin to list.
+  // Local files and sandboxed frames have no origin that could be listed.
   const origin = page.startsWith('http') ? page : '*'
   return `this page may call the node only if its corsOrigins option lists "${origin}" (CORS)`
 }
@@ -79,7 +78,7 @@ function codeOf(error: unknown): string | undefined {
   return typeof code === 'string' ? code : undefined
 }
 
-/** The error of the system below that of `fetch`. */
+/** The system error underlying a `fetch` error. */
 function causeOf(error: unknown): unknown {
   return (error as { cause?: unknown } | undefined)?.cause ?? error ?? {}
 }

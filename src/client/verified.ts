@@ -1,5 +1,5 @@
-// A client that trusts no node. Every answer is a proof, verified with the genesis that the user trusts. If a node's
-// proof is invalid, the next node is asked.
+// A verifying client that trusts no node. Every response is a proof, verified against the user's genesis file. If a
+// node's proof is invalid, the client fails over to the next node.
 import { messageIdOf } from '../codec/index.ts'
 import {
   dataKey,
@@ -43,27 +43,29 @@ export interface VerifiedClientOptions extends ClientOptions {
   readonly trust: Trust
 }
 
-/** Most blocks that nodes prove at a time. */
+/** The maximum number of blocks in one proof. */
 const rangeMax = 1_000
 
-/** Consecutive blocks. */
+/** A range of consecutive blocks. */
 export interface VerifiedRange {
   readonly from: number
-  /** Most blocks, if there is no `to`. The answer may have fewer. */
+  /** The maximum number of blocks, if `to` is absent. The result may have fewer. */
   readonly limit?: number
-  /** The last block. The answer has to end with it, and is undefined while no node proves as much at one time. */
+  /** The last block. The result must end there, and is undefined until a node proves the whole range in one
+   *  response. */
   readonly to?: number
-  /** The block before `from`. The answer has to continue from it. */
+  /** The block before `from`, which the result must extend. */
   readonly trusted?: TrustedBlock
-  /** Asks only this node. */
+  /** Queries only this node. */
   readonly node?: string
 }
 
-/** A proven result, with its proof, and the node that sent it. */
+/** A verified result, with its proof and the node that served it. */
 export type Answer<T> = T & { readonly servedBy: string; readonly proof: unknown }
 
 export interface ReceiptReply extends ProvenReceipt {
-  /** Places of messages that add nothing, because an equal one came earlier or was sent before. */
+  /** Indexes of messages that were deduplicated, because an identical one came earlier in the call or was sent
+   *  before. */
   readonly duplicates?: readonly number[]
 }
 
@@ -72,7 +74,7 @@ export class VerifiedClient {
   readonly #sets: KnownSets
   readonly #outbox: Outbox
   readonly #withSets: boolean
-  /** Index of the node that `expiry` asks first. */
+  /** Index of the node that `expiry` tries first. */
   #expiryAt = 0
 
   constructor({ trust, ...options }: VerifiedClientOptions) {
@@ -116,7 +118,7 @@ export class VerifiedClient {
       if (proven === undefined) return undefined
       places.push(proven)
     }
-    // Somebody may have sent some of them again in a later era.
+    // Some of them may have been resent in a later era.
     const oldest = Math.min(...places.map(({ block }) => block.header.height))
     const proofs: unknown[] = []
     for (const { id, block, proof } of places)
@@ -198,7 +200,7 @@ export class VerifiedClient {
             node,
           })
         heights.push(proven?.block.header.height ?? 0)
-        // A node that is catching up may be further behind than a message lives.
+        // A node that is catching up may lag by more than a message's lifetime.
         if (isReady !== true) continue
         this.#expiryAt = nodes.indexOf(node)
         break
@@ -229,7 +231,7 @@ export class VerifiedClient {
     return (await this.#outbox.send(list, { isGroup: false, withReceipt: true }, read)).answer
   }
 
-  /** Undefined too if the nodes are too old to be asked by height. */
+  /** Also undefined if the nodes are too old to support lookup by height. */
   async #proofAt(id: string, height: number): Promise<unknown> {
     try {
       return (await this.message(id, { height }))?.proof
@@ -239,7 +241,8 @@ export class VerifiedClient {
     }
   }
 
-  /** A stored position of another chain would be awaited in vain, or joined to this one. */
+  /** Rejects a stored position from another chain, which would otherwise be awaited forever or spliced onto this
+   *  chain. */
   #demandOwn(trusted: TrustedBlock | undefined): void {
     const { hash } = this.trust.genesis
     if (trusted?.genesisHash === undefined || trusted.genesisHash === hash) return
@@ -264,8 +267,8 @@ export class VerifiedClient {
     return places.size === 0 ? answer : { ...answer, duplicates: [...places].sort((a, b) => a - b) }
   }
 
-  /** Returns the first valid proof. Nodes that lie or fail are skipped. A node that has nothing counts only if no other
-   *  has more. @throws ClientError of the last failed node, if none had an answer. */
+  /** Returns the first valid proof, skipping nodes that fail or send invalid proofs. Returns undefined only after
+   *  trying all nodes. @throws ClientError from the last failed node, if none gave an answer. */
   async #ask<T extends object>(
     paths: Paths,
     check: (proof: unknown) => Verdict<T> | undefined,
@@ -305,20 +308,21 @@ export class VerifiedClient {
   }
 }
 
-/** The client asks for no links. A node that sent some could prove a block by sets that the client does not remember. */
+/** The client never requests validator set links. A node that included some could prove a block with sets that the
+ *  client has not recorded. */
 function isBare(proof: unknown): boolean {
   return typeof proof === 'object' && proof !== null && !('sets' in proof)
 }
 
 const notBare: Refused = { ok: false, reason: 'malformed', detail: 'it is not the kind that was requested' }
 
-/** Another chain does not go away like other failures, so that error takes precedence. A pruned block comes last, because a
- *  node that failed may have it. */
+/** Picks the error to report. `other-chain` is permanent, so it takes precedence. A pruned block ranks last, because a
+ *  node that failed may still have it. */
 export function worse(before: ClientError | undefined, error: ClientError): ClientError {
   return before !== undefined && (before.code === 'other-chain' || isPruned(error)) ? before : error
 }
 
-/** Undefined if the proof holds and ends before `to`, as that of a node that is behind does. */
+/** Undefined if the proof is valid but ends before `to`, as it does from a lagging node. */
 function unlessShort<T extends ProvenHeaders | ProvenNamespace>(
   to: number | undefined,
   verify: (to: number | undefined) => Verdict<T>,
@@ -329,7 +333,7 @@ function unlessShort<T extends ProvenHeaders | ProvenNamespace>(
   return shorter.ok && shorter.block.header.height < to ? undefined : verdict
 }
 
-/** Number of blocks to request; with `to`, as many as there are up to it. */
+/** The number of blocks to request; with `to`, the size of the whole range. */
 function limitOf({ from, to, limit }: VerifiedRange): { readonly limit?: number } {
   if (to === undefined) return limit === undefined ? {} : { limit }
   const count = to - from + 1
@@ -337,7 +341,7 @@ function limitOf({ from, to, limit }: VerifiedRange): { readonly limit?: number 
   throw new RangeError(`to: expected one of the ${rangeMax} blocks starting at ${from}, got ${to}`)
 }
 
-/** @throws TypeError, RangeError for a message that has no id. */
+/** @throws TypeError, RangeError for an invalid message. */
 function idOf(message: OutgoingMessage, sha256: Trust['sha256']): MessageId {
   checkMessage(message)
   const timestamp = message.timestamp ?? 0

@@ -1,22 +1,22 @@
-// Waits for messages with short requests, and repeats failed ones, because proxies end long requests and nodes restart.
+// Waits for finality by short long-polls with retries, because proxies cut off long requests and nodes restart.
 import type { MessageId } from '../types/index.ts'
 import { ClientError } from './errors.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import type { MessageState } from './replies.ts'
 
-/** Time between two requests about one message. Blocks take about as long. */
+/** The polling interval, roughly one block time. */
 const waitPollMs = 250
-/** Longest wait that a node is asked for. Proxies commonly allow a minute for a request. */
+/** The maximum duration of a long-poll. Proxies commonly time out after a minute. */
 const waitRequestMs = 20_000
-/** A message that is not final after this time is looked for on another node. */
+/** A message that is not final after this time is looked up on another node. */
 export const overdueMs = 5_000
 
-/** Resends messages to another node if that has not heard of them. Resolves with whether another node has them now.
- *  @param busyTimeoutMs time for which a full node is tried again. */
+/** Resends messages to another node if it has not seen them. Resolves to whether another node now has them.
+ *  @param busyTimeoutMs how long to retry a full node. */
 export type Rescue = (ids: readonly MessageId[], busyTimeoutMs: number) => Promise<boolean>
 
-/** Returns a function to call after each poll that leaves messages open. It calls `rescue` every `overdueMs`, and at once if
- *  the messages are lost. It resolves with false if they are lost and no other node takes them. */
+/** Returns a function to call after each poll that leaves messages pending. It calls `rescue` every `overdueMs`, or
+ *  immediately if the messages are lost, and resolves to false if they are lost and no other node accepts them. */
 export function watchdog(
   { now, busyTimeoutMs }: HttpOptions,
   { rescue, deadline }: { readonly rescue: Rescue | undefined; readonly deadline: number },
@@ -32,14 +32,14 @@ export function watchdog(
 }
 
 interface Patience {
-  /** End of the wait, by the clock of the options. */
+  /** When to stop waiting, on the `now` clock of the options. */
   readonly deadline: number
-  /** A node that has answered before is awaited when it is gone. */
+  /** If a node has responded before, it is retried while unreachable. */
   readonly hasAnswered: boolean
 }
 
-/** Asks until there is an answer; undefined at the deadline. Nodes that fail temporarily are asked again for as long as
- *  busy ones. @throws ClientError */
+/** Polls until there is a result; undefined at the deadline. Transient failures are retried for up to `busyTimeoutMs`.
+ *  @throws ClientError */
 export async function askUntil<T>(
   { now, sleep, busyTimeoutMs }: HttpOptions,
   { deadline, hasAnswered }: Patience,
@@ -65,7 +65,7 @@ export async function askUntil<T>(
   }
 }
 
-/** Whether a repeated request may succeed soon: a node restarts, or a proxy cannot reach it at present. */
+/** Whether the error is transient and worth a retry, as when a node is restarting or its proxy cannot reach it. */
 export function isPassing({ code, status }: ClientError, hasAnswered: boolean): boolean {
   if (code === 'busy' || code === 'timeout') return true
   if (code === 'failed') return status === 502 || status === 504
@@ -76,7 +76,7 @@ export interface KnownState extends Omit<MessageState, 'state'> {
   readonly state: MessageState['state'] | 'unknown'
 }
 
-/** States of messages that a node has accepted, in order, when none is pending.
+/** Waits until none of the accepted messages is pending, and returns their states in order.
  *  @throws ClientError with the ids; `timeout` if that takes too long. */
 export async function untilFinal(
   http: HttpOptions,
@@ -95,11 +95,11 @@ export async function untilFinal(
   const watch = watchdog(http, { rescue, deadline })
   const look = async (): Promise<true | undefined> => {
     const waitMs = Math.round(Math.max(0, Math.min(longestMs, deadline - http.now())))
-    // A proxy may allow less time for requests. Until one is answered, each is shorter than the one before.
+    // A proxy may have a shorter timeout, so each long-poll is shorter than the last until one succeeds.
     longestMs = waitMs / 4
     const reply = await statesOf(http, [...open], { startAt, waitMs })
     longestMs = waitMs
-    // The next one is asked then, because this node may be cut off from the validators.
+    // Poll the next node next time, because this one may be partitioned from the validators.
     startAt += 1
     for (const { id, state, ...place } of reply.states) {
       if (state === 'pending' || state === 'unknown') continue
@@ -151,7 +151,7 @@ export async function statesOf(
       return { node, states }
     throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
   } catch (error) {
-    // Nodes that are too old for this route answer a GET of one message there.
+    // Nodes too old for this route treat the path as a GET route for a single message.
     if (!(error instanceof ClientError) || (error.status !== 405 && error.status !== 404)) throw error
     return { node: error.node, states: await statesOneByOne(http, ids, startAt) }
   }
@@ -170,7 +170,7 @@ async function statesOneByOne(
       startAt,
     })
     states.push(status === 404 ? { id, state: 'unknown' } : (body as KnownState))
-    // Messages become final roughly in their order, so those after a pending one are probably pending too.
+    // Messages become final roughly in order, so those after a pending one are probably pending too.
     if (states.at(-1)?.state === 'pending') break
   }
   return states

@@ -29,7 +29,7 @@ export type AttestRequest =
 /** Both lists are ascending by validator. */
 export interface AttestReply {
   readonly attestations: readonly Attestation[]
-  /** Validators that answered without a signature. */
+  /** Validators that responded without a signature. */
   readonly declined: readonly ValidatorIndex[]
 }
 

@@ -1,4 +1,4 @@
-// Arguments in the forms that Ethereum libraries such as viem and ethers return: integers as bigint, bytes as 0x-prefixed hex.
+// Accepts arguments in the forms that Ethereum libraries such as viem and ethers return: bigints and 0x-prefixed hex.
 import {
   type Attester,
   type AttesterList,
@@ -11,7 +11,7 @@ export type Height = number | bigint
 /** Bytes, or their hex digits in either case, with or without `0x`. */
 export type BytesLike = Uint8Array | string
 
-/** @throws RangeError for anything but a number, or a bigint that a number can hold. */
+/** @throws RangeError unless the value is a number, or a bigint that fits in one. */
 export function toHeight(name: string, value: Height): number {
   if (typeof value === 'number') return value
   if (typeof value === 'bigint' && value >= 0n && value <= Number.MAX_SAFE_INTEGER) return Number(value)

@@ -1,5 +1,5 @@
-// Makes the calls by which contracts on Ethereum learn of final messages, blocks and ranges. The contract checks everything, so
-// neither this code nor the nodes have to be trusted.
+// Builds the calldata that proves final messages, blocks and ranges to Ethereum contracts. The contract verifies
+// everything, so neither this code nor the nodes need to be trusted.
 import {
   type AttestationsReply,
   Client,
@@ -23,40 +23,41 @@ import { encodeCall } from './calldata.ts'
 import { badReply, fewestOf, givenList, joinSignatures, sentValue, validOf } from './replies.ts'
 
 export interface AttestedOptions extends ClientOptions {
-  /** The contract's `attesters()`. The call then has the fewest signatures that this list demands, and `power` and `threshold`
-   *  are by it. Otherwise the call has all signatures, and those two are by the newest set. No list throws a RangeError. */
+  /** The contract's `attesters()`. If given, the call has the fewest signatures that this list requires, and `power`
+   *  and `threshold` refer to it. Otherwise the call has all signatures, and they refer to the latest validator set. An
+   *  invalid list throws a RangeError. */
   readonly list?: BytesLike | undefined
 }
 
-/** With less power than the threshold, a contract refuses the call. */
+/** The contract rejects the call if `power` is below `threshold`. */
 export interface AttestedCall {
-  /** Data of the call. */
+  /** The calldata. */
   readonly data: Uint8Array
   readonly signatures: Uint8Array
-  /** Indexes of the validators whose signatures the call has, and their power. */
+  /** Indexes of the validators whose signatures are included, and their total voting power. */
   readonly validators: readonly number[]
   readonly power: number
   readonly threshold: number
-  /** Validators that answered without a signature that holds. */
+  /** Validators that responded without a valid signature. */
   readonly declined: readonly number[]
-  /** Validators that did not answer. */
+  /** Validators that did not respond. */
   readonly silent: readonly number[]
 }
 
-/** A call of `record`. */
+/** A call to `record`. */
 export interface AttestedBlock extends AttestedCall {
   readonly height: number
   readonly header: Uint8Array
 }
 
-/** A call of `finalMessage`. */
+/** A call to `finalMessage`. */
 export interface AttestedMessage extends AttestedBlock {
   readonly message: Uint8Array
   readonly index: number
   readonly path: readonly Uint8Array[]
 }
 
-/** A call of the inbox's `accept`. `finalBatch` takes the same `range` and `signatures`. */
+/** A call to the inbox's `accept`. `finalBatch` takes the same `range` and `signatures`. */
 export interface AttestedBatch extends AttestedCall, NamespaceRange {
   readonly range: Uint8Array
 }
@@ -80,7 +81,7 @@ export async function attestedBlock({
 }
 
 /** Undefined if the message is not final.
- *  @param isRecorded the contract has recorded its block: nobody is asked to sign, and the threshold is 0. */
+ *  @param isRecorded the contract has recorded its block, so no signatures are requested and the threshold is 0. */
 export async function attestedMessage({
   id: given,
   isRecorded = false,
@@ -104,7 +105,7 @@ export async function attestedMessage({
   return { ...signed, data, height, header, message, index, path }
 }
 
-/** The range may end before `to`: go on after the `to` of the result. Undefined if block `from` is not final. */
+/** The range may end before `to`; continue after the result's `to`. Undefined if block `from` is not final. */
 export async function attestedBatch({
   namespace,
   from: first,

@@ -1,5 +1,5 @@
-// Finds the fewest calls that bring a contract from the list that it believes to that of the newest validators. The contract
-// checks each of them.
+// Finds the shortest sequence of calls that updates a contract from the attester list that it trusts to the latest
+// one. The contract verifies each call.
 import { Client, type ClientOptions, fromBase64 } from '../client/index.ts'
 import { contentOfList, decodeAttesters, powerOfAttesters } from '../codec/index.ts'
 import { type BytesLike, type Height, toHeight } from './arguments.ts'
@@ -7,19 +7,19 @@ import { encodeCall } from './calldata.ts'
 import { fewestOf, givenList, joinSignatures, keptLists, type List, listedOf, sentValue } from './replies.ts'
 
 export interface AttesterChanges {
-  /** Calls of `changeAttesters`, to be sent in this order. */
+  /** Calls to `changeAttesters`, to be sent in this order. */
   readonly calls: readonly {
     readonly data: Uint8Array
     readonly height: number
     readonly list: Uint8Array
     readonly signatures: Uint8Array
   }[]
-  /** Whether the contract has the newest validators after them. Otherwise they bring it as far as the nodes can. */
+  /** Whether these calls reach the latest validator set. Otherwise they go as far as the nodes can prove. */
   readonly isComplete: boolean
 }
 
-/** @param after the contract's `attesters()`; or only the height of that list, which then is taken for the last kept one up to
- *  there. @throws RangeError if it is no list. */
+/** @param after the contract's `attesters()`, or just that list's height, which selects the last retained list at or
+ *  below it. @throws RangeError for an invalid list. */
 export async function attesterChanges({
   after: given,
   ...options
@@ -31,7 +31,7 @@ export async function attesterChanges({
   const start = believedOf(after, kept)
   if (start === undefined) return { calls: [], isComplete: false }
   const aim = newest && read(newest.list)
-  // Entries that are added in the loop get their turn too, so shorter ways come first.
+  // Breadth-first search: the loop also visits entries added during iteration, so shorter paths come first.
   const ways = new Map<List, AttesterChanges['calls']>([[start, []]])
   let furthest = start
   for (const [believed, calls] of ways) {
@@ -39,7 +39,7 @@ export async function attesterChanges({
     if (believed.height > furthest.height) furthest = believed
     for (const next of [...kept].reverse()) {
       if (next.height <= believed.height || ways.has(next)) continue
-      // Several lists may have one height, so a list that is known by that alone may need every signature.
+      // Several lists may share a height, so a list identified only by height may need every signature.
       const isGuessed = believed === start && typeof after === 'number'
       const signed = (isGuessed ? listedOf : fewestOf)(believed, next.attestations)
       if (powerOfAttesters(signed) < believed.threshold) continue
@@ -51,7 +51,8 @@ export async function attesterChanges({
   return { calls: ways.get(furthest) ?? [], isComplete: false }
 }
 
-/** Validators may change and then change back. A contract has to pass the lists between, or anybody could still bring it one. */
+/** The validator set may change and then change back. The contract must still advance past the intermediate lists, or
+ *  anyone could relay one of them later. */
 function isThere(believed: List, aim: List, kept: readonly List[]): boolean {
   const content = contentOfList(aim)
   const later = kept.filter(({ height }) => height > believed.height)

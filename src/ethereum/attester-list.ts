@@ -1,5 +1,5 @@
-// Checks a list of attesters by the genesis that the caller trusts. A contract believes its first list without a signature, so
-// everything in that one has to be checked here.
+// Verifies an attester list against the caller's trusted genesis file. A contract trusts its first list without
+// signatures, so that list must be fully verified here.
 import {
   type AttestersReply,
   Client,
@@ -27,12 +27,13 @@ import { keptLists } from './replies.ts'
 
 export interface CheckedList {
   readonly list: Uint8Array
-  /** These follow the code of `DiseqLightClient` in the transaction that makes it: genesis hash and list. */
+  /** The constructor arguments (genesis hash and list), appended to the bytecode of `DiseqLightClient` at
+   *  deployment. */
   readonly constructorData: Uint8Array
-  /** The list has validators of the second block after this one. */
+  /** The list holds the validators of block `height + 2`. */
   readonly height: number
   readonly threshold: number
-  /** Power of the listed ones, at least the threshold. */
+  /** Total voting power of the listed validators; at least the threshold. */
   readonly power: number
   readonly attesters: readonly {
     readonly validator: number
@@ -41,14 +42,14 @@ export interface CheckedList {
   }[]
   /** Validators of that block that are not listed. */
   readonly missing: readonly number[]
-  /** Whether the newest validators and powers that the nodes prove are still those of that block. */
+  /** Whether that block's validators and powers match the latest set that the nodes can prove. */
   readonly isNewest: boolean
 }
 
 type TrustedSet = Trust['sets'][number]
 
-/** Checks `list`, by default the one of the newest validators. Undefined if the nodes have none of them yet.
- *  @throws ClientError `bad-proof` unless the nodes prove that it is a list of this chain. */
+/** Verifies `list`, by default the one for the latest validator set. Undefined if the nodes do not have that list yet.
+ *  @throws ClientError `bad-proof` unless the nodes prove that the list belongs to this chain. */
 export async function attesterList({
   trust,
   list: given,
@@ -68,7 +69,7 @@ export async function attesterList({
   if (!decoded.ok) throw refused(decoded.reason)
   const { height, threshold } = decoded.value
   const { sets, finalHeight } = await provenSets(trust, options)
-  // A contract that began at a height of the future would refuse every change until then.
+  // A contract deployed with a future height would reject every change until then.
   if (height > finalHeight) throw refused(`block ${height} is not final`)
   const set = sets.findLast(({ from }) => from <= height + 2)
   if (set === undefined) throw refused(`the validators of block ${height + 2} are not known`)
@@ -96,15 +97,15 @@ async function provenSets(trust: Trust, options: ClientOptions) {
   const verified = new VerifiedClient({ ...options, trust })
   const { finalHeight: from } = await client.status()
   const proven = from === 0 ? undefined : await verified.headers({ from, limit: 1 })
-  // The last block may be the last one of its validators.
+  // The validator set may change right after the latest block.
   const proof = await client.setChain({ after: (verified.trust.sets.at(-1)?.from ?? 1) - 1 })
   const later = proof === undefined ? undefined : verifySets({ trust: verified.trust, proof })
   const { sets } = later?.ok === true ? later.trust : verified.trust
   return { sets, finalHeight: proven?.block.header.height ?? 0 }
 }
 
-/** Makes the list again of a proven set and cards that hold. A validator may have signed several cards, so those of a kept list
- *  with the same entries are tried first. */
+/** Rebuilds the list from a proven validator set and valid address bindings. A validator may have signed several
+ *  bindings, so those of a retained list with the same entries are tried first. */
 function attestersOf(
   list: AttesterList<Attester>,
   { trust, set, kept }: { readonly trust: Trust; readonly set: TrustedSet; readonly kept: AttestersReply },

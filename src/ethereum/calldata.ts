@@ -1,8 +1,8 @@
-// Encodes calls of contracts by the rules of Ethereum's ABI, as far as contracts/ need them: so no program has to install an
-// Ethereum library to make one.
+// A minimal Ethereum ABI encoder, covering only the types that contracts/ uses, so that applications need no Ethereum
+// library to build calldata.
 import { keccak256 } from '../crypto/portable/ethereum.ts'
 
-/** An integer; 32 bytes as they are (`bytes32`, or an address with 12 zeros before it); `bytes`; `bytes32[]`. */
+/** An integer; a raw 32-byte word (`bytes32`, or an address left-padded with 12 zero bytes); `bytes`; `bytes32[]`. */
 export type AbiValue =
   | number
   | { readonly word: Uint8Array }
@@ -11,13 +11,13 @@ export type AbiValue =
 
 const wordBytes = 32
 
-/** @param signature such as `record(bytes,bytes)`. The values have to fit it. */
+/** @param signature such as `record(bytes,bytes)`. The values must match it. */
 export function encodeCall(signature: string, ...values: readonly AbiValue[]): Uint8Array {
   const selector = keccak256(new TextEncoder().encode(signature)).subarray(0, 4)
   return joinBytes([selector, encodeValues(...values)])
 }
 
-/** The values alone, as they follow the code of a new contract. */
+/** Encodes values without a selector, as for constructor arguments. */
 export function encodeValues(...values: readonly AbiValue[]): Uint8Array {
   const heads: Uint8Array[] = []
   const tails: Uint8Array[] = []
@@ -26,7 +26,7 @@ export function encodeValues(...values: readonly AbiValue[]): Uint8Array {
     if (typeof value === 'number') heads.push(wordOf(value))
     else if ('word' in value) heads.push(value.word)
     else {
-      // A value without a fixed length follows all others, and its place stands here.
+      // A dynamic value goes in the tail, and the head holds its offset.
       const tail = 'words' in value ? joinBytes([wordOf(value.words.length), ...value.words]) : padded(value)
       heads.push(wordOf(tailAt))
       tails.push(tail)

@@ -1,11 +1,11 @@
-// Arguments for the creation of `OrderedInbox`.
+// Constructor arguments for deploying `OrderedInbox`.
 import { hexToBytes, maxNamespaceBytes } from '../codec/index.ts'
 import { type Height, toHeight, toPlainHex } from './arguments.ts'
 import { encodeValues } from './calldata.ts'
 
-/** These bytes follow the contract's code in the transaction that makes it.
- *  @param lightClient address of a `DiseqLightClient`. @param from the rollup's first block.
- *  @throws RangeError for an address or namespace that is none. */
+/** Append these bytes to the contract's bytecode in the deployment transaction.
+ *  @param lightClient the address of a `DiseqLightClient`. @param from the rollup's first block.
+ *  @throws RangeError for an invalid address or namespace. */
 export function inboxConstructorData({
   lightClient,
   namespace,

@@ -1,4 +1,4 @@
-// Calls of the contracts in contracts/, for programs that talk to Ethereum (`diseq/ethereum`).
+// `diseq/ethereum`: builds calldata for the Ethereum contracts in contracts/.
 export { maxNamespaceBytes, maxRangeBlocks } from '../codec/index.ts'
 export { type BytesLike, decodeAttesters, type Height } from './arguments.ts'
 export {

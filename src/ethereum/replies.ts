@@ -1,4 +1,4 @@
-// Reads the replies of nodes, of which calls are made.
+// Helpers that validate nodes' attestation responses and select the signatures for a contract call.
 import { type AttestersReply, type Client, ClientError, type ClientOptions } from '../client/index.ts'
 import { type Attester, type AttesterList, bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
 import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'
@@ -12,10 +12,11 @@ interface Signed {
 
 export type List = AttesterList<Attester>
 
-/** A node that lies could send lists without end. */
+/** A Byzantine node could send an endless sequence of lists. */
 const pagesMax = 256
 
-/** Leaves out signatures that are not of their address: one of them would make a contract refuse all. */
+/** Drops signatures that do not recover to their address, because a single one would make the contract reject the
+ *  call. */
 export function validOf<T extends Signed>(attestations: readonly T[], statement: Uint8Array): T[] {
   return attestations.filter(({ address, signature }) => {
     const signer = ethereumSignerOf(statement, hexToBytes(signature))
@@ -23,7 +24,7 @@ export function validOf<T extends Signed>(attestations: readonly T[], statement:
   })
 }
 
-/** The signers that a list names, each with its power there, the strongest first. */
+/** The signers that are in the list, with their listed voting power, highest first. */
 export function listedOf<T extends Signed>(list: List, signed: readonly T[]): (T & { power: number })[] {
   const signers = new Map(signed.map((each) => [each.address, each]))
   const listed = list.attesters.flatMap(({ address, power }) => {
@@ -33,7 +34,8 @@ export function listedOf<T extends Signed>(list: List, signed: readonly T[]): (T
   return listed.sort((a, b) => b.power - a.power)
 }
 
-/** The fewest signers that reach a list's threshold, because each costs gas. All listed ones if they do not reach it. */
+/** The fewest signers that reach the list's threshold, because each costs gas. All listed signers if they fall
+ *  short. */
 export function fewestOf<T extends Signed>(list: List, signed: readonly T[]): (T & { power: number })[] {
   let power = 0
   return listedOf(list, signed).filter((each) => {
@@ -43,14 +45,14 @@ export function fewestOf<T extends Signed>(list: List, signed: readonly T[]): (T
   })
 }
 
-/** A list that the caller gives. @throws RangeError if it is none. */
+/** Decodes a caller-supplied list. @throws RangeError if it is invalid. */
 export function givenList(bytes: BytesLike): List {
   const decoded = decodeAttesters(bytes)
   if (!decoded.ok) throw new RangeError(`an invalid attester list: ${decoded.reason}`)
   return decoded.value
 }
 
-/** Signatures as contracts take them. Several validators may name one address, and it stands once. */
+/** Concatenates signatures in the contracts' format. An address shared by several validators appears only once. */
 export function joinSignatures(signed: readonly Signed[]): Uint8Array {
   const byAddress = [...new Map(signed.map(({ address, signature }) => [address, signature]))]
   return joinBytes(
@@ -58,7 +60,7 @@ export function joinSignatures(signed: readonly Signed[]): Uint8Array {
   )
 }
 
-/** All lists that a node keeps. */
+/** Fetches all attester lists that a node retains. */
 export async function keptLists(client: Client): Promise<AttestersReply> {
   let all = await client.attesters()
   for (let page = 1; all.hasMore && page < pagesMax; page += 1) {

@@ -1,6 +1,6 @@
-// Follows a network from genesis, or from a block its user trusts, by finalized headers alone. It believes no node,
-// keeps some kilobytes, and works with any node that answers. Two final blocks of one height exceed the protocol's
-// fault model. They are kept as evidence, and the light client stops.
+// A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
+// node, keeps a few kilobytes of state, and works with any node that responds. A fork (two final blocks at one height)
+// violates the fault model: the client keeps the evidence and stops.
 import { demandDuration, sleep } from '../client/durations.ts'
 import { ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
 import {
@@ -34,7 +34,7 @@ export interface LightClientOptions extends ClientOptions {
   readonly onFailure?: (error: ClientError) => void
 }
 
-/** More validators lied than the network withstands. People now have to decide which chain is right. */
+/** More validators were Byzantine than the network tolerates. Operators must decide which branch to follow. */
 export class ForkError extends Error {
   override readonly name = 'ForkError'
   readonly code = 'fork'
@@ -48,7 +48,7 @@ export class ForkError extends Error {
 
 const pageBlocksDefault = 200
 const pageBlocksMax = 1_000
-/** Blocks before the tip whose ids are kept for comparison with nodes that are behind. */
+/** How many recent block ids to keep, for cross-checks with lagging nodes. */
 const recentMax = 64
 const pollMsDefault = 1_000
 const crossCheckMsDefault = 10_000
@@ -59,7 +59,7 @@ export class LightClient {
   readonly #onFailure: (error: ClientError) => void
   readonly #now: () => number
   #tip: TrustedBlock
-  /** The proof of the tip; undefined for genesis and a checkpoint. */
+  /** The tip's finality proof; undefined for genesis or a checkpoint. */
   #tipProof: FinalHeaderJson | undefined
   /** Ids of the tip and the blocks before it, by height, oldest first. */
   readonly #recent = new Map<Height, BlockId>()
@@ -146,7 +146,7 @@ export class LightClient {
         items = await next()
         await this.#crossCheckNow()
       } catch (error) {
-        // Nobody has the next block any more, and waiting brings none.
+        // Retrying cannot help if the nodes are on another chain or have all pruned the next block.
         const isOver = error instanceof ClientError && (error.code === 'other-chain' || isPruned(error))
         if (isOver || !(error instanceof ClientError)) throw error
         this.#onFailure(error)
@@ -159,7 +159,7 @@ export class LightClient {
     }
   }
 
-  /** The first valid answer with content. A node with other blocks may have a second chain. */
+  /** Returns the first valid, non-empty response. A node that sends a bad proof is checked for a fork. */
   async #fromAny<T>(ask: (node: string) => Promise<T | undefined>): Promise<T | undefined> {
     const { nodes } = this.#client
     let failure: ClientError | undefined
@@ -174,7 +174,7 @@ export class LightClient {
         return answer
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
-        // A node that did not answer may still have a block that others have pruned.
+        // A node that did not respond may still have a block that others have pruned.
         if (failure === undefined || (failure.code !== 'other-chain' && !isPruned(error))) failure = error
         this.#onFailure(error)
         if (error.code === 'bad-proof') await this.#compareTip(node)
@@ -196,7 +196,7 @@ export class LightClient {
     this.#tipProof = proof
   }
 
-  /** Asks the next node in turn, because the last one may have shown a different chain. */
+  /** Cross-checks with the next node in rotation, because the previous one may have served a fork. */
   async #crossCheckNow(): Promise<void> {
     const { nodes } = this.#client
     if (nodes.length < 2 || this.#now() - this.#crossCheckedAtMs < this.#options.crossCheckMs) return
@@ -205,7 +205,7 @@ export class LightClient {
     await this.#compareTip(nodes[this.#turn] ?? '')
   }
 
-  /** Compares the node's block at the tip's height or, if the node is behind, at that of its latest. */
+  /** Compares our block with the node's at the tip's height or, if the node is behind, at its latest height. */
   async #compareTip(node: string): Promise<void> {
     const [oldest] = this.#recent.keys()
     if (oldest === undefined) return
@@ -235,7 +235,7 @@ export class LightClient {
     }
   }
 
-  /** Proof that a block we followed is final. The tip's is kept; those of earlier blocks are requested. */
+  /** The finality proof of a block that this client followed. The tip's is cached; earlier ones are fetched. */
   async #proofOf(height: Height, id: BlockId): Promise<FinalHeaderJson | undefined> {
     if (id === this.#tip.id) return this.#tipProof
     for (const node of this.#client.nodes) {
@@ -251,13 +251,13 @@ export class LightClient {
   }
 }
 
-/** The last header of a proof that was verified, with its finalization. */
+/** The last header of a verified proof, with its finalization. */
 function lastOf(proof: unknown): FinalHeaderJson {
   const { headers, finalization } = proof as Pick<HeaderChainJson, 'headers' | 'finalization'>
   return { header: headers.at(-1) ?? '', finalization }
 }
 
-/** A whole number of blocks, at most as many as nodes give at one time. */
+/** Clamps the page size to an integer between 1 and the nodes' per-request limit. */
 function pageBlocksOf(count: number): number {
   if (typeof count === 'number' && count >= 0) return Math.max(1, Math.floor(Math.min(count, pageBlocksMax)))
   throw new RangeError(`pageBlocks: expected a number of blocks, got ${String(count)}`)

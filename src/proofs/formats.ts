@@ -160,7 +160,7 @@ export interface CheckpointJson {
   readonly time: number
   /** Height at which the set took effect; at most `height` + 1. */
   readonly from: number
-  /** Base64 of the set's encoding. */
+  /** The encoded set, in base64. */
   readonly set: string
 }
 
