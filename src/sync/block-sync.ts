@@ -31,8 +31,11 @@ const rangeMaxMs = 30_000
  *  node's link. */
 const frontPatienceMs = 2_000
 const frontPatienceMaxMs = 300_000
-/** After this long, any idle peer is tried, because a peer can keep a request open by trickling data. */
-const anyPeerAfterMs = 20_000
+/** After this long, any idle peer is tried, because a peer can keep a request open by trickling data. A full block
+ *  takes 35 s at 500 kbit/s. */
+const anyPeerAfterMs = 60_000
+/** A large block that arrives at 200 kbit/s or more shows a slow link rather than a peer that holds it back. */
+const slowLinkBytesPerMs = 25
 
 interface Source {
   readonly peer: PeerId
@@ -77,8 +80,8 @@ export class BlockSync {
   #waitingBytes = 0
   /** Called when waiting blocks were applied or dropped. */
   readonly #onRoom = new Set<() => void>()
-  /** Minimum stall timeout for every range. It grows when switching peers did not help, which means that this node's
-   *  own link is slow. */
+  /** Minimum stall timeout for every range. It grows when this node's own link seems slow, where a second download
+   *  would only compete with the first. */
   #patienceMs = frontPatienceMs
   #aheadCount = 0
   #isApplying = false
@@ -235,6 +238,11 @@ export class BlockSync {
         next += 1
         this.#arrived(source, range, received)
         const arrivedMs = this.#ports.elapsedMs()
+        const linkMs = Math.min(
+          (arrivedMs - startedMs) / (next - from),
+          sizeOf(received) / slowLinkBytesPerMs,
+        )
+        if (linkMs > 5 * frontPatienceMs) this.#patienceMs = Math.max(this.#patienceMs, 3 * linkMs)
         isCrowded = next < end && !(await this.#roomFor(range))
         // Time spent on local backpressure does not count against the peer.
         startedMs += this.#ports.elapsedMs() - arrivedMs

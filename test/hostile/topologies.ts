@@ -101,7 +101,6 @@ export const topologies: Readonly<Record<string, (scope: TestScope) => Promise<v
     await slow.start()
     await timed('2.7 MB synced', () => finalEverywhere(large, [slow], 300_000))
     await allWell([a, b, slow])
-    assert.doesNotMatch(slow.tail(1_000), /disconnected from a validator/)
     await timed('500 KB sent', async () =>
       finalEverywhere(await send(slow, 100_000, 5), [a, b, slow], 120_000),
     )

@@ -69,6 +69,7 @@ const statusSilenceFactor = 1.5
 const firstExchangesMs = [0, 1_000, 3_000]
 /** Gossip opens and closes streams while a connection is set up. */
 const gossipGraceMs = 8_000
+const downloadProtocol = /\/(blocks|ids|sets)\/1$/
 /** A peer of another chain, or one that is no node of ours, is left alone for this long. */
 const strangerRestMs = 60_000
 /** Lets a peer of another chain read the answer that explains the disconnection. */
@@ -432,6 +433,9 @@ export class Peers {
     }
     session.gossipBrokenSince ??= now()
     if (now() - session.gossipBrokenSince < gossipGraceMs) return
+    // On a slow link a download keeps gossip from starting, and a new connection would only begin it again.
+    const streams = this.#connectionsOf(peer).flatMap((connection) => connection.streams)
+    if (streams.some(({ protocol }) => downloadProtocol.test(protocol))) return
     handler.log.info({ peer }, 'gossip with this peer failed; reconnecting')
     counters.add('connections_renewed')
     this.disconnect(peer, 'gossip broke')

@@ -179,10 +179,10 @@ test('a slow link gets every block, although all peers seem slow, and is seldom 
   assert.ok(world.asked.length < 30, `${world.asked.length} requests`)
 })
 
-test('a peer that drips its reply delays a new node by 20 s, however long the request lasts', async () => {
+test('a peer that drips its reply delays a new node by a minute, however long the request lasts', async () => {
   const delayMs = (peer: string) => (peer === 'liar' ? Number.POSITIVE_INFINITY : 5)
   const world = new World({ target: 5, delayMs, timeoutMs: 600_000 })
   world.connected = ['liar', 'honest']
-  await world.run(24_000)
+  await world.run(64_000)
   assert.equal(world.tip, 5)
 })
