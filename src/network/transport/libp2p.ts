@@ -56,10 +56,8 @@ export interface NodeOptions {
 const MiB = 1024 * 1024
 /** The dialler (dialler.ts) ends its dials sooner. */
 const dialTimeoutMs = 20_000
-/** On a slow link a ping queues behind other streams. activity.ts closes dead connections much sooner. */
-const pingTimeoutMs = 300_000
-/** Pings do not wait for each other. */
-const pingsMax = 32
+const pingTimeoutMinMs = 10_000
+const pingTimeoutMaxMs = 20_000
 /** New connections a second from one address, which a whole network may share. */
 const inboundPerHostPerSecond = 50
 
@@ -142,12 +140,13 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     },
     connectionMonitor: {
       pingInterval: pingIntervalMs,
-      pingTimeout: { minTimeout: pingTimeoutMs, maxTimeout: pingTimeoutMs },
-      abortConnectionOnPingFailure: true,
+      pingTimeout: { minTimeout: pingTimeoutMinMs, maxTimeout: pingTimeoutMaxMs },
+      // On a slow link a ping queues behind a download, and either side may time out. activity.ts closes dead connections.
+      abortConnectionOnPingFailure: false,
     },
     services: {
       identify: identify({ maxInboundStreams: 2, maxOutboundStreams: 2 }),
-      ping: ping({ maxInboundStreams: pingsMax, maxOutboundStreams: pingsMax }),
+      ping: ping({ maxInboundStreams: 4, maxOutboundStreams: 4 }),
       pubsub: (components) => {
         const pubsub = gossipsub(gossip)(components)
         openSideBySide(pubsub)
