@@ -1,13 +1,14 @@
-// Checks a database whose first blocks were pruned, or that began at an era. Copies its verified oldest data into the
-// rebuilt database. The replay starts after that.
+// Checks the start of a database that was pruned or created by state sync, and copies its verified oldest data into
+// the rebuilt database. The replay continues from there.
 import type { KeptFrom } from '../types/index.ts'
 import { EraJoin, SourceEnded, withDisk } from '../replica/index.ts'
 import { keptFrom, eraLeadBlocks } from '../sequencing/index.ts'
 import { ChainReader, type KeyValueStore, readFirstHeight } from '../storage/index.ts'
 import type { Network } from './check-chain.ts'
 
-/** Fills an empty store with the beginning of a stored chain.
- *  @returns the oldest data of both; undefined if the chain begins at genesis, `halted` if its beginning is damaged. */
+/** Fills an empty store with the start of a stored chain.
+ *  @returns the oldest retained heights of both; undefined if the chain starts at genesis, `halted` if its start is
+ *  corrupt. */
 export async function rebuildBase({
   network,
   stored,

@@ -1,5 +1,5 @@
-// Replays a stored chain from genesis into another database, as a syncing node would. It trusts only the stored blocks,
-// verifies every signature in them, and computes every header again. `diseq check` then compares the two databases.
+// Replays a stored chain from genesis into another database, as block sync would. It uses only the stored blocks,
+// verifies every signature in them and recomputes every header. `diseq check` then compares the two databases.
 import { decodingLimits, type FinalBlock, type FrameContext } from '../codec/index.ts'
 import { leaderOf } from '../consensus/index.ts'
 import { sha256, sha256Hex, verifySignature } from '../crypto/native/index.ts'
@@ -24,7 +24,7 @@ import type { Batch, BatchId, Genesis, Height } from '../types/index.ts'
 export interface Network {
   readonly genesis: Genesis
   readonly context: FrameContext
-  /** Validator sets as the replayed blocks change them. */
+  /** Validator sets, updated as blocks are replayed. */
   readonly sets: ValidatorSets
   readonly verifier: FrameVerifier
   readonly verifySigned: VerifySigned
@@ -32,7 +32,7 @@ export interface Network {
   readonly fullTrieLeaves?: number | undefined
 }
 
-/** @param sets those of genesis, unless the replay begins later. */
+/** @param sets defaults to the genesis set; pass others if the replay starts later. */
 export function networkOf(genesis: Genesis, sets = new ValidatorSets(genesis)): Network {
   return {
     genesis,
@@ -55,7 +55,8 @@ export class Replay {
   readonly #head: ChainHead
   readonly #execution: BlockExecution
 
-  /** @param rebuilt a store for the replayed blocks: an empty one, or one with the beginning of a later chain. */
+  /** @param rebuilt receives the replayed blocks. It is empty, or holds the base of a chain that starts after
+   *  genesis. */
   static async of(options: {
     network: Network
     stored: KeyValueStore
@@ -81,7 +82,7 @@ export class Replay {
     trie: LocalStateTrie
   }) {
     const { genesis, sets, verifySigned, fewestEraBlocks } = network
-    // This pool stays empty, because pools belong to a node and are not compared.
+    // This mempool stays empty: mempools are local to a node and are not compared.
     const mempool = new Mempool({ maxBytes: 0, maxBatches: 0, reservedAuthors: [], nextHeight: 1 })
     this.#network = network
     this.#stored = stored
@@ -109,7 +110,7 @@ export class Replay {
   }
 
   /** Replays the next block. The chain ends at the first height without stored data.
-   *  @returns `halted`: the block is wrong for the given reasons, and nothing was stored. */
+   *  @returns `halted` if the block is invalid for the given reasons; nothing was stored. */
   async next(): Promise<
     { readonly kind: 'taken' | 'end' } | { readonly kind: 'halted'; readonly problems: readonly string[] }
   > {
@@ -125,7 +126,7 @@ export class Replay {
     if (typeof executed === 'string')
       return halted(...(problems.length > 0 ? problems : [`${name}: ${executed}`]))
 
-    // Batches outside the content are found when the databases are compared.
+    // Extra stored batches are detected when the databases are compared.
     await this.#head.append({ ...final.value, batches: executed.content.batches }, executed)
     return { kind: 'taken' }
   }
@@ -141,7 +142,7 @@ export class Replay {
     return leader === due ? undefined : `proposed by validator ${leader}, but the leader was validator ${due}`
   }
 
-  /** Stored batches that are complete and signed, and the problems of the others. */
+  /** Separates the intact, validly signed batches from the rest, which are reported as problems. */
   #sortBatches(pieces: StoredPieces): { batches: Map<BatchId, Batch>; problems: string[] } {
     const batches = new Map<BatchId, Batch>()
     const problems: string[] = []
@@ -153,7 +154,7 @@ export class Replay {
     return { batches, problems }
   }
 
-  /** Executes the block again, or returns the reason why the result differs. */
+  /** Re-executes the block, or returns why the result differs. */
   async #execute({ block }: FinalBlock, batches: ReadonlyMap<BatchId, Batch>): Promise<Executed | string> {
     const result = await this.#execution.checkFinal(this.#head.state, block, batches)
     if (result.kind === 'executed') return result

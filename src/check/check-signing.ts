@@ -1,5 +1,5 @@
-// Checks the signing record of a stopped node: it has to be the node's own, complete, without contradictions, and as
-// new as the database.
+// Checks a stopped node's signing record: it must belong to the node, be complete, contain no double-signing, and be
+// at least as recent as the database.
 
 import { conflictOf } from '../sequencing/index.ts'
 import {
@@ -17,12 +17,12 @@ interface SigningCheck {
   /** Path of the record's file. */
   readonly path: string
   readonly votingKey: PublicKey
-  /** `readSigningNumber` of the database; undefined if it is damaged. */
+  /** The database's `readSigningNumber`; undefined if it is corrupt. */
   readonly databaseNumber: number | undefined
 }
 
-/** Returns a sentence for each problem. An absent record is no problem if the database knows of no signature either.
- *  Changes nothing. @throws StorageError `read-failed`. */
+/** Returns one sentence per problem. A missing record is fine if the database records no signature either. Read-only.
+ *  @throws StorageError `read-failed`. */
 export async function checkSigningRecord({
   network,
   path,
@@ -55,7 +55,8 @@ function isSigned({ verifySigned }: Network, key: PublicKey, line: RecordedSigna
 }
 
 function contradictionsIn(lines: readonly RecordedSignature[], faultModel: FaultModel): string[] {
-  // Only signatures of one height and view can contradict each other, or finalizes of one height, so each group is small.
+  // Only signatures in the same height and view, or finalizes at the same height, can conflict, so each group is
+  // small.
   const groups = new Map<string, RecordedSignature[]>()
   for (const line of lines) {
     const { subject } = line

@@ -4,7 +4,7 @@ import { ChainReader, type KeyValueStore, unlessDamaged } from '../storage/index
 import { auditTrie, extentOf, LocalStateTrie, TrieError, type TriePageSource } from '../trie/index.ts'
 import type { Genesis } from '../types/index.ts'
 
-/** A damaged checkpoint is reported by the check of all keys. Here it counts as missing. */
+/** A corrupt checkpoint is reported by the database audit, and treated as missing here. */
 export async function checkTrie({
   stored,
   genesis,
@@ -34,7 +34,7 @@ export async function checkTrie({
     from: () => [],
   }
   const problems = compare(source, checkpoint, rebuilt)
-  // Other problems that follow from a damaged page are not reported.
+  // Suppress follow-on errors from a corrupt page.
   if (!isDamaged) for (const problem of problems) onProblem(problem)
 }
 

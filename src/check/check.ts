@@ -1,6 +1,6 @@
-// `diseq check`: checks everything in the home of a stopped node. It replays the chain from genesis into a second
-// database and compares both key by key. Data that does not follow from the chain is checked by its checksum and
-// signatures. It reads only the home's own files.
+// `diseq check`: an offline integrity check of a stopped node's home. It replays the chain from genesis into a second
+// database and compares the two key by key. Data not derived from the chain is verified by checksum and signatures. It
+// reads only the home's own files.
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { publicKeyOf } from '../crypto/native/index.ts'
@@ -35,24 +35,25 @@ import { faultOfBatch, type Network, networkOf, Replay } from './check-chain.ts'
 import { checkSigningRecord } from './check-signing.ts'
 import { checkTrie } from './check-trie.ts'
 
-/** Called now and then with the replayed height and the last stored one. */
+/** Called periodically with the replayed height and the last stored height. */
 type OnProgress = (height: number, total: number) => void
 
 interface CheckResult {
-  /** One sentence for each problem, with its kind and place: at most `problemsMax`, and one with the number of the
-   *  rest. Empty if all is right. */
+  /** One sentence per problem, with its kind and location: at most `problemsMax`, followed by a count of the rest.
+   *  Empty if the check passed. */
   readonly problems: readonly string[]
   /** Height of the last replayed block. */
   readonly height: number
 }
 
-/** Enough to understand the damage. A database that was cut in two has a problem in every key. */
+/** Enough to diagnose the corruption. A truncated database has a problem in every key. */
 const problemsMax = 100
 const progressEveryBlocks = 100
 
-/** Checks a home. Needs as much free disk space as its database takes, and memory for one block.
- *  @throws HomeError for a home without genesis or keys; StorageError `home-locked` while its node runs, if the disk
- *  fails, or if the database has an older format or is of another network. Damage is a problem in the result, not an error. */
+/** Checks a home. Needs free disk space equal to the database's size, and memory for one block.
+ *  @throws HomeError for a home without genesis or keys; StorageError if its node is running (`home-locked`), the disk
+ *  fails, or the database has an older format or belongs to another network. Corruption is reported in the result, not
+ *  thrown. */
 export async function checkHome({
   home,
   onProgress = () => undefined,
@@ -82,7 +83,7 @@ export async function checkHome({
       }
     })
   }
-  // A signer apart has key and record.
+  // A remote signer holds the key and the record.
   if (loadConfig({ home, flags: {}, env: {} }).signer === undefined) {
     const votingKey = publicKeyOf(readVotingKeys(home).votingSeed)
     const check = { network, path: paths.signingRecord, votingKey, databaseNumber }
@@ -91,7 +92,7 @@ export async function checkHome({
   return { problems: found.list(), height }
 }
 
-/** Checks the database alone, in any store. @param rebuild makes an empty store, which is closed at the end. */
+/** Checks only the database, in any store. @param rebuild creates an empty store, which is closed afterwards. */
 export async function checkDatabase(options: {
   genesis: Genesis
   stored: KeyValueStore
@@ -101,7 +102,7 @@ export async function checkDatabase(options: {
   partMessages?: number
   /** Minimum era length; defaults to the production minimum. */
   fewestEraBlocks?: number
-  /** Leaves of a full trie; by default those of a user's chain. */
+  /** Leaves in a full trie; defaults to the production value. */
   fullTrieLeaves?: number
 }): Promise<CheckResult> {
   const { genesis, fewestEraBlocks, fullTrieLeaves, onProgress = () => undefined, ...stores } = options
@@ -129,7 +130,7 @@ class Problems {
     return rest === 0 ? this.#problems : [...this.#problems, `and ${rest} more problems`]
   }
 
-  /** Turns damage that LevelDB itself finds into a problem, although nothing after it can be read. */
+  /** Reports corruption that LevelDB itself detects as a problem. Nothing after it can be read. */
   async guard(action: () => Promise<void>): Promise<void> {
     try {
       await action()
@@ -193,7 +194,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
   }
 }
 
-/** The stored hash of genesis may be damaged, so the first block has to be of another network too.
+/** The stored genesis hash may be corrupt, so the first block must belong to another network too.
  *  @throws StorageError `other-genesis`. */
 async function demandOwnChain(stored: KeyValueStore, { genesis, context }: Network): Promise<void> {
   if (readFirstHeight(stored) > 1) checkGenesis(stored, genesis)
@@ -211,7 +212,7 @@ function signaturesOf(network: Network): AuditOptions['signatures'] {
       )
     }
     const verified = verifier.verifyFrame(frame)
-    // If the replay ended early, nobody knows who the validators are now.
+    // If the replay ended early, the current validator set is unknown.
     if (verified.ok || verified.rejected === 'unknown-set') return undefined
     return `${verified.rejected}: ${verified.detail}`
   }
@@ -222,7 +223,7 @@ function signaturesOf(network: Network): AuditOptions['signatures'] {
       const { validators } = sets.newest.set
       const { faultModel } = genesis
       const checked = checkEvidence({ evidence, genesis: { validators, faultModel }, verify: verifySigned })
-      // The replay may have ended before the validator joined. The node itself knew it by a link, perhaps.
+      // The replay may have ended before the validator joined, while the node may have known it from a set link.
       return checked.ok || checked.rejected === 'unknown-validator' ? undefined : checked.rejected
     },
   }
@@ -236,7 +237,7 @@ function firstFault<T>(items: readonly T[], faultOf: (item: T) => string | undef
   return undefined
 }
 
-/** Undefined if the number is damaged, which the comparison reports. */
+/** Undefined if the number is corrupt, which the audit reports. */
 function signingNumberOf(stored: KeyValueStore): number | undefined {
   try {
     return readSigningNumber(stored)
@@ -246,8 +247,8 @@ function signingNumberOf(stored: KeyValueStore): number | undefined {
   }
 }
 
-/** Opens an empty database in `directory` and deletes it when it is closed. Deletes one that an interrupted check left:
- *  the home's lock rules out other users. */
+/** Opens an empty database in `directory` that is deleted on close. First removes any left by an interrupted check; the
+ *  home lock guarantees that it is not in use. */
 async function openScratch(directory: string): Promise<KeyValueStore> {
   await rm(directory, { recursive: true, force: true })
   const store = await LevelStore.open(directory)
@@ -263,7 +264,7 @@ async function openScratch(directory: string): Promise<KeyValueStore> {
     },
     get: (key) => store.get(key),
     getMany: (keys) => store.getMany(keys),
-    // Nobody needs this database after a crash, and a sync for each block would take most of the time.
+    // This database need not survive a crash, and an fsync per block would dominate the run time.
     write: (operations) => store.write(operations, { sync: false }),
     iterate: (range) => store.iterate(range),
     close: async () => {

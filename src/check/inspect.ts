@@ -1,4 +1,4 @@
-// Describes the home of a stopped node for people: its height, waiting messages and signatures. Reads only.
+// Read-only summary of a stopped node's home, for display: its height, pending messages and signatures.
 import { existsSync } from 'node:fs'
 import { type FinalBlock, isTrailer } from '../codec/index.ts'
 import { publicKeyOf } from '../crypto/native/index.ts'
@@ -24,7 +24,7 @@ import type { Genesis, Height, SequencedMessage, ValidatorIndex } from '../types
 
 export interface HomeView {
   readonly genesis: Genesis
-  /** The voting key and the signing record are at a signer. */
+  /** A remote signer holds the voting key and the signing record. */
   readonly hasSigner: boolean
   readonly validator: ValidatorIndex | undefined
   readonly tip: {
@@ -39,16 +39,16 @@ export interface HomeView {
   readonly peers: readonly { readonly peerId: string; readonly addresses: readonly string[] }[]
   /** Number of the last signature that the database depends on. */
   readonly databaseSigningNumber: number
-  /** Undefined for a node that never was a validator. */
+  /** Undefined for a node that has never been a validator. */
   readonly record:
     | {
         readonly isMissing: boolean
         readonly number: number
-        /** Signatures since it began or started over. */
+        /** Signatures since the record was created or last opened a gap. */
         readonly count: number
         readonly signFrom: Height
         readonly awaitsFloor: boolean
-        /** The reason why nothing is signed until `diseq signing resume`. */
+        /** Why signing is disabled until `diseq signing resume`. */
         readonly halted?: SigningHalt
         readonly last: readonly { readonly number: number; readonly kind: string; readonly height: Height }[]
       }
@@ -63,7 +63,7 @@ interface StoredBlockView {
 /** @throws HomeError for a home without genesis, keys or database; StorageError `home-locked` while its node runs;
  *  `format-too-old` for a database of an earlier version. */
 export function inspectHome(home: string): Promise<HomeView> {
-  // A signer apart has the keys and the record of its validator. Its address may be in the service's environment.
+  // A remote signer holds the validator's keys and record. Its address may be set only in the service's environment.
   const hasSigner = loadConfig({ home, flags: {}, env: {} }).signer !== undefined || hasNodeKeyAlone(home)
   const identity = hasSigner ? undefined : readIdentity(home)
   const votingKey = identity === undefined ? undefined : publicKeyOf(identity.keys.votingSeed)
@@ -130,7 +130,7 @@ async function recordView(
   { genesis, keys }: Identity,
 ): Promise<NonNullable<HomeView['record']>> {
   const file = new NodeRecordFile(homePaths(home).signingRecord)
-  // A signer may be writing to it, and what looks cut off may be the line that it writes.
+  // A signer may be writing to the file, so what looks like a torn line may be an append in progress.
   const readOnly = { read: () => file.read(), append: async () => {}, replace: async () => {} }
   const record = await SigningRecord.open({
     file: readOnly,

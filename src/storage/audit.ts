@@ -1,6 +1,6 @@
-// Compares a database key by key with one that was rebuilt from its blocks (`diseq check`). Data that follows from the
-// blocks has to be equal in both. All other data is only in the first, and is checked by its checksum, its key and its
-// signatures. Every key is examined, and unknown kinds are reported. The message index has its own audit.
+// Database audit for `diseq check`: compares a database, key by key, with one rebuilt from its blocks. Data derived
+// from the blocks must be identical in both. Other data exists only in the original and is verified by checksum, key
+// and signatures. Unknown key kinds are reported. The message index has its own audit.
 import { decodeEvidence, type FrameContext } from '../codec/index.ts'
 import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/index.ts'
 import { checked } from './checked-store.ts'
@@ -32,20 +32,20 @@ export interface AuditOptions {
   /** First height that could not be rebuilt; absent if all could. Data that depends on it or later blocks is not
    *  compared. */
   readonly haltedAt?: Height
-  /** The oldest blocks of a database that begins later than at genesis. Older data is on its way out. */
+  /** Oldest retained blocks, if the database does not start at genesis. Older data is pending deletion. */
   readonly kept?: KeptFrom
   readonly context: FrameContext
-  /** Returns the fault of a signature; undefined if it is valid. */
+  /** Each returns why a signature is invalid, or undefined if it is valid. */
   readonly signatures: {
     faultOfBatch(batch: Batch): string | undefined
     faultOfFrame(frame: HeightFrame): string | undefined
     faultOfEvidence(evidence: Evidence): string | undefined
   }
-  /** Called with one sentence for each problem: the key's kind and place, and the fault. */
+  /** Called once per problem, with a sentence that names the key and the fault. */
   readonly onProblem: (problem: string) => void
 }
 
-/** A key of one of the stores, or of both. */
+/** A key present in either store or in both. */
 interface JoinedEntry {
   readonly key: Uint8Array
   readonly stored: Uint8Array | undefined
@@ -53,7 +53,7 @@ interface JoinedEntry {
 }
 
 const allKeys = { gte: Uint8Array.of(0), lt: new Uint8Array(64).fill(0xff) }
-/** Meta values that only have to have their checksum. */
+/** Meta values that are verified only by checksum. */
 const ownMeta: readonly Uint8Array[] = [metaKeys.trieCheckpoint, metaKeys.formatAgain, metaKeys.checkedFrom]
 const derivedMeta: readonly Uint8Array[] = [
   metaKeys.genesis,
@@ -62,7 +62,7 @@ const derivedMeta: readonly Uint8Array[] = [
   metaKeys.firstPart,
 ]
 
-/** Examines every key once and in order, with only a few in memory. @throws StorageError if a store fails. */
+/** Scans all keys in order, in bounded memory. @throws StorageError if a store fails. */
 export async function auditStore(options: AuditOptions): Promise<void> {
   const audit = new Audit(options)
   const [stored, rebuilt] = [checked(options.stored).raw, checked(options.rebuilt).raw]
@@ -71,7 +71,7 @@ export async function auditStore(options: AuditOptions): Promise<void> {
 
 class Audit {
   readonly #options: AuditOptions
-  /** Number of the entry before in the order of refusals. */
+  /** Number of the previous entry in the refusal order. */
   #lastRefusal: number | undefined
 
   constructor(options: AuditOptions) {
@@ -82,7 +82,7 @@ class Audit {
     const { key, stored } = entry
     const fault = this.#faultOf(entry, kindOf(key))
     if (fault !== undefined) this.#options.onProblem(`${describeKey(key)}: ${fault}`)
-    // After the check, because a damaged entry keeps its place in the order.
+    // A corrupt entry still occupies its number in the order, so update regardless of the result.
     if (stored !== undefined && kindOf(key) === 'refusalOrder')
       this.#lastRefusal = numberOfRefusalOrderKey(key)
   }
@@ -107,7 +107,7 @@ class Audit {
       case 'meta': {
         if (ownMeta.some((own) => isEqual(own, key)))
           return stored === undefined ? undefined : checksumFault(key, stored)
-        // Its number was read already, with the help of its copy.
+        // The version has already been read, using its checksummed copy.
         if (isEqual(metaKeys.format, key)) return faultOfFormat(stored)
         if (derivedMeta.some((derived) => isEqual(derived, key))) return this.#faultOfDerived(kind, entry)
         return stored === undefined ? undefined : this.#faultOfSealed(kind, key, stored)
@@ -133,7 +133,7 @@ class Audit {
     return isEqual(stored, rebuilt) ? undefined : describeChange(stored, rebuilt)
   }
 
-  /** Whether both databases have to have it in the same form, although one may have pruned old blocks. */
+  /** Whether the entry must be identical in both databases, given that one may have pruned old blocks. */
   #isKept(kind: KeyKind, { key, stored, rebuilt }: JoinedEntry): boolean {
     const { kept } = this.#options
     if (kept === undefined) return true
@@ -150,14 +150,14 @@ class Audit {
       case 'blockHeight':
         return heightIn(stored ?? rebuilt ?? key) >= kept.ids
       case 'conviction':
-        // The rebuilt one does not know which block it was.
+        // The rebuilt database may not know the height of the conviction.
         return rebuilt === undefined || stored === undefined || heightIn(rebuilt) > 0
       default:
         return !isEqual(key, metaKeys.firstPart)
     }
   }
 
-  /** If the rebuilding stopped, only data that depends on the blocks below can be compared. */
+  /** If the rebuild halted, only data derived from earlier blocks can be compared. */
   #isComparable(kind: KeyKind, { key, stored, rebuilt }: JoinedEntry): boolean {
     const { haltedAt } = this.#options
     if (haltedAt === undefined) return true
@@ -171,12 +171,12 @@ class Audit {
         return heightIn(key.subarray(1)) < haltedAt
       case 'validatorSet':
       case 'setLink':
-        // The block two heights before made it.
+        // A set is determined by the block two heights earlier.
         return heightIn(key.subarray(1)) < haltedAt + 2
       case 'batchPlace':
       case 'blockHeight':
       case 'conviction':
-        // Their values begin with the height.
+        // These values start with the height.
         return rebuilt !== undefined || (stored !== undefined && heightIn(stored) < haltedAt)
       case 'meta':
         return !isEqual(key, metaKeys.tip)
@@ -196,7 +196,7 @@ class Audit {
     }
   }
 
-  /** Fault of a value with a valid checksum. */
+  /** Validates a value whose checksum is correct. */
   #faultOfValue(kind: KeyKind, key: Uint8Array, sealed: Uint8Array): string | undefined {
     const { context, signatures } = this.#options
     const value = unseal(kind, key, sealed)
@@ -272,7 +272,7 @@ async function nextOf(entries: AsyncIterator<KeyValueEntry>): Promise<KeyValueEn
   return next.done === true ? undefined : next.value
 }
 
-/** The end counts as greater than every key. */
+/** An exhausted iterator sorts after every key. */
 function compareEntries(a: KeyValueEntry | undefined, b: KeyValueEntry | undefined): number {
   if (a === undefined) return 1
   return b === undefined ? -1 : Buffer.compare(a[0], b[0])
@@ -290,7 +290,7 @@ function faultOfKey(key: Uint8Array, due: Uint8Array): string | undefined {
   return isEqual(key, due) ? undefined : `its value belongs to ${describeKey(due)}`
 }
 
-/** A damaged value is reported under its own key, and not again under the entries that refer to it. */
+/** A corrupt value is reported under its own key, not again under entries that refer to it. */
 const asDamaged = () => 'damaged' as const
 
 function describeChange(stored: Uint8Array, rebuilt: Uint8Array): string {
@@ -299,7 +299,7 @@ function describeChange(stored: Uint8Array, rebuilt: Uint8Array): string {
   return `modified: byte ${stored.findIndex((byte, at) => byte !== rebuilt[at])} of ${stored.length}`
 }
 
-/** The u64 at the beginning of a key's fields or a value; 0 if they are too short. */
+/** The leading u64 of a key's fields or of a value; 0 if too short. */
 function heightIn(bytes: Uint8Array): number {
   return bytes.length < 8 ? 0 : Number(Buffer.from(bytes).readBigUInt64BE(0))
 }

@@ -1,9 +1,9 @@
-// One final block as entries of the database. The bytes that block sync sends are cut into pieces that can be read alone:
-// the head (block, finalization, number of batches), then each batch. Joined again they are the exact bytes of
+// Storage layout of a final block. The bytes that block sync sends are split into independently readable entries: the
+// head (block, finalization, batch count), then each batch. Concatenated, they are exactly the output of
 // `encodeFinalBlock`.
 //
-// A batch is stored twice on purpose: once for the pool, and again with its block. A reference to the pool's copy would halve
-// the bytes written to disk and save no processor time, but the stored chain would then depend on more than its blocks.
+// A batch is deliberately stored twice, in the mempool and with its block. Referencing the mempool's copy would halve
+// the bytes written but save no CPU time, and the stored chain would depend on more than its blocks.
 import assert from 'node:assert/strict'
 import {
   type BlockIds,
@@ -28,16 +28,16 @@ const lengthBytes = 4
 /** A final block, and which of its messages the chain skipped. */
 export interface SequencedBlock {
   readonly final: FinalBlock
-  /** Messages outside the sequence (duplicates, expired, invalid), ascending by batch, then message. */
+  /** Messages excluded from the sequence (duplicate, expired, invalid), sorted by batch, then message. */
   readonly skipped: readonly SkippedMessage[]
-  /** Whether its ids are stored apart. A chain with eras needs them for longer than the block. */
+  /** Whether to store its ids separately. A chain with eras retains them longer than the block. */
   readonly keepsIds?: boolean
 }
 
 /** A final block in its stored form. */
 export type StoredBlock = FinalBlock & Pick<SequencedBlock, 'skipped'>
 
-/** A block's messages in sequence. */
+/** A block's sequenced messages, in order. */
 export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[] {
   const messages: SequencedMessage[] = []
   let nextSkipped = 0
@@ -54,7 +54,7 @@ export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[
   return messages
 }
 
-/** The writes of a block and of the indexes into it, and the ids in its sequence, for the index of messages. */
+/** Returns the writes for a block and its indexes, and its sequenced ids for the message index. */
 export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): {
   readonly operations: readonly WriteOperation[]
   readonly ids: readonly MessageId[]
@@ -82,7 +82,7 @@ export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): 
   return { operations: [...operations()], ids }
 }
 
-/** Ids of a block in a chain with eras; undefined if they are not there. @throws StorageError `corrupted`. */
+/** A block's ids in a chain with eras; undefined if absent. @throws StorageError `corrupted`. */
 export function readBlockIds(store: Pick<KeyValueStore, 'get'>, height: Height): BlockIds | undefined {
   const stored = store.get(heightKey('blockIds', height))
   if (stored === undefined) return undefined
@@ -95,7 +95,7 @@ function put(key: Uint8Array, value: Uint8Array): WriteOperation {
   return { type: 'put', key, value }
 }
 
-/** Convictions by evidence in the block at `height`. */
+/** Records the validators convicted by evidence in the block at `height`. */
 export function putConvictions(height: number, validators: readonly number[]): WriteOperation[] {
   return validators.map((validator) => ({
     type: 'put',
@@ -104,7 +104,7 @@ export function putConvictions(height: number, validators: readonly number[]): W
   }))
 }
 
-/** A batch as a final block holds it: length, signed bytes, signature. */
+/** Encodes a batch as in a final block: length, signed bytes, signature. */
 export function encodeStoredBatch({ bytes, signature }: Pick<Batch, 'bytes' | 'signature'>): Uint8Array {
   const stored = new Uint8Array(lengthBytes + bytes.length + signatureSize)
   new DataView(stored.buffer).setUint32(0, bytes.length)
@@ -136,12 +136,12 @@ export function headPiecesOf(
   return decoded.value
 }
 
-/** Header of an encoded block, which begins with it. */
+/** Extracts the header, the first field of an encoded block. */
 export function headerBytesOf(block: Uint8Array): Uint8Array {
   return block.subarray(lengthBytes, lengthBytes + new DataView(block.buffer, block.byteOffset).getUint32(0))
 }
 
-/** Number of batches after a stored head. */
+/** Number of batches that follow a stored head. */
 export function batchCountOf(head: Uint8Array): number {
   return new DataView(head.buffer, head.byteOffset, head.byteLength).getUint32(head.length - lengthBytes)
 }
@@ -160,7 +160,7 @@ function cutFinalBlock(final: FinalBlock): { head: Uint8Array; batches: Uint8Arr
   return { head, batches }
 }
 
-/** Ids of the sequenced messages in order, and their places in stored form. */
+/** Ids of the sequenced messages in order, and their encoded spans. */
 function sequenceOf(
   batches: readonly Batch[],
   skipped: readonly SkippedMessage[],
@@ -192,8 +192,8 @@ function sequenceOf(
   return { spans: spans.finish(), ids }
 }
 
-/** Size of a message's encoding in bytes. It is computed, because encoding the message again would cost more than all other
- *  work here; `sequenceOf` checks the sum against the size of each batch. */
+/** Encoded size of a message in bytes. Computed because re-encoding would cost more than all other work here;
+ *  `sequenceOf` checks the sum against each batch's size. */
 function messageBytes({ namespace, data, expiresAt, lastHeight }: Message): number {
   const namespaceBytes = namespace === undefined ? 0 : 1 + Buffer.byteLength(namespace)
   const heightsBytes = (expiresAt === undefined ? 0 : 8) + (lastHeight === undefined ? 0 : 8)

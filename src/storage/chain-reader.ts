@@ -1,4 +1,4 @@
-// Reads the chain from the database, for block sync, proofs, the API and `diseq check`.
+// Read access to the stored chain, for block sync, proofs, the API and `diseq check`.
 import {
   type Decoded,
   decodeBatch,
@@ -62,7 +62,7 @@ import {
 } from './records.ts'
 import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
 
-/** Both are decoded when they are asked for. */
+/** Both fields are decoded lazily. */
 export interface CertifiedBlock {
   readonly block: () => Block
   readonly finalization: () => Finalization
@@ -71,15 +71,15 @@ export interface CertifiedBlock {
 export class ChainReader {
   /** The trie's pages (src/trie/ports.ts). */
   readonly triePages: TriePageSource
-  /** The validator set before all those of `readSets`. */
+  /** The initial validator set, which precedes those of `readSets`. */
   readonly genesisSet: ValidatorSet
   protected readonly store: CheckedStore
   protected readonly context: FrameContext
-  /** Height of the first whole block: 1, unless the node joined at an era or prunes old blocks. */
+  /** Height of the first complete block: 1, unless the node used state sync or prunes old blocks. */
   firstHeight: Height
-  /** Gets a damaged block again, and returns whether it did. Without it damage is an error at once. */
+  /** Refetches a corrupt block and returns whether it succeeded. If unset, corruption fails the read immediately. */
   mend: ((height: Height) => Promise<boolean>) | undefined
-  /** Number of running reads of a block that mend it, by height. */
+  /** Number of in-flight reads that repair corruption, by height. */
   protected readonly mendedReads = new Map<Height, number>()
 
   constructor(store: KeyValueStore, genesis: Genesis) {
@@ -90,13 +90,13 @@ export class ChainReader {
     this.firstHeight = readFirstHeight(store)
   }
 
-  /** The final block at a height from `firstHeight` on; undefined if there is none yet. */
+  /** The final block at a height at or above `firstHeight`; undefined if there is none yet. */
   readFinal(height: Height): Promise<StoredBlock | undefined> {
     return this.#kept(height, async () => {
       const bytes = await this.readWhole(height)
       if (bytes === undefined) return undefined
       const final = expect(`block ${height}`, decodeFinalBlock(bytes, this.context))
-      // A changed byte may leave a form that decodes, but never the same ids.
+      // Corrupt bytes may still decode, but never to the same ids.
       const places = await this.batchHeights(final.batches.map(({ id }) => id))
       if (this.heightOfBlock(final.block.id) !== height || places.some((place) => isNotOf(place, height)))
         throw corrupted(`block ${height}`, 'it does not match its stored hash')
@@ -105,12 +105,12 @@ export class ChainReader {
     })
   }
 
-  /** The bytes of `encodeFinalBlock`, as block sync sends them. Who gets them checks them. */
+  /** The bytes of `encodeFinalBlock`, as block sync sends them. The recipient verifies them. */
   readFinalBytes(height: Height): Promise<Uint8Array | undefined> {
     return this.#kept(height, () => this.readWhole(height))
   }
 
-  /** Reads something of a block, and again after the block was mended if the first read threw `corrupted`. */
+  /** Runs a read of a block. If it throws `corrupted`, repairs the block and retries. */
   async mended<T>(height: Height, read: () => Promise<T>): Promise<T> {
     this.mendedReads.set(height, (this.mendedReads.get(height) ?? 0) + 1)
     try {
@@ -138,18 +138,18 @@ export class ChainReader {
     throw failure
   }
 
-  /** Whether somebody reads the block who mends it. */
+  /** Whether an in-flight read will repair this block. */
   protected isMending(height: Height): boolean {
     return this.mendedReads.has(height)
   }
 
-  /** Writes the indexes into a block again, from the block itself. A reader cannot.
-   *  @returns whether the block is whole. */
+  /** Rebuilds a block's indexes from the block itself. A plain reader cannot.
+   *  @returns whether the block is intact. */
   protected rebuild(_height: Height): Promise<boolean> {
     return Promise.resolve(false)
   }
 
-  /** The same; undefined for a block that this node has pruned, perhaps meanwhile. */
+  /** Reads with repair; undefined for a pruned block, including one pruned during the read. */
   async #kept<T>(height: Height, read: () => Promise<T | undefined>): Promise<T | undefined> {
     if (height < this.firstHeight) return undefined
     try {
@@ -173,8 +173,7 @@ export class ChainReader {
     return new Uint8Array(Buffer.concat(pieces))
   }
 
-  /** A final block and the ids of its batches, without its messages, which may be thousands; undefined if there is none
-   *  yet. */
+  /** A final block and its batch ids, without its possibly thousands of messages; undefined if there is none yet. */
   readOutline(
     height: Height,
   ): Promise<{ readonly block: Block; readonly batchIds: readonly BatchId[] } | undefined> {
@@ -196,13 +195,12 @@ export class ChainReader {
     return { block, batchIds }
   }
 
-  /** The finalization of the block at a height from 1 on, without reading its batches; undefined if there is none
-   *  yet. */
+  /** A block's finalization (height ≥ 1), without reading its batches; undefined if there is none yet. */
   readFinalization(height: Height): Finalization | undefined {
     return this.readCertified(height)?.finalization()
   }
 
-  /** The block at a height from 1 on and what made it final, without reading its batches. */
+  /** A block (height ≥ 1) and its finalization, without reading its batches. */
   readCertified(height: Height): CertifiedBlock | undefined {
     const head = this.store.get(heightKey('blockHead', height))
     return head === undefined ? undefined : this.#openHead(height, head)
@@ -221,7 +219,7 @@ export class ChainReader {
     return found
   }
 
-  /** Headers from `from` on, at most `count`. */
+  /** Up to `count` headers, starting at `from`. */
   async readHeaders(
     from: Height,
     count: number,
@@ -235,13 +233,13 @@ export class ChainReader {
     return headers
   }
 
-  /** Header and ids of a block as `ids` sends them; undefined if they are not here. */
+  /** A block's header and ids, encoded for an `ids` response; undefined if not stored. */
   readHeaderWithIds(height: Height): Uint8Array | undefined {
     const [header, ids] = [this.#headerAt(height), this.store.get(heightKey('blockIds', height))]
     return header === undefined || ids === undefined ? undefined : encodeHeaderWithIds(header, ids)
   }
 
-  /** Id of the final block at a height from 1 on; undefined if there is none yet. */
+  /** Id of the final block at a height ≥ 1; undefined if there is none yet. */
   blockIdAt(height: Height): BlockId | undefined {
     const header = this.#headerAt(height)
     return header === undefined ? undefined : (sha256Hex(header) as BlockId)
@@ -256,7 +254,7 @@ export class ChainReader {
     }
   }
 
-  /** A damaged header stands in its block too. */
+  /** If the header entry is corrupt, falls back to the copy in the block. */
   #headerAt(height: Height): Uint8Array | undefined {
     try {
       return this.store.get(heightKey('header', height))
@@ -267,19 +265,19 @@ export class ChainReader {
     }
   }
 
-  /** Height of a final block; undefined if the chain does not have it. Genesis does not count. */
+  /** Height of a final block; undefined if it is not in the chain. Excludes genesis. */
   heightOfBlock(id: BlockId): Height | undefined {
     const bytes = this.store.get(blockHeightKey(id))
     return bytes === undefined ? undefined : decodeNumber(bytes, 'height of a block')
   }
 
-  /** For each batch the height of its block; undefined if it is not in the chain. */
+  /** Height of each batch's block; undefined for a batch that is not in the chain. */
   async batchHeights(ids: readonly BatchId[]): Promise<(Height | undefined)[]> {
     const values = await this.store.getMany(ids.map(batchPlaceKey))
     return values.map((bytes) => (bytes === undefined ? undefined : decodeBatchPlace(bytes).height))
   }
 
-  /** Batches of the pool or the chain; undefined for unknown ones. */
+  /** Reads batches from the mempool or the chain; undefined for unknown ones. */
   async readBatches(ids: readonly BatchId[]): Promise<(Batch | undefined)[]> {
     const keys = ids.map(poolBatchKey)
     const pooled = await this.store.getMany(keys)
@@ -292,27 +290,27 @@ export class ChainReader {
     return Promise.all(read)
   }
 
-  /** The block's messages in sequence; undefined if there is no such block. */
+  /** A block's sequenced messages; undefined if there is no such block. */
   async readMessages(height: Height): Promise<SequencedMessage[] | undefined> {
     const final = await this.readFinal(height)
     return final === undefined ? undefined : messagesOf(final)
   }
 
-  /** One message of the chain, without reading its block. */
+  /** Reads one message without reading its whole block. */
   messageAt({ height, index }: MessagePlace): Message | undefined {
     const spans = this.store.get(heightKey('spans', height))
     const span = spans && spanAt(spans, index)
     return span && this.#messageIn(this.#batchAt(height, span.position), span)
   }
 
-  /** The same for a place that anybody may have named. The batch around it is checked, and got again from peers if it is
-   *  damaged. Undefined: there is no such message, or this node has let it go. */
+  /** Like `messageAt`, for an untrusted position. The enclosing batch is verified, and refetched from peers if corrupt.
+   *  Returns undefined if the message does not exist or was pruned. */
   async checkedMessageAt({ height, index }: MessagePlace): Promise<Message | undefined> {
     return (await this.checkedMessagesAt(height, [index]))?.messages[0]
   }
 
-  /** The same for several messages of a block, reading each batch once. Ends before a message that is not there, or whose
-   *  batch would be read after `maxBytes`. */
+  /** Like `checkedMessageAt` for several messages of one block, reading each batch once. Stops at the first missing
+   *  message, or before reading another batch once `maxBytes` is exceeded. */
   checkedMessagesAt(
     height: Height,
     indexes: readonly number[],
@@ -350,16 +348,16 @@ export class ChainReader {
     return expect('message', decodeBatchMessage(batch.subarray(start, end), this.context.limits))
   }
 
-  /** Data of the message that a leaf of the trie names (`LeafDataSource`). */
+  /** Data of the message that a trie leaf refers to (`LeafDataSource`). */
   readonly dataOf = (reference: LeafReference): Uint8Array | undefined => this.messageAt(reference)?.data
 
-  /** The checkpoint from which a `StoredTrie` continues; undefined before the first. */
+  /** The checkpoint from which a `StoredTrie` resumes; undefined before the first. */
   readTrieCheckpoint(): Uint8Array | undefined {
     const sealed = this.store.get(metaKeys.trieCheckpoint)
     return sealed === undefined ? undefined : unseal('trie checkpoint', metaKeys.trieCheckpoint, sealed)
   }
 
-  /** Convicted validators, with the height of the block that has the evidence. */
+  /** Convicted validators, with the height of the block that contains the evidence. */
   async readConvictions(): Promise<{ readonly validator: ValidatorIndex; readonly height: Height }[]> {
     const found: { validator: ValidatorIndex; height: Height }[] = []
     for await (const [key, value] of this.store.iterate(allOf('conviction'))) {
@@ -369,12 +367,12 @@ export class ChainReader {
     return found
   }
 
-  /** Validator sets that requests made, oldest first. */
+  /** Validator sets created by change requests, oldest first. */
   readSets(): Promise<StoredSet[]> {
     return readSets(this.store)
   }
 
-  /** Proofs of the sets that follow final blocks above `after`, as many as one reply has. */
+  /** Proofs of the validator sets that follow final blocks above `after`, up to the limit of one response. */
   readSetLinks(after: Height): Promise<SetLink[]> {
     return readSetLinks(this.store, after)
   }
@@ -396,8 +394,8 @@ export class ChainReader {
   }
 }
 
-/** Whether a batch with this place cannot be of the block at a height. With eras it may be in a later block too, where its
- *  messages have expired. */
+/** Whether a batch's indexed height rules out that it belongs to the block at `height`. With eras a batch may reappear
+ *  in a later block, where its messages have expired. */
 function isNotOf(place: Height | undefined, height: Height): boolean {
   return place === undefined || place < height
 }

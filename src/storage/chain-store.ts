@@ -1,6 +1,6 @@
-// The database of a node: the chain, the trie's pages, the pool, and data of the current height. Every save is one
-// atomic, synced write. Callers send a promise or signature only after the save that it depends on has resolved
-// (protocol §3, "On disk before the wire"). They also decide what to keep.
+// A node's database: the chain, trie pages, the mempool and the current height's consensus state. Every save is one
+// atomic, fsynced write. Write-ahead rule: callers send a promise or signature only after the save it depends on has
+// resolved (protocol §3, "On disk before the wire"). Callers also decide what to retain.
 import assert from 'node:assert/strict'
 import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import type { NewCheckpoint, TrieWrites } from '../trie/stored-trie.ts'
@@ -48,20 +48,20 @@ import {
 import { defaultRefusalsMax, RefusalLog } from './refused-messages.ts'
 import { putSet } from './set-records.ts'
 
-/** The latest root and those of this many blocks before it can be used for proofs (protocol §5). */
+/** Proofs are available for the latest root and for this many earlier blocks (protocol §5). */
 export const provableRoots = 64
 
 export interface PoolBatch {
   readonly batch: Batch
   readonly receivedAt: TimeMs
-  /** The batch has to be kept until the chain has it or can no longer take it, because it was answered 202, listed or
-   *  voted for. */
+  /** The batch was acknowledged with 202, listed or voted for, so it must be kept until it is in the chain or can no
+   *  longer be included. */
   readonly pinned: boolean
 }
 
-/** Data that has to be on disk before something is sent. */
+/** Data that must be durable before anything that depends on it is sent. */
 export interface Step {
-  /** New batches of the pool, or known ones with another `pinned`. */
+  /** New mempool batches, or known ones whose `pinned` changed. */
   readonly batches?: readonly PoolBatch[]
   readonly removedPoolBatches?: readonly BatchId[]
   readonly frames?: readonly HeightFrame[]
@@ -72,12 +72,12 @@ export interface Step {
 export interface FinalStep extends SequencedBlock {
   /** Result of `StateTrie.append`. */
   readonly trie: TrieWrites
-  /** Batches of the block, and those that can no longer be in any. */
+  /** The block's batches, and those that can no longer be included in any block. */
   readonly removedPoolBatches: readonly BatchId[]
   /** Validators first convicted by evidence in this block. */
   readonly convicted?: readonly ValidatorIndex[]
   readonly refusals?: readonly Refusal[]
-  /** The set of the second height after the block, if it is another than that of the first. */
+  /** The validator set two heights after the block, if it differs from the set one height after. */
   readonly changedSet?: ValidatorSet
 }
 
@@ -85,11 +85,11 @@ export interface ChainStoreOptions {
   readonly store: KeyValueStore
   readonly genesis: Genesis
   readonly refusalsMax?: number
-  /** Messages from which the log of the index by id is sorted into a run. Only tests set it. */
+  /** Number of entries at which the message index's log is sorted into a run. Only tests set it. */
   readonly partMessages?: number
-  /** Leaves a database of an older format as it is. Nothing may be saved then, and no message looked up by id. */
+  /** Does not migrate an older format. Saves and message lookups by id are then not allowed. */
   readonly isReadOnly?: boolean
-  /** Reports the progress of a migration, from 0 to 100. */
+  /** Reports migration progress, from 0 to 100. */
   readonly onMigration?: (percent: number) => void
 }
 
@@ -99,7 +99,7 @@ export class ChainStore extends ChainReader {
   readonly #evidence: EvidenceLog
   /** Undefined in a read-only store. */
   readonly #messages: MessageIndex | undefined
-  /** Told of a damaged value that does not belong to one block, and which only a new database has again. */
+  /** Called for a corrupt value that belongs to no single block, so that only a new database can restore it. */
   onLost: ((error: StorageError) => void) | undefined
   #tip: Tip
   #signingNumber: number
@@ -119,7 +119,7 @@ export class ChainStore extends ChainReader {
     this.store.onDamage = (key) => this.#onDamage(key)
   }
 
-  /** Opens a store, and migrates it or begins an empty one.
+  /** Opens a store, migrating it or initializing it if empty.
    *  Throws `StorageError`: `format-too-new`, `format-too-old`, `other-genesis`, `corrupted`. */
   static async open(options: ChainStoreOptions): Promise<ChainStore> {
     const { genesis, refusalsMax = defaultRefusalsMax, onMigration = () => undefined } = options
@@ -133,7 +133,7 @@ export class ChainStore extends ChainReader {
     const evidence = await EvidenceLog.open(store)
     let messages: MessageIndex | undefined
     if (options.isReadOnly !== true) {
-      // From here on older releases refuse the database.
+      // After this write, older releases refuse to open the database.
       if ((stored ?? formatVersion) < formatVersion)
         await store.write(putFormat(formatVersion), { sync: true })
       messages = await MessageIndex.open(store, options.partMessages)
@@ -154,7 +154,7 @@ export class ChainStore extends ChainReader {
     return this.#signingNumber
   }
 
-  /** Saves everything in one synced write. */
+  /** Saves everything in one fsynced write. */
   async saveStep(step: Step): Promise<void> {
     const operations: WriteOperation[] = []
     for (const { batch, receivedAt, pinned } of step.batches ?? []) {
@@ -168,23 +168,23 @@ export class ChainStore extends ChainReader {
     operations.push(...frames)
     if (operations.length === 0) return
 
-    // Before the write, so that the next block deletes the frame even if its height becomes final meanwhile.
+    // Index before writing, so that the next block deletes the frame even if its height is finalized during the write.
     for (const { key } of frames) this.#frames.add(key)
     await this.store.write(operations, { sync: true })
     this.#evidence.added(evidence)
   }
 
-  /** Notes the signing record's latest number, so that the next start recognises an old copy of the record. The note has
-   *  a write of its own. If it waited to share the next one, a crash of the process alone could lose it, and a validator
-   *  with an old copy of its record would sign twice (seed 92000374, `--longer 3`). The write is not synced, which would
-   *  cost a sync for each signature: only a loss of power before the next save can lose it. */
+  /** Stores the signing record's latest number, so that the next start detects a stale copy of the record. This is a
+   *  separate write: if it waited for the next save, a mere process crash could lose it, and a validator with a stale
+   *  record would double-sign. It is not fsynced, which would cost one fsync per signature, so only a power loss before
+   *  the next save can lose it. */
   async noteSigningNumber(number: number): Promise<void> {
     if (number <= this.#signingNumber) return
     this.#signingNumber = number
     await this.store.write([putSealed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })
   }
 
-  /** Appends a block to the chain in one synced write. It has to follow the tip. */
+  /** Appends a block in one fsynced write. The block must extend the tip. */
   async saveFinal(step: FinalStep): Promise<void> {
     const { block } = step.final
     const { height } = block.header
@@ -220,9 +220,9 @@ export class ChainStore extends ChainReader {
     this.#refusals.added(refusals)
   }
 
-  /** Writes the entries of a damaged block again. The caller has verified that it is final. The index of messages by id is
-   *  left as it is, and tells which messages the block skips.
-   *  @returns false if that is damaged as well. */
+  /** Rewrites the entries of a corrupt block. The caller has verified that it is final. The message index is left
+   *  unchanged and determines which messages the block skips.
+   *  @returns false if the index is corrupt too. */
   async restoreBlock(final: FinalBlock): Promise<boolean> {
     const { height, messageCount } = final.block.header
     const isHere = height >= this.firstHeight && height <= this.#tip.height
@@ -234,7 +234,7 @@ export class ChainStore extends ChainReader {
     return true
   }
 
-  /** A message is in the sequence where the index places it, and only there. */
+  /** A message is sequenced only at the position that the index records. */
   async #skippedIn({ block, batches }: FinalBlock): Promise<SkippedMessage[]> {
     const { height } = block.header
     const skipped: SkippedMessage[] = []
@@ -249,7 +249,7 @@ export class ChainStore extends ChainReader {
   }
 
   protected override async rebuild(height: Height): Promise<boolean> {
-    // Without checksums the block itself may be what is damaged.
+    // Without checksums, the block itself may be the corrupt part.
     if (!this.store.isCheckedAt(height)) return false
     try {
       const bytes = await this.readWhole(height)
@@ -261,7 +261,7 @@ export class ChainStore extends ChainReader {
     }
   }
 
-  /** Mends what a read has found damaged. */
+  /** Repairs corruption that a read detected. */
   #onDamage(key: Uint8Array): void {
     const height = heightOfBlockKey(key)
     // A node with `history: eras` has only headers and ids of older blocks.
@@ -270,14 +270,14 @@ export class ChainStore extends ChainReader {
       return
     }
     if (this.isMending(height)) return
-    // The read that found it may fail, and the next one is right. Who fetches the block says why it cannot.
+    // The read that detected the corruption may fail; later reads succeed. The block fetcher reports its own failures.
     this.mended(height, async () => {
       if ((await this.readWhole(height)) !== undefined) await this.rebuild(height)
     }).catch(() => undefined)
   }
 
-  /** Prunes everything older, write by write, so that the caller can pause in between. Blocks below `kept.whole` are
-   *  gone for readers at once. After a crash the same call goes on. */
+  /** Prunes older data, yielding after each write so that the caller can pause. Readers stop seeing blocks below
+   *  `kept.whole` immediately. After a crash, the same call resumes. */
   async *prune(kept: KeptFrom): AsyncGenerator<void, void> {
     if (kept.whole > this.firstHeight) {
       await this.store.write(await operationsToBegin(this.store, kept), { sync: true })
@@ -286,15 +286,14 @@ export class ChainStore extends ChainReader {
     yield* deleteOlder(this.store, this.#index, kept)
   }
 
-  /** Writes pages and a checkpoint without a block, for a restart that inserts so much that it has to write in
-   *  between. */
+  /** Writes pages and a checkpoint without a block, for a restart that replays too many inserts to write at once. */
   async saveTrie(writes: TrieWrites): Promise<void> {
     const { pages, checkpoint } = writes
     if (checkpoint === undefined) await this.#appendPages(pages)
     else await this.#writeCheckpoint(writes, checkpoint, checkpointOperations(checkpoint))
   }
 
-  /** First the pages become durable, then the record that names them. Only then are older pages deleted. */
+  /** Makes the pages durable, then the record that refers to them, and only then deletes older pages. */
   async #writeCheckpoint(
     { pages }: TrieWrites,
     checkpoint: NewCheckpoint,
@@ -310,16 +309,16 @@ export class ChainStore extends ChainReader {
     for await (const piece of pieces) await this.store.pages.append(piece)
   }
 
-  /** Removes the pages after the range, which an unfinished checkpoint left. If a page of the range is missing, durably
+  /** Removes pages beyond the range, left by an incomplete checkpoint. If a page in the range is missing, durably
    *  removes all pages and the checkpoint, and returns false. */
   async cutTriePages(range: PageRange): Promise<boolean> {
     if (await this.store.pages.cut(range)) return true
-    // Before other pages are written, which must never be mistaken for those that it names.
+    // Delete the checkpoint before new pages are written, so that they cannot be mistaken for its own.
     await this.store.write([{ type: 'del', key: metaKeys.trieCheckpoint }], { sync: true })
     return false
   }
 
-  /** The saved pool, oldest first, without batches that the chain has by now. */
+  /** The saved mempool, oldest first, without batches that are already in the chain. */
   async loadPool(): Promise<PoolBatch[]> {
     const pool: PoolBatch[] = []
     for await (const [key, value] of this.store.iterate(allOf('poolBatch'))) {
@@ -331,7 +330,7 @@ export class ChainStore extends ChainReader {
     return pending.sort((a, b) => a.receivedAt - b.receivedAt || (a.batch.id < b.batch.id ? -1 : 1))
   }
 
-  /** Saved frames of `height` and the heights above. */
+  /** Saved frames at or above `height`. */
   async loadFrames(height: Height): Promise<HeightFrame[]> {
     const frames: HeightFrame[] = []
     for await (const [key, value] of this.store.iterate(allOf('frame'))) {
@@ -341,12 +340,12 @@ export class ChainStore extends ChainReader {
     return frames
   }
 
-  /** All saved evidence, in the chain or not, ascending by validator and height. */
+  /** All saved evidence, whether or not it is in the chain, sorted by validator and height. */
   loadEvidence(): Promise<Evidence[]> {
     return this.#evidence.load()
   }
 
-  /** Newest place of each message in the chain, or in its blocks up to a height; undefined if it is not there. */
+  /** Each message's latest position in the chain, optionally up to a height; undefined if it has none. */
   messagePlaces(ids: readonly MessageId[], upTo?: Height): Promise<(MessagePlace | undefined)[]> {
     return this.#index.find(ids, upTo)
   }
@@ -356,7 +355,7 @@ export class ChainStore extends ChainReader {
     return this.#messages
   }
 
-  /** Recent reason why a message can never be in the chain. Ask `messagePlaces` first. */
+  /** Why a message can never be included, if it was refused recently. Look up its position first. */
   refusalOf(id: MessageId): Refusal | undefined {
     return this.#refusals.get(id)
   }
@@ -371,7 +370,7 @@ function checkpointOperations(checkpoint: NewCheckpoint | undefined): WriteOpera
   return checkpoint === undefined ? [] : [putSealed(metaKeys.trieCheckpoint, checkpoint.bytes)]
 }
 
-/** The highest signing number on which anything in the store depends; 0 if there is none.
+/** The highest signing number that anything in the store depends on; 0 if none.
  *  @throws StorageError `corrupted`. */
 export function readSigningNumber(store: Pick<KeyValueStore, 'get'>): number {
   const sealed = store.get(metaKeys.signingNumber)

@@ -1,7 +1,7 @@
-// A store whose every value has a checksum. Values that nothing else verifies are sealed by those who write them
-// (checksummed.ts). All others follow from the blocks, but a reader compares them with nothing, and one changed bit gave another
-// answer. This wrapper seals them too. Databases of formats 5 and 6 have them without checksums, and open as they are: what
-// such a database had when this release first wrote to it may stay so.
+// A store wrapper that gives every value a checksum. Values that nothing else verifies are checksummed by their
+// writers (checksummed.ts). The rest are derived from the blocks, but reads do not verify them, so a flipped bit would
+// change a result; this wrapper checksums those. Formats 5 and 6 lack these checksums and open unchanged: values that
+// predate this release's first write may remain without one.
 import { decodeAnySet } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height } from '../types/index.ts'
@@ -13,12 +13,12 @@ import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys, type Namespa
 import type { PageLog } from './pages/page-log.ts'
 import { encodeVersion } from './records.ts'
 
-/** Kinds whose values are sealed by those who write them. */
+/** Kinds whose writers add the checksum themselves. */
 type SealedKind = 'poolBatch' | 'frame' | 'evidence' | 'refusal' | 'refusalOrder' | 'messageFilter'
-/** Tells whether a value has the form that older releases wrote, without a checksum. */
+/** Whether a value has the legacy form, without a checksum. */
 type IsOldForm = (value: Uint8Array) => boolean
 
-/** Larger values are hashed first. Processors have instructions for SHA-256, which is ten times as fast as the library's CRC. */
+/** Larger values are hashed first: hardware-accelerated SHA-256 is ten times as fast as the library's CRC. */
 const hashedFrom = 1_024
 const checksum: Checksum = (key, value) => checksumOf(key, value.length < hashedFrom ? value : sha256(value))
 
@@ -26,9 +26,9 @@ const hasBytes =
   (size: number, rest = 0): IsOldForm =>
   ({ length }) =>
     length % size === rest
-/** A new kind belongs here or among the sealed ones. */
+/** Add each new kind either here or to `SealedKind`. */
 const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, IsOldForm>> = {
-  // Those with a checksum of their own have other names.
+  // Meta values that carry their own checksum have other keys.
   meta: ({ length }) => length === 8 || length === 32 || length === 40,
   blockHead: (value) => value.length === endOfBytes(value, endOfBytes(value, 0)) + 4,
   blockBatch: (value) => value.length === endOfBytes(value, 0) + 64,
@@ -44,7 +44,7 @@ const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, Is
   validatorSet: (value) => decodeAnySet(value, sha256).ok,
   setLink: (value) => value.length === endOfBytes(value, endOfBytes(value, 0)),
 }
-/** Kinds that tell their length themselves, where a changed bit could feign the old form. Their keys begin with a height. */
+/** Kinds of self-describing length, where a flipped bit could mimic the legacy form. Their keys start with a height. */
 const heightKinds: ReadonlySet<number> = new Set(
   (['blockHead', 'blockBatch', 'header', 'spans', 'skipped', 'blockIds'] as const).map((kind) => kinds[kind]),
 )
@@ -53,7 +53,7 @@ for (const [kind, isOldForm] of Object.entries(oldForms)) oldFormOfByte[kinds[ki
 const wrappedMeta = [metaKeys.genesis, metaKeys.tip, metaKeys.firstHeight, metaKeys.firstPart]
 const known = new WeakMap<KeyValueStore, CheckedStore>()
 
-/** The store with checksums; the same one for the same store, and for itself. */
+/** Wraps a store with checksums. Idempotent, and returns the same wrapper for the same store. */
 export function checked(store: KeyValueStore): CheckedStore {
   if (store instanceof CheckedStore) return store
   const wrapped = known.get(store) ?? new CheckedStore(store)
@@ -63,11 +63,11 @@ export function checked(store: KeyValueStore): CheckedStore {
 
 export class CheckedStore implements KeyValueStore {
   readonly pages: PageLog
-  /** Told of each damaged value that somebody wanted to read, before the read fails. */
+  /** Called for each corrupt value that is read, before the read fails. */
   onDamage: ((key: Uint8Array) => void) | undefined
-  /** The entries with their checksums. */
+  /** The underlying store, whose values include their checksums. */
   readonly raw: KeyValueStore
-  /** First height whose block has checksums everywhere; undefined while that is not known. */
+  /** First height from which all block entries have checksums; undefined while unknown. */
   #from: Height | undefined
 
   constructor(store: KeyValueStore) {
@@ -89,7 +89,7 @@ export class CheckedStore implements KeyValueStore {
     for await (const [key, stored] of this.raw.iterate(range)) yield [key, this.#open(key, stored)]
   }
 
-  /** Keys alone, whatever their values are. */
+  /** Iterates over keys without verifying their values. */
   async *keys(range: KeyRange): AsyncGenerator<Uint8Array> {
     for await (const [key] of this.raw.iterate(range)) yield key
   }
@@ -106,17 +106,17 @@ export class CheckedStore implements KeyValueStore {
     return this.raw.close()
   }
 
-  /** Whether there is an entry, damaged or not. */
+  /** Whether the key exists, even if its value is corrupt. */
   has(key: Uint8Array): boolean {
     return this.raw.get(key) !== undefined
   }
 
-  /** Whether damage of a block cannot be overlooked, because all of its entries have checksums. */
+  /** Whether all of a block's entries have checksums, so that corruption is always detected. */
   isCheckedAt(height: Height): boolean {
     return height >= this.#checkedFrom()
   }
 
-  /** The value of an entry. @throws StorageError `corrupted`. */
+  /** Verifies an entry and strips its checksum. @throws StorageError `corrupted`. */
   valueOf(key: Uint8Array, stored: Uint8Array): Uint8Array {
     const isOldForm = oldFormOf(key)
     if (isOldForm === undefined) return stored
@@ -150,7 +150,7 @@ export class CheckedStore implements KeyValueStore {
     }
   }
 
-  /** Older releases refuse the database from now on: they would take the checksums for damage. */
+  /** Older releases refuse the database after this write, because they would mistake the checksums for corruption. */
   *#beginChecksums(): Generator<WriteOperation, void> {
     const tip = this.raw.get(metaKeys.tip)
     const from = tip === undefined ? 0 : heightOfKey(Uint8Array.of(0, ...tip)) + 1
@@ -164,7 +164,7 @@ export class CheckedStore implements KeyValueStore {
   #checkedFrom(): Height {
     if (this.#from !== undefined) return this.#from
     const sealed = this.raw.get(metaKeys.checkedFrom)
-    // If it is damaged, any block may be of the old form, and the next write notes it again.
+    // If the marker is corrupt, any block may have the legacy form. The next write restores the marker.
     if (sealed === undefined || checksumFault(metaKeys.checkedFrom, sealed) !== undefined)
       return Number.POSITIVE_INFINITY
     this.#from = heightOfKey(Uint8Array.of(0, ...sealed))
@@ -172,13 +172,13 @@ export class CheckedStore implements KeyValueStore {
   }
 }
 
-/** The number of the format, twice: earlier releases know the first alone, which has no checksum. */
+/** Writes the format version twice: older releases read only the first copy, which has no checksum. */
 export function putFormat(version: number): WriteOperation[] {
   const value = encodeVersion(version)
   return [{ type: 'put', key: metaKeys.format, value }, putSealed(metaKeys.formatAgain, value)]
 }
 
-/** Height of the block of which an entry is a part; undefined for all others. */
+/** Height of the block that an entry belongs to; undefined for other entries. */
 export function heightOfBlockKey(key: Uint8Array): Height | undefined {
   return heightKinds.has(key[0] ?? 0) ? heightOfKey(key) : undefined
 }
@@ -190,7 +190,7 @@ function oldFormOf(key: Uint8Array): IsOldForm | undefined {
   return wrappedMeta.some((wrapped) => Buffer.compare(wrapped, key) === 0) ? isOldForm : undefined
 }
 
-/** End of `bytes` that begin at a place with their u32 length. */
+/** End offset of the u32-length-prefixed `bytes` field at an offset. */
 function endOfBytes(value: Uint8Array, at: number): number {
   if (at + 4 > value.length) return Number.POSITIVE_INFINITY
   return at + 4 + new DataView(value.buffer, value.byteOffset + at, 4).getUint32(0)

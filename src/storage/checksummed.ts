@@ -1,24 +1,23 @@
-// Adds a checksum to every value that nothing else verifies. Data of the chain needs none, because it can be rebuilt
-// from the blocks, whose signatures verify it (`diseq check`). A changed number, time or reason of this node's own
-// would otherwise be believed.
+// Checksums for values that nothing else verifies. Without them, corruption of the node's own numbers, times or
+// reasons would go undetected. Chain data can instead be rebuilt from the signed blocks (`diseq check`).
 import { crc32 } from 'node:zlib'
 import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
 
 export const checksumBytes = 4
-/** Up to this many bytes a loop is faster than a call of the library: a block has thousands of small values. */
+/** Up to this size a loop is faster than the library call, and a block has thousands of small values. */
 const fewBytes = 128
 
-/** A u32 that depends on every bit of both. */
+/** A u32 that depends on every bit of the key and the value. */
 export type Checksum = (key: Uint8Array, value: Uint8Array) => number
 
-/** The value, followed by a CRC-32 over value and key (u32, big-endian). So a value under a wrong key is found like a
- *  changed one. This detects accidents only; an attacker who writes to the disk can compute it. */
+/** Appends a CRC-32 of value and key (u32, big-endian), so a value under the wrong key is detected too. This guards
+ *  only against accidents: an attacker with disk access can recompute it. */
 export function seal(key: Uint8Array, value: Uint8Array, checksum: Checksum = checksumOf): Uint8Array {
   const sealed = new Uint8Array(value.length + checksumBytes)
   sealed.set(value)
   const sum = checksum(key, value)
-  // A DataView would take as long as the rest.
+  // Creating a DataView would double the cost.
   for (let at = 0; at < checksumBytes; at += 1) sealed[value.length + at] = sum >>> (24 - 8 * at)
   return sealed
 }
@@ -47,7 +46,7 @@ export function checksumFault(
   return stored === checksum(key, sealed.subarray(0, end)) ? undefined : 'checksum mismatch'
 }
 
-/** The operation that stores a value sealed. */
+/** A put operation that stores the value with its checksum. */
 export function putSealed(key: Uint8Array, value: Uint8Array): WriteOperation {
   return { type: 'put', key, value: seal(key, value) }
 }

@@ -1,6 +1,6 @@
-// The beginning of a database that has no blocks from genesis on (protocol E6). Its **base** is the last block before an
-// era. A node goes on from there with the sets up to then, the last blocks whole, and the ids of an era's length, because no
-// message may be in the chain twice. The tip is written last: a database without it is unfinished.
+// Builds the database for state sync (protocol E6). Its **base** is the last block before an era. To continue from
+// there a node needs the validator sets so far, the last blocks in full, and one era's worth of ids for deduplication.
+// The tip is written last: a database without it is incomplete.
 import { type BlockIds, encodeBlockIds, type FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type {
@@ -23,15 +23,15 @@ import { defaultPartMessages, MessageIndex } from './message-index/message-index
 import { encodeBatchPlace, encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
 import { putLinkProof, putSet } from './set-records.ts'
 
-/** A verified set with what proves it, in force from a height on. */
+/** A verified validator set, its proof and the height at which it takes effect. */
 export interface ProvenSet {
   readonly from: Height
   readonly set: ValidatorSet
-  /** Undefined for a set that follows from the base itself: the next block proves it. */
+  /** Undefined for a set derived from the base itself, which the next block proves. */
   readonly link: Omit<SetLink, 'set'> | undefined
 }
 
-/** Entries of the message index in one write. */
+/** Maximum message index entries per write. */
 const entriesMax = 10_000
 
 export class EraBase {
@@ -43,7 +43,7 @@ export class EraBase {
     this.#partMessages = partMessages
   }
 
-  /** @param store an empty one. */
+  /** @param store must be empty. */
   static async begin(
     store: KeyValueStore,
     {
@@ -59,7 +59,7 @@ export class EraBase {
     return new EraBase(checked(store), partMessages)
   }
 
-  /** Adds a verified header and the ids under its roots. Any order. */
+  /** Adds a verified header and the ids that its roots commit to. Headers may be added in any order. */
   async addIds({
     height,
     header,
@@ -98,7 +98,7 @@ export class EraBase {
     return header === undefined ? undefined : (sha256Hex(header) as string as BlockId)
   }
 
-  /** Ids of the messages of a block that was added. */
+  /** Message ids of a previously added block. */
   idsOf(height: Height): readonly MessageId[] {
     return readBlockIds(this.#store, height)?.messageIds ?? []
   }
@@ -112,19 +112,19 @@ export class EraBase {
     convicted,
   }: {
     readonly base: { readonly height: Height; readonly blockId: BlockId }
-    /** First block of which ids were added; all from there on were. */
+    /** First block whose ids were added; there are no gaps after it. */
     readonly firstIds: Height
     /** First block whose content was added. */
     readonly firstWhole: Height
-    /** All up to the second height after the base, but that of genesis. */
+    /** All validator sets up to two heights after the base, except the genesis set. */
     readonly sets: readonly ProvenSet[]
-    /** Everybody with evidence in the blocks up to the base. */
+    /** All validators convicted in blocks up to the base. */
     readonly convicted: readonly ValidatorIndex[]
   }): Promise<void> {
     await this.#indexMessages(firstIds, base.height)
     const operations: WriteOperation[] = sets.flatMap(({ from, set, link }) => [
       ...putSet({ from, set }),
-      // Later ones are proven by whole blocks.
+      // Later sets are proven by complete blocks.
       ...(link === undefined || from > firstWhole ? [] : [putLinkProof(from, link)]),
     ])
     operations.push(
@@ -135,7 +135,7 @@ export class EraBase {
     await this.#store.write(operations, { sync: true })
   }
 
-  /** By rising height: pruning deletes the index's oldest runs. */
+  /** Indexes in ascending height order, because pruning deletes the index's oldest runs. */
   async #indexMessages(first: Height, last: Height): Promise<void> {
     const index = await MessageIndex.open(this.#store, this.#partMessages)
     let blocks: Entries[] = []
@@ -146,7 +146,7 @@ export class EraBase {
       blocks.push(entriesOfBlock(height, ids.messageIds))
       count += ids.messageIds.length
       if (count < Math.min(entriesMax, this.#partMessages) && height < last) continue
-      // Synced, because a loss of power may otherwise take writes before the last one.
+      // Fsync each write, or a power loss could drop writes that precede the last one.
       await index.add(joinEntries(blocks), (operations) => this.#store.write(operations, { sync: true }))
       blocks = []
       count = 0
@@ -154,9 +154,9 @@ export class EraBase {
   }
 }
 
-/** Messages of a block that its sequence leaves out; undefined if the sequence is not of these batches. Ids stand in it
- *  once, so the first message with the next id that could be taken is the one that it means.
- *  @param isDue whether a block of this height may include a message, by its last height. */
+/** The messages that a block's sequence skips; undefined if the sequence does not match these batches. Ids in a
+ *  sequence are unique, so each refers to the first eligible message with that id.
+ *  @param isDue whether a message's last height allows it in a block at this height. */
 export function skippedOf(
   { batches }: Pick<FinalBlock, 'batches'>,
   {

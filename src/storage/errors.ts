@@ -1,27 +1,27 @@
-// Failures of the disk. Callers branch on `code`; the sentence is for people.
+// Storage errors. Callers branch on `code`; the message is for humans.
 
 export type StorageCode =
   /** Another process has this home open. */
   | 'home-locked'
-  /** Stored data is not what was written. */
+  /** Stored data differs from what was written. */
   | 'corrupted'
-  /** The folder cannot be made, read or written: permissions, a full disk, a missing mount. */
+  /** The directory cannot be created, read or written: permissions, a full disk, a missing mount. */
   | 'open-failed'
-  /** It is unknown whether the write is on disk. Nothing that depends on it may be sent, and the node has to stop. */
+  /** The write may or may not be on disk. Nothing that depends on it may be sent, and the node must stop. */
   | 'write-failed'
   | 'read-failed'
   | 'closed'
-  /** Written by a later version of this program. */
+  /** Written by a newer release. */
   | 'format-too-new'
-  /** Written by an earlier version, and opened by a reader that does not migrate it. */
+  /** Written by an older release, and opened by a reader that does not migrate it. */
   | 'format-too-old'
   /** The home belongs to another network. */
   | 'other-genesis'
   /** The signing record belongs to another network or another voting key. */
   | 'record-of-another'
-  /** The signing record is damaged in a way that a crash cannot explain. */
+  /** The signing record is corrupt in a way that a crash cannot explain. */
   | 'record-corrupted'
-  /** A text that should be an exported signing record is not one. */
+  /** The text is not a valid exported signing record. */
   | 'record-unreadable'
 
 export class StorageError extends Error {
@@ -34,7 +34,7 @@ export class StorageError extends Error {
   }
 }
 
-/** The likely cause of a failed write, as the end of a sentence. The database gives its reasons as text only. */
+/** The likely cause of a failed write, to append to an error message. LevelDB reports causes only as text. */
 export function likelyCause(error: unknown): string {
   const text = `${(error as { code?: string }).code} ${(error as Error).message} ${((error as Error).cause as Error)?.message}`
   if (/EMFILE|ENFILE|too many open files/i.test(text)) {
@@ -51,12 +51,12 @@ export function corrupted(what: string, reason: string): StorageError {
   return new StorageError('corrupted', `the database contains a corrupted ${what}: ${reason}`)
 }
 
-/** Whether a read failed because the stored data is not what was written. */
+/** Whether a read failed because the stored data is corrupt. */
 export function isDamage(error: unknown): error is StorageError {
   return error instanceof StorageError && error.code === 'corrupted'
 }
 
-/** Returns what `read` does, or what `otherwise` does if it meets damage. Other errors pass. */
+/** Returns the result of `read`, or of `otherwise` if the data is corrupt. Other errors propagate. */
 export function unlessDamaged<T, Other = undefined>(read: () => T, otherwise?: () => Other): T | Other {
   try {
     return read()

@@ -1,5 +1,5 @@
-// Stored evidence by validator and height, with a bound for each validator, because a liar can produce any amount of
-// it. Known evidence is indexed in memory; its content is read only at the start.
+// Stores equivocation evidence by validator and height, bounded per validator because a Byzantine one can produce any
+// amount. An in-memory index tracks known evidence; the content is read only at startup.
 import { decodeEvidence, encodeEvidence } from '../codec/index.ts'
 import type { Evidence, Height, ValidatorIndex } from '../types/index.ts'
 import { putSealed, unseal } from './checksummed.ts'
@@ -7,7 +7,7 @@ import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, evidenceKey } from './keys.ts'
 
-/** Most contradictions kept for one validator. One convicts it, and the others are for people. */
+/** Maximum evidence entries per validator. One is enough to convict; the rest are for operators. */
 const evidencePerValidator = 16
 
 export class EvidenceLog {
@@ -25,7 +25,7 @@ export class EvidenceLog {
     return log
   }
 
-  /** All saved evidence, ascending by validator and height. @throws StorageError `corrupted`. */
+  /** All saved evidence, sorted by validator and height. @throws StorageError `corrupted`. */
   async load(): Promise<Evidence[]> {
     const evidence: Evidence[] = []
     for await (const [key, sealed] of this.#store.iterate(allOf('evidence'))) {
@@ -36,7 +36,7 @@ export class EvidenceLog {
     return evidence
   }
 
-  /** The evidence that is new, up to the bound for each validator. */
+  /** Filters out known evidence and evidence beyond the per-validator limit. */
   fresh(evidence: readonly Evidence[]): Evidence[] {
     const known = new Map([...this.#known].map(([validator, heights]) => [validator, new Set(heights)]))
     return evidence.filter((one) => {

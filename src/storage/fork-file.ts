@@ -1,5 +1,5 @@
-// Forks that a node met: two finalizations of one height each, and the block that its operator chose. They have a file
-// of their own, because an operator who follows the other block replaces the database.
+// Persists the forks that a node has detected: each has two finalizations of one height and the operator's choice of
+// block. They are kept in a separate file, because following the other block means replacing the database.
 import { readFile } from 'node:fs/promises'
 import { decodeCertificate, encodeCertificate } from '../codec/index.ts'
 import type { BlockId, Finalization, Height } from '../types/index.ts'
@@ -10,7 +10,7 @@ import { replaceFile } from './whole-file.ts'
 export interface Fork {
   readonly height: Height
   readonly finalizations: readonly [Finalization, Finalization]
-  /** The block to go on with; undefined until an operator names it. */
+  /** The block to follow; undefined until an operator chooses one. */
   readonly followed?: BlockId
 }
 
@@ -27,8 +27,8 @@ export class ForkFile {
     this.#path = path
   }
 
-  /** Oldest first; none if there is no file. @throws StorageError `corrupted` or `read-failed`: without knowing them a
-   *  node must not go on. */
+  /** Oldest first; empty if there is no file. @throws StorageError `corrupted` or `read-failed`, in which case the node
+   *  must not continue. */
   async load(): Promise<readonly Fork[]> {
     let text: string
     try {
@@ -47,7 +47,7 @@ export class ForkFile {
     }
   }
 
-  /** Durable when it resolves. @throws the system's error; the old content is there then. */
+  /** Durable when it resolves. @throws the system error, leaving the old content in place. */
   async save(forks: readonly Fork[]): Promise<void> {
     const stored = forks.map(({ finalizations, followed }) => ({
       finalizations: finalizations.map((each) => Buffer.from(encodeCertificate(each)).toString('base64')),

@@ -1,4 +1,4 @@
-// The format of a database and the network that it belongs to, which decide whether this release can read it.
+// Checks a database's format version and genesis hash, which determine whether this node can open it.
 import type { Genesis } from '../types/index.ts'
 import { checked, putFormat } from './checked-store.ts'
 import { checksumFault } from './checksummed.ts'
@@ -7,7 +7,7 @@ import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { formatVersion, metaKeys, oldestFormat } from './keys.ts'
 import { decodeHash, decodeVersion, encodeHash } from './records.ts'
 
-/** Begins an empty database. */
+/** Initializes an empty database. */
 export async function begin(store: KeyValueStore, genesis: Genesis): Promise<void> {
   const operations: WriteOperation[] = [
     ...putFormat(formatVersion),
@@ -16,7 +16,7 @@ export async function begin(store: KeyValueStore, genesis: Genesis): Promise<voi
   await store.write(operations, { sync: true })
 }
 
-/** The format of a store; undefined for an empty one. The second number counts, if it is whole. */
+/** A store's format version; undefined if it is empty. The checksummed copy takes precedence if it is intact. */
 export function readFormat(store: KeyValueStore): number | undefined {
   const [bytes, again] = [store.get(metaKeys.format), store.get(metaKeys.formatAgain)]
   const isWhole = again !== undefined && checksumFault(metaKeys.formatAgain, again) === undefined
@@ -35,11 +35,11 @@ export function checkGenesis(store: KeyValueStore, genesis: Genesis): void {
   throw new StorageError('other-genesis', message)
 }
 
-/** Far more formats than later releases will have. A larger number is damage, which `diseq check` reports. */
+/** Far above any version that a future release will use. A larger number is corruption, which `diseq check` reports. */
 const laterFormatsMax = 100
 
-/** Throws `StorageError`: `format-too-old` for a version that is no longer read, `format-too-new` for a later one.
- *  @param newest the highest number that is not taken for damage. */
+/** Throws `StorageError`: `format-too-old` for a version that is no longer supported, `format-too-new` for a newer one.
+ *  @param newest the highest version that is not treated as corruption. */
 export function checkFormat(store: KeyValueStore, newest = laterFormatsMax): void {
   const version = readFormat(store) ?? formatVersion
   if (version > formatVersion && version <= newest) {

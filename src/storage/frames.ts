@@ -1,5 +1,5 @@
-// Frames of the current heights, which a node may have to show or use until a height is final. An index of their keys
-// is in memory, so that the end of a height deletes them without searching through deleted entries.
+// Persists the consensus frames that a node may need to use or resend until their height is final. Their keys are
+// indexed in memory, so that finalizing a height deletes them without scanning tombstones.
 import { createHash } from 'node:crypto'
 import { decodeFrame, encodeFrame, type Frame, type FrameContext } from '../codec/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
@@ -8,10 +8,10 @@ import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
 import { type FramePlace, frameKey, heightOfKey } from './keys.ts'
 
-/** Frames that are kept by height. Batches are in the pool, and evidence has its own place. */
+/** Frames that are stored by height. Batches and evidence are stored separately. */
 export type HeightFrame = Exclude<Frame, { readonly kind: 'batch' } | { readonly kind: 'evidence' }>
 
-/** Byte `kind` of a frame's key, which is the order in which a height's frames are loaded. */
+/** The `kind` byte of a frame's key, which determines the order in which a height's frames are loaded. */
 const frameKinds = {
   block: 1,
   'pool-commitment': 2,
@@ -26,8 +26,8 @@ const frameKinds = {
 
 const noSubject = '00'.repeat(32)
 
-/** Key of a frame. Frames with equal keys say the same, except for the signatures in a certificate. Contradicting
- *  frames have different keys, so that neither a block voted for nor a proof of a lie is lost. */
+/** A frame's key fields. Frames with equal keys are equivalent, apart from the signatures in a certificate. Conflicting
+ *  frames have different keys, so neither a block that was voted for nor proof of equivocation is overwritten. */
 export function placeOf(frame: HeightFrame): FramePlace {
   switch (frame.kind) {
     case 'block':
@@ -84,11 +84,11 @@ export function openFrame(key: Uint8Array, sealed: Uint8Array, context: FrameCon
   return frame
 }
 
-/** Keys of all frames in the store, by height. The callers bound their number. */
+/** Keys of all stored frames, by height. Callers bound their number. */
 export class FrameIndex {
   readonly #keys = new Map<Height, Map<string, Uint8Array>>()
 
-  /** @param key of `frameKey`. */
+  /** @param key a key from `frameKey`. */
   add(key: Uint8Array): void {
     const height = heightOfKey(key)
     const keys = this.#keys.get(height) ?? new Map<string, Uint8Array>()
@@ -96,14 +96,14 @@ export class FrameIndex {
     this.#keys.set(height, keys)
   }
 
-  /** Keys of the frames of `height` and below. */
+  /** Keys of the frames at or below `height`. */
   upTo(height: Height): Uint8Array[] {
     const found: Uint8Array[] = []
     for (const [at, keys] of this.#keys) if (at <= height) found.push(...keys.values())
     return found
   }
 
-  /** Removes the keys of `upTo` after they were deleted. */
+  /** Removes keys returned by `upTo`, once they have been deleted from the store. */
   remove(deleted: readonly Uint8Array[]): void {
     for (const key of deleted) {
       const height = heightOfKey(key)

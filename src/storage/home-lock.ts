@@ -1,10 +1,9 @@
-// Allows only one process for each home, because two would sign with one key. The lock is LevelDB's own, on the file
-// LOCK in the database folder. The operating system holds it (fcntl), so it ends with the process in any case and never
-// remains. Programs that change other parts of a home, such as the signing record, open the database first and so hold
-// the lock too.
+// Restricts a home to one process, because two would sign with the same key. This is LevelDB's own lock on the LOCK
+// file in the database directory. It is an fcntl lock, so it is released when the process exits and never goes stale.
+// Programs that modify other parts of a home, such as the signing record, open the database first to hold the lock.
 import { StorageError } from './errors.ts'
 
-/** Code of `classic-level` if another process, or this one, has the folder open. */
+/** Error code of `classic-level` when this or another process has the directory open. */
 const lockedCode = 'LEVEL_LOCKED'
 
 /** The error to show if `cause` means that the home is open elsewhere; undefined for other failures. */

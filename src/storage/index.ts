@@ -1,4 +1,4 @@
-// The disk: the chain's database, and the separate record of signatures.
+// Persistent storage: the chain database and the separate signing record.
 export { type AuditOptions, auditStore } from './audit.ts'
 export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
 export { ChainReader } from './chain-reader.ts'

@@ -1,11 +1,11 @@
-// A database that was collected from an era on (protocol E6), before it takes the place of the node's own.
+// Prepares a database built by state sync (protocol E6) to replace the node's current one.
 import type { Genesis } from '../types/index.ts'
 import { ChainStore } from './chain-store.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { metaKeys } from './keys.ts'
 
-/** Copies everything to the new database that no peer has: waiting messages, evidence, and the number of the last signature.
- *  @returns false if the new one is unfinished. */
+/** Copies what no peer can supply into the new database: pending messages, evidence and the last signing number.
+ *  @returns false if the new database is incomplete. */
 export async function carryToJoined({
   old,
   joined,
@@ -21,7 +21,7 @@ export async function carryToJoined({
   const from = await ChainStore.open({ store: old, genesis, isReadOnly: true })
   await into.saveStep({ evidence: await from.loadEvidence(), batches: await from.loadPool() })
   await into.noteSigningNumber(from.signingNumber)
-  // The note is not synced by itself.
+  // Force an fsync: the signing number is written without one.
   await joined.write([{ type: 'put', key: metaKeys.tip, value: tip }], { sync: true })
   return true
 }

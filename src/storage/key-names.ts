@@ -1,8 +1,8 @@
-// Describes keys in words, for reports about them.
+// Human-readable descriptions of database keys, for error reports.
 import { bytesToHex } from '../codec/index.ts'
 import { type KeyKind, kinds, metaKeys } from './keys.ts'
 
-/** Fields after the byte of the kind, with their sizes. 32 bytes are an id, fewer an integer. */
+/** The fields after the kind byte, with their sizes. A 32-byte field is an id; shorter ones are integers. */
 const fields: Record<Exclude<KeyKind, 'meta'>, readonly (readonly [name: string, sizeBytes: number])[]> = {
   blockHead: [['height', 8]],
   blockBatch: [
@@ -61,7 +61,7 @@ export function kindOf(key: Uint8Array): KeyKind | undefined {
   return key.length === sizeBytes ? kind : undefined
 }
 
-/** The kind and place of a key, such as `block batch (height 5, position 0)`. */
+/** A key's kind and fields, such as `block batch (height 5, position 0)`. */
 export function describeKey(key: Uint8Array): string {
   const kind = kindOf(key)
   if (kind === undefined) return `unknown key (${bytesToHex(key)})`

@@ -1,5 +1,5 @@
-// The narrow interface between this room and whatever keeps bytes: `LevelStore` on disk, others in tests and in the
-// simulator. One suite, test/contract/store.ts, says what both must do.
+// The key-value store interface, implemented by `LevelStore` on disk and by other stores in tests and the simulator.
+// The contract suite in test/contract/store.ts specifies all of them.
 
 import type { PageLog } from './pages/page-log.ts'
 
@@ -7,36 +7,35 @@ export type WriteOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array }
 
-/** Keys from `gte` on and before `lt`, as unsigned bytes. */
+/** Keys in [`gte`, `lt`), compared as unsigned bytes. */
 export interface KeyRange {
   readonly gte: Uint8Array
   readonly lt: Uint8Array
-  /** From the highest key down. */
+  /** Iterate in descending key order. */
   readonly reverse?: boolean
-  /** Most entries, at least 1. */
+  /** Maximum number of entries, at least 1. */
   readonly limit?: number
 }
 
 export type KeyValueEntry = readonly [key: Uint8Array, value: Uint8Array]
 
-/** Ordered bytes under keys of at least one byte that do not start with 0xff 0xff. Neither side may change keys and values after passing them. Failures
- *  are `StorageError`s. */
+/** An ordered byte store. Keys are non-empty and must not start with 0xff 0xff. Neither side may modify keys or values
+ *  after passing them. Failures are `StorageError`s. */
 export interface KeyValueStore {
-  /** Log of the trie's pages, beside the keys. */
+  /** The trie's page log, stored alongside the keys. */
   readonly pages: PageLog
-  /** The value; undefined if there is none. Synchronous, because the trie walks from node to node. */
+  /** The value, or undefined if absent. Synchronous, because trie traversal reads one node after another. */
   get(key: Uint8Array): Uint8Array | undefined
   /** The values in the order of the keys. */
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
-  /** Performs all operations or none, in order (the last one on a key counts). With `sync` the write is durable when it
-   *  resolves: neither the end of the process nor a loss of power undoes it. The operations are read once, before the
-   *  call returns. */
+  /** Applies the operations atomically and in order (the last one on a key wins). With `sync`, the write survives a
+   *  process crash or power loss once it resolves. The operations are consumed once, before the call returns. */
   write(operations: Iterable<WriteOperation>, options: { readonly sync: boolean }): Promise<void>
-  /** Entries in key order, as they were when the iteration began. A large value that has been replaced or deleted since
-   *  may appear in its present state. */
+  /** Iterates in key order over a snapshot taken at the start. A large value that has since been replaced or deleted
+   *  may appear in its current state. */
   iterate(range: KeyRange): AsyncIterable<KeyValueEntry>
-  /** Gives the room of deleted keys back to the system. Absent if a store does so by itself. */
+  /** Reclaims the disk space of deleted keys. Absent if the store does so automatically. */
   compact?(range: Pick<KeyRange, 'gte' | 'lt'>): Promise<void>
-  /** Closes the store. Later calls fail with `closed`. Closing again does nothing. */
+  /** Closes the store. Later calls fail with `closed`. Idempotent. */
   close(): Promise<void>
 }

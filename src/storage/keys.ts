@@ -1,53 +1,55 @@
-// All kinds of keys in the database. A key is one byte for its kind and fixed-width fields. Integers are big-endian, so
-// that iteration goes up the heights; ids are their 32 bytes.
+// The database's key schema. A key is one kind byte followed by fixed-width fields. Integers are big-endian, so
+// iteration is in height order; ids are 32 raw bytes.
 import type { BatchId, BlockId, Height, MessageId, ValidatorIndex, View } from '../types/index.ts'
 
-/** The format that this code writes. 8 has the message index in sorted runs (message-index/) and large values in files
- *  (value-files.ts). 7 gave every value a checksum (checked-store.ts). */
+/** The format that this code writes. Format 8 keeps the message index in sorted runs (message-index/) and large values
+ *  in files (value-files.ts). Format 7 added a checksum to every value (checked-store.ts). */
 export const formatVersion = 8
-/** The oldest format that this code reads. 6 was 5 with kinds that begin with the chain's first request for another
- *  validator set. */
+/** The oldest format that this code reads. Format 6 is format 5 plus the kinds that appear with a chain's first
+ *  validator set change. */
 export const oldestFormat = 5
 
-// Values marked "sealed" end in a checksum (checksummed.ts). All others follow from the blocks, and get one from checked-store.ts.
+// Values marked "sealed" end in a checksum (checksummed.ts). All others are derived from the blocks and get their
+// checksum from checked-store.ts.
 export const kinds = {
   /** name (ASCII) → see `metaKeys`. */
   meta: 0x01,
 
-  // The chain. Blocks never change; a node may prune the oldest ones (pruning.ts).
-  /** height u64 → block, finalization and number of batches, as `encodeFinalBlock` begins. */
+  // The chain. Blocks are immutable; a node may prune the oldest (pruning.ts).
+  /** height u64 → block, finalization and batch count: the start of `encodeFinalBlock`. */
   blockHead: 0x10,
-  /** height u64 · position u16 → a batch of the block, as `encodeFinalBlock` goes on. */
+  /** height u64 · position u16 → a batch of the block, encoded as in `encodeFinalBlock`. */
   blockBatch: 0x11,
-  /** height u64 → the header's bytes alone. */
+  /** height u64 → the encoded header. */
   header: 0x12,
-  /** height u64 → place of each message of the sequence: position u16 · start u32 · end u32. */
+  /** height u64 → span of each sequenced message: position u16 · start u32 · end u32. */
   spans: 0x13,
-  /** height u64 → each message that the sequence leaves out: batch u16 · message u32. */
+  /** height u64 → each skipped message: batch u16 · message u32. */
   skipped: 0x14,
-  /** height u64 → ids of its batches and messages (`encodeBlockIds`), for blocks of a chain with eras. They stay for a
-   *  while after the block was pruned. */
+  /** height u64 → the block's batch and message ids (`encodeBlockIds`), in a chain with eras. Retained for a while
+   *  after the block is pruned. */
   blockIds: 0x15,
   /** batch id → height u64 · position u16. */
   batchPlace: 0x18,
   /** block id → height u64. */
   blockHeight: 0x19,
-  // 0x1a had another use before format 4.
+  // 0x1a was used before format 4.
   /** validator u16 → height u64 of the block that convicted it. */
   conviction: 0x1b,
-  /** Before format 8: part u32 · message id → height u64 · index u32; then the same of each earlier place. */
+  /** Before format 8: part u32 · message id → height u64 · index u32, repeated for each earlier position. */
   messagePlace: 0x1c,
   /** Before format 8: part u32 → its Bloom filter, once it is full; sealed. */
   messageFilter: 0x1d,
 
-  /** height u64 → the validator set in force from there on (`ValidatorSet.bytes`); none for that of genesis. */
+  /** height u64 → the validator set that takes effect there (`ValidatorSet.bytes`); none for the genesis set. */
   validatorSet: 0x1e,
-  /** height u64 of such a set → header and finalization of the block before, `bytes` each, once that block was pruned. */
+  /** height u64 of such a set → header and finalization of the preceding block, `bytes` each, once that block is
+   *  pruned. */
   setLink: 0x1f,
 
-  // 0x20 to 0x22 had another use before format 3.
+  // 0x20 to 0x22 were used before format 3.
 
-  // Data of the current height and the pool.
+  // The current height's consensus state, and the mempool.
   /** batch id → receivedAt u64 · pinned u8 · the batch as in blockBatch; sealed. */
   poolBatch: 0x30,
   /** height u64 · kind u8 · view u32 · validator u16 · subject 32 → encoded frame, sealed. Deleted when the height is
@@ -69,7 +71,7 @@ export const kinds = {
   /** length u8 · namespace · height u64 · index u32 → its earlier positions, up to this one. */
   namespaceSegment: 0x52,
 
-  /** level u8 · segment u32 · page u32 → a page of the index of messages by id (message-index/). */
+  /** level u8 · segment u32 · page u32 → a page of the message index (message-index/). */
   indexPage: 0x70,
 } as const
 
@@ -77,29 +79,29 @@ export type KeyKind = keyof typeof kinds
 export type NamespaceKind = Extract<KeyKind, `namespace${string}`>
 type HeightKind = 'blockHead' | 'header' | 'spans' | 'skipped' | 'blockIds' | 'validatorSet' | 'setLink'
 
-/** Keys with a single value. */
+/** Singleton keys. */
 export const metaKeys = {
-  /** u32: `formatVersion` of what is stored. */
+  /** u32: the database's `formatVersion`. */
   format: metaKey('format'),
-  /** The same again, sealed, since format 7. */
+  /** A sealed copy of the format version, since format 7. */
   formatAgain: metaKey('format-again'),
-  /** u64: the first height whose block has checksums in all of its entries; sealed. */
+  /** u64: the first height from which all block entries have checksums; sealed. */
   checkedFrom: metaKey('checked-from'),
   /** Genesis hash, 32 bytes. */
   genesis: metaKey('genesis'),
   /** height u64 · block id of the last final block; absent while that is genesis. */
   tip: metaKey('tip'),
-  /** u64: height of the first whole block, if that is not 1. */
+  /** u64: height of the first complete block, if not 1. */
   firstHeight: metaKey('first-height'),
   /** Before format 8, u64: the first part of the message index, if that is not 0. */
   firstPart: metaKey('first-part'),
   /** The segments of the message index (message-index/manifest.ts); absent while it is empty. */
   indexManifest: metaKey('index-manifest'),
-  /** u64: the highest number of the signing record on which anything here depends; sealed. */
+  /** u64: the highest signing number that anything in the database depends on; sealed. */
   signingNumber: metaKey('signing-number'),
   /** The trie's last complete checkpoint (src/trie/checkpoint.ts); absent before the first; sealed. */
   trieCheckpoint: metaKey('trie-checkpoint'),
-  /** JSON list of addresses at which peers were last reached, sealed. Later builds keep it in a file (peers.ts). */
+  /** Legacy JSON list of peers' last known addresses, sealed. Superseded by a file (peers.ts). */
   peers: metaKey('peers'),
 }
 
@@ -156,7 +158,7 @@ export interface FramePlace {
   readonly kind: number
   readonly view: View
   readonly validator: ValidatorIndex
-  /** 32 bytes in hex: the frame's block or content; zeros if it has none. */
+  /** 32 bytes in hex that identify the frame's block or content; zeros if it has none. */
   readonly subject: string
 }
 
@@ -212,7 +214,7 @@ function idKey(kind: number, id: string): Uint8Array {
   return key
 }
 
-/** The caller writes every byte after the first. */
+/** Uninitialized: the caller must write every byte after the first. */
 function newKey(kind: number, sizeBytes: number): Buffer {
   const key = Buffer.allocUnsafe(1 + sizeBytes)
   key[0] = kind

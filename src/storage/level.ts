@@ -1,5 +1,6 @@
-// The store on disk: LevelDB, with large values in files (values/). After a crash LevelDB recovers by itself and drops a write
-// that was cut short. This file detects damage beyond that before LevelDB could replace a damaged database by an empty one.
+// The on-disk store: LevelDB, with large values in separate files (values/). LevelDB recovers from a crash by itself
+// and drops a torn write. This file detects worse corruption before LevelDB can replace the database with an empty
+// one.
 import { randomInt } from 'node:crypto'
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,37 +14,39 @@ import { decodeReference, firstListKey } from './values/references.ts'
 import { ValueFiles } from './values/value-files.ts'
 import { WriteGuard } from './write-guard.ts'
 
-/** Entries that an iteration fetches at a time. */
+/** Entries that an iterator fetches at a time. */
 const iterationStep = 256
-/** Up to this many keys a read on the main thread (6 µs each) is cheaper than one through the thread pool: waking a thread
- *  takes 100 µs and more where cores are few. */
+/** Up to this many keys, reading on the main thread (6 µs each) is cheaper than using the thread pool: waking a thread
+ *  takes 100 µs or more on a machine with few cores. */
 const syncReadsMax = 24
 
-/** Bytes that LevelDB collects before it sorts them into its tables, drawn at each start. All validators write the same
- *  bytes. With one size they would all sort at the same block, and no quorum would be quick meanwhile: at 1,000 messages a
- *  second the slowest took three times as long. About four times LevelDB's default, because entries that live briefly, such as
- *  the pool's batches, are then sorted in fewer steps: a message is 14 % cheaper at full load. A start reads up to twice this
- *  much again, because a process does not sort its log when it ends. */
+/** Memtable size, randomized at each start. All validators write the same bytes, so with a fixed size they would all
+ *  flush at the same block and delay every quorum: at 1,000 messages/s the slowest took three times as long. About four
+ *  times LevelDB's default, so that short-lived entries such as mempool batches go through fewer compactions, which
+ *  makes a message 14 % cheaper at full load. Startup replays up to twice this much, because the log is not flushed to
+ *  tables on exit. */
 const writeBufferBytes = { min: 10 * 1024 * 1024, max: 20 * 1024 * 1024 } as const
 
-/** LevelDB's own. */
+/** LevelDB's default. */
 const defaultMaxOpenFiles = 1_000
 
-/** Returned for a value whose file is missing or cut short. It fails its checksum, and is repaired like any other damage. */
+/** Returned for a value whose file is missing or truncated. It fails its checksum and is repaired like any other
+ *  corruption. */
 const lostValue = Uint8Array.of(0)
 
 export class LevelStore implements KeyValueStore {
   readonly pages: PageFiles
-  /** Bytes of the last writes that this start left out, because a loss of power or a failing disk had damaged them. */
+  /** Bytes of recent writes that recovery dropped at this start, because a power loss or a failing disk corrupted
+   *  them. */
   readonly droppedBytes: number
   readonly #database: Level<Uint8Array, Uint8Array>
   readonly #values: ValueFiles
   readonly #guard: WriteGuard
-  /** Resolves when every write so far has ended, however it did. */
+  /** Resolves when all writes so far have settled. */
   #written: Promise<unknown> = Promise.resolve()
-  /** Writes that wait for their files or for their turn. */
+  /** Writes that are waiting for their value files or for earlier writes. */
   #waitingCount = 0
-  /** Resolves when every sweep of the files so far has ended. */
+  /** Resolves when all value file sweeps so far have finished. */
   #swept: Promise<void> = Promise.resolve()
   #isClosing = false
 
@@ -63,12 +66,10 @@ export class LevelStore implements KeyValueStore {
     this.#guard = options.guard
   }
 
-  /**
-   * Opens the database in `directory`, which is made if it is not there, and takes the home's lock (home-lock.ts).
-   * Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
-   * `maxOpenFiles`: tables that it may keep open. `fileBytesMax`: size of a file of values; only tests set it.
-   * @param onFailure is told of the first write that fails. The store takes no more after it (write-guard.ts).
-   */
+  /** Opens the database in `directory`, creating it if necessary, and acquires the home lock (home-lock.ts).
+   *  Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
+   *  `maxOpenFiles`: maximum open tables. `fileBytesMax`: size of a value file; only tests set it.
+   *  @param onFailure called for the first failed write. The store rejects all later writes (write-guard.ts). */
   static async open(
     directory: string,
     onFailure?: (error: StorageError) => void,
@@ -78,8 +79,8 @@ export class LevelStore implements KeyValueStore {
     }: { maxOpenFiles?: number; fileBytesMax?: number } = {},
   ): Promise<LevelStore> {
     await prepareDirectory(directory)
-    // Compression stays on although it hardly shrinks a chain: LevelDB does not verify its checksums here, so a damaged
-    // table only shows when it cannot be unpacked.
+    // Compression barely shrinks a chain but stays on: LevelDB does not verify its checksums here, so a corrupt table
+    // is detected only when it fails to decompress.
     const database = new Level<Uint8Array, Uint8Array>(directory, {
       keyEncoding: 'view',
       valueEncoding: 'view',
@@ -144,7 +145,7 @@ export class LevelStore implements KeyValueStore {
   ): Promise<void> {
     const earlier = this.#written
     const writing = (async () => {
-      // No write may overtake one that waits.
+      // A write must not overtake one that is waiting.
       if (appended !== undefined || this.#waitingCount > 0) {
         this.#waitingCount += 1
         try {
@@ -154,8 +155,8 @@ export class LevelStore implements KeyValueStore {
         }
         this.#guard.assertWhole()
       }
-      // A chained batch takes operations one by one. This costs a tenth of an array of them (measured with eleven
-      // operations a message: 12 µs against 130).
+      // A chained batch costs a tenth of an array batch (12 µs versus 130 µs, measured with eleven operations per
+      // message).
       const batch = this.#database.batch()
       for (const operation of operations) {
         if (operation.type === 'put') batch.put(operation.key, operation.value)
@@ -165,15 +166,17 @@ export class LevelStore implements KeyValueStore {
     })().catch((error: unknown) => {
       throw this.#guard.fail(writeFailure(error))
     })
-    // Without the results, which would otherwise form a chain through all writes.
+    // Drop the results, which would otherwise retain a chain of all writes.
     this.#written = Promise.allSettled([earlier, writing]).then(() => undefined)
     await writing
-    // LevelDB writes in this order, so the wait is short. It may succeed behind a write whose failure is not known yet.
+    // LevelDB writes in this order, so the wait is short. A write can succeed before an earlier one's failure is
+    // reported.
     await earlier
     this.#guard.assertWhole()
   }
 
-  /** Makes the operations when all earlier writes have ended, and syncs them before any later write begins. */
+  /** Exclusive write: builds the operations after all earlier writes have settled, and fsyncs them before any later
+   *  write starts. */
   async #writeAlone(make: () => WriteOperation[]): Promise<void> {
     this.#waitingCount += 1
     const writing = this.#written.then(async () => {
@@ -217,7 +220,8 @@ export class LevelStore implements KeyValueStore {
     }
   }
 
-  /** Follows a reference. If the key has changed since it was read, and the file is gone, its present value counts. */
+  /** Resolves a value file reference. If the file is gone because the key changed after it was read, returns the
+   *  current value. */
   #valueOf(key: Uint8Array, stored: Uint8Array | undefined): Uint8Array | undefined {
     const reference = decodeReference(key, stored)
     if (stored === undefined || reference === undefined) return plain(stored)
@@ -229,7 +233,7 @@ export class LevelStore implements KeyValueStore {
       : this.#valueOf(key, present)
   }
 
-  /** Deletes unused files in the background. Only writers call this, so that a reader changes nothing. */
+  /** Garbage-collects value files in the background. Only writers call this, so that reads never modify the store. */
   #sweep(): void {
     const sweep = async () => {
       const files = this.#values.sweep({
@@ -247,7 +251,7 @@ export class LevelStore implements KeyValueStore {
 
   async compact({ gte, lt }: Pick<KeyRange, 'gte' | 'lt'>): Promise<void> {
     this.#assertOpen()
-    // The types of `level` leave out what browsers do not have.
+    // The types of `level` omit methods that browsers lack.
     const database = this.#database as unknown as {
       compactRange(start: Uint8Array, end: Uint8Array, options: { keyEncoding: 'view' }): Promise<void>
     }
@@ -262,7 +266,7 @@ export class LevelStore implements KeyValueStore {
     await this.#written
     await this.#values.close()
     await this.pages.close()
-    // Closed last, because the lock belongs to it.
+    // Closed last, because it holds the home lock.
     await this.#database.close()
   }
 
@@ -271,8 +275,8 @@ export class LevelStore implements KeyValueStore {
   }
 }
 
-/** Makes the folder. Refuses a database without the file that names all others, because LevelDB would start an empty
- *  one there and delete the remaining data. */
+/** Creates the directory. Rejects a database without a valid CURRENT file, because LevelDB would create an empty
+ *  database and delete the remaining data. */
 async function prepareDirectory(directory: string): Promise<void> {
   let names: string[]
   let current: string | undefined
@@ -284,7 +288,7 @@ async function prepareDirectory(directory: string): Promise<void> {
     const message = `${directory} cannot be opened: ${reasonOf(error)}`
     throw new StorageError('open-failed', message, { cause: error })
   }
-  // A database gets its first log after CURRENT, so a crash while it was made leaves neither.
+  // LevelDB creates the first log after CURRENT, so a crash during creation leaves neither.
   const hasData = names.some((name) => name.endsWith('.log') || name.endsWith('.ldb'))
   if (current === undefined && hasData) throw damaged(directory, 'its CURRENT file is missing')
   if (current !== undefined && !names.includes(current)) {
@@ -292,8 +296,8 @@ async function prepareDirectory(directory: string): Promise<void> {
   }
 }
 
-/** LevelDB leaves out unreadable parts of its log. It reports this only in its file LOG, which each start begins
- *  again. */
+/** LevelDB drops unreadable parts of its write-ahead log, and reports that only in its LOG file, which is recreated at
+ *  each start. */
 async function droppedAtOpen(directory: string): Promise<number> {
   const text = await readFile(join(directory, 'LOG'), 'utf8').catch(() => '')
   return [...text.matchAll(/: dropping (\d+) bytes; /g)].reduce(
@@ -316,7 +320,7 @@ function damaged(directory: string, reason: string, cause?: unknown): StorageErr
   return new StorageError('corrupted', message, cause === undefined ? {} : { cause })
 }
 
-/** LevelDB also refuses all writes after it met a damaged table while merging. */
+/** LevelDB also rejects all writes once a compaction has hit a corrupt table. */
 function writeFailure(error: unknown): StorageError {
   if (error instanceof StorageError) return error
   const [code, question] = isCorruption(causeOf(error))

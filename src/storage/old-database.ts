@@ -1,6 +1,6 @@
-// The blocks of a database that was set aside because it is damaged. Whatever can still be read of it saves the network a
-// request; nothing of it is believed without the checks of block sync. LevelDB first saves what is whole: it leaves out
-// tables and entries that cannot be read. Data that no peer has, such as waiting messages, is carried over.
+// Salvages a corrupt database that has been moved aside. Every block still readable saves a network request, but is
+// verified as in block sync. LevelDB's repair runs first and drops unreadable tables and entries. Data that no peer
+// has, such as pending messages, is carried over.
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,9 +20,8 @@ import { pagesDirectory } from './pages/page-bytes.ts'
 import { decodePoolBatch } from './records.ts'
 import { lastStoredHeight } from './stored-block.ts'
 
-/** Tells that LevelDB has gone through the folder, which takes long and is needed once. */
+/** Marker file: LevelDB's repair, which is slow and needed only once, has completed. */
 const repairedFile = 'repaired'
-/** Entries that are written together. */
 const batchesPerWrite = 256
 
 export class OldDatabase extends ChainReader {
@@ -45,8 +44,8 @@ export class OldDatabase extends ChainReader {
     return old
   }
 
-  /** Opens what is left of a database; undefined if it is too damaged. @throws StorageError for any other reason, such as a
-   *  full disk: nobody may remove the database then. */
+  /** Opens what is left of a database; undefined if it is beyond repair. @throws StorageError for any other cause, such
+   *  as a full disk; the database must not be deleted in that case. */
   static async open(directory: string, genesis: Genesis): Promise<OldDatabase | undefined> {
     let store: LevelStore | undefined
     try {
@@ -60,7 +59,7 @@ export class OldDatabase extends ChainReader {
       return await OldDatabase.of({ store, genesis, remove })
     } catch (error) {
       await store?.close()
-      // Peers have the blocks.
+      // The blocks can be fetched from peers.
       if (isDamage(error)) return undefined
       if (error instanceof StorageError) throw error
       const message = `${directory} cannot be read, so the database cannot be repaired: ${(error as Error).message}; ${likelyCause(error)}`
@@ -68,14 +67,14 @@ export class OldDatabase extends ChainReader {
     }
   }
 
-  /** Height of the last readable block; 0 if there is none. This database never has a later one. */
+  /** Height of the last readable block; 0 if there is none. It never increases. */
   get tipHeight(): Height {
     return this.#tipHeight
   }
 
-  /** Number of the last signature that it knows of; 1 if the number may be lost with the damaged part, because a node without
-   *  a signing record would look new and sign at once. Each signature writes the number again. So if blocks are there and the
-   *  number is not, the node never signed. */
+  /** The last known signing number. Returns 1 if the number may have been lost to corruption, because a node without a
+   *  signing record would otherwise look new and sign immediately. Every signature rewrites the number, so if there are
+   *  blocks but no number, the node never signed. */
   get signingNumber(): number {
     try {
       return Math.max(this.#tipHeight > 0 ? 0 : 1, readSigningNumber(this.store))
@@ -84,8 +83,8 @@ export class OldDatabase extends ChainReader {
     }
   }
 
-  /** A block as it was stored; undefined if a part of it is missing or does not decode, or if it is of another height.
-   *  Indexes into the chain may be damaged, so they are not asked: the caller verifies the block. */
+  /** A stored block; undefined if it is incomplete, does not decode or has the wrong height. The indexes may be corrupt
+   *  and are not consulted; the caller verifies the block. */
   async blockAt(height: Height): Promise<FinalBlock | undefined> {
     const bytes = await unlessUnreadable(() => this.readFinalBytes(height))
     const decoded = bytes && decodeFinalBlock(bytes, this.context)
@@ -98,9 +97,9 @@ export class OldDatabase extends ChainReader {
     this.#tipHeight = height
   }
 
-  /** Copies what no peer can send: waiting messages, evidence, and the blocks and certificates that the last votes
-   *  depend on (protocol D1). Damaged entries are left out.
-   *  @returns the number of copied batches. */
+  /** Copies what no peer can supply: pending messages, evidence, and the blocks and certificates that the last votes
+   *  depend on (protocol D1). Skips corrupt entries.
+   *  @returns the number of batches copied. */
   async carryOver(into: ChainStore): Promise<number> {
     const evidence = await unlessUnreadable(async () => (await EvidenceLog.open(this.store)).load())
     await into.saveStep({ evidence: (evidence ?? []) satisfies readonly Evidence[] })
@@ -135,14 +134,14 @@ export class OldDatabase extends ChainReader {
     await this.store.close()
   }
 
-  /** Removes it from the disk. */
+  /** Closes the database and deletes it from disk. */
   async remove(): Promise<void> {
     await this.close()
     await this.#remove()
   }
 }
 
-/** The types of `level` leave out what browsers do not have. */
+/** The types of `level` omit methods that browsers lack. */
 function repairLevel(directory: string): Promise<void> {
   return (Level as unknown as { repair(directory: string): Promise<void> }).repair(directory)
 }

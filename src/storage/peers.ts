@@ -1,6 +1,5 @@
-// Addresses at which peers were last reached. They are only a hint for the next start. They have a file of their own in
-// the home: LevelDB does not survive a failed write (write-guard.ts), and a lost list of peers is no reason to stop a
-// node.
+// Persists peers' last known addresses as a hint for the next start. They are kept in a separate file in the home,
+// because a failed LevelDB write is fatal (write-guard.ts) and losing the peer list is no reason to stop a node.
 import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
 import { unseal } from './checksummed.ts'
@@ -11,11 +10,11 @@ import { replaceFile } from './whole-file.ts'
 
 export interface KnownPeer {
   readonly peerId: PeerId
-  /** Multiaddresses as text. */
+  /** Multiaddrs as strings. */
   readonly addresses: readonly string[]
 }
 
-/** More peers than a node needs to find the network again. */
+/** More than enough peers to rejoin the network. */
 const peersMax = 200
 const addressesMax = 8
 
@@ -26,8 +25,8 @@ export class PeerFile {
     this.#path = path
   }
 
-  /** The list saved last; undefined where there is none.
-   *  @throws StorageError `corrupted` where it is damaged, or `read-failed`. */
+  /** The last saved list; undefined if there is none.
+   *  @throws StorageError `corrupted` or `read-failed`. */
   async load(): Promise<KnownPeer[] | undefined> {
     let bytes: Uint8Array
     try {
@@ -46,13 +45,13 @@ export class PeerFile {
     )
   }
 
-  /** @throws the system's error; the list before it is still there then. */
+  /** @throws the system error, leaving the previous list in place. */
   async save(peers: readonly KnownPeer[]): Promise<void> {
     await replaceFile(this.#path, encodePeers(peers))
   }
 }
 
-/** The list as builds of format 5 kept it in the database; undefined where there is none.
+/** The legacy list that format 5 kept in the database; undefined if there is none.
  *  @throws StorageError `corrupted`. */
 export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
   const sealed = store.get(metaKeys.peers)
@@ -62,7 +61,7 @@ export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
   return peers
 }
 
-/** The list, wherever it is. A damaged one is none, since the bootstrap addresses are there too. */
+/** Reads the list from the file or the database. A corrupt list is ignored, since the bootstrap addresses remain. */
 export async function findPeers(store: KeyValueStore, file: PeerFile): Promise<KnownPeer[]> {
   const inFile = await file
     .load()
@@ -70,8 +69,8 @@ export async function findPeers(store: KeyValueStore, file: PeerFile): Promise<K
   return inFile ?? unlessDamaged(() => peersInDatabase(store)) ?? []
 }
 
-/** Brings the list out of the database into its file, once.
- *  @throws the system's error where the file can't be written: the database keeps the list for the next start. */
+/** Migrates the list from the database to its file, once.
+ *  @throws the system error if the file cannot be written; the database then keeps the list for the next start. */
 export async function movePeers(store: KeyValueStore, file: PeerFile): Promise<void> {
   if (store.get(metaKeys.peers) === undefined) return
   await file.save(await findPeers(store, file))
@@ -86,7 +85,7 @@ export function encodePeers(peers: readonly KnownPeer[]): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(kept))
 }
 
-/** Undefined where the bytes are no list of peers. */
+/** Undefined if the bytes are not a peer list. */
 function decodePeers(bytes: Uint8Array): KnownPeer[] | undefined {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes))

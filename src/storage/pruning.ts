@@ -1,6 +1,6 @@
-// Prunes old blocks (`history: eras`). The rest equals the data of a node that joined at an era (era-base.ts): whole blocks
-// from `whole` on, and ids of blocks from `ids` on. The first write moves the chain's start, so after a crash the next run
-// can delete the remains.
+// Prunes old blocks (`history: eras`). What remains equals the data of a node that used state sync (era-base.ts):
+// complete blocks starting at `whole`, and block ids starting at `ids`. The first write advances the chain's first
+// height, so after a crash the next run deletes whatever is left.
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BatchId, BlockId, Height, KeptFrom } from '../types/index.ts'
 import { batchCountOf, openStoredBatch, readBlockIds } from './block-records.ts'
@@ -20,16 +20,16 @@ import type { MessageIndex } from './message-index/message-index.ts'
 import { decodeBatchPlace, decodeNumber, encodeNumber } from './records.ts'
 import { putLinkProof, readLinkProof } from './set-records.ts'
 
-/** Operations of one write, after which others get their turn. */
+/** Operations per write, so that other writes can run in between. */
 const operationsMax = 2_000
 
-/** Height of a store's first whole block. */
+/** Height of a store's first complete block. */
 export function readFirstHeight(store: KeyValueStore): Height {
   const stored = checked(store).get(metaKeys.firstHeight)
   return stored === undefined ? 1 : decodeNumber(stored, 'height of the first block')
 }
 
-/** Operations after which the chain begins later: from then on nothing below is asked for. */
+/** Operations that advance the chain's first height. Once they are written, nothing below it is read. */
 export async function operationsToBegin(
   store: KeyValueStore,
   { whole }: Pick<KeptFrom, 'whole'>,
@@ -49,13 +49,13 @@ export async function operationsToBegin(
   return operations
 }
 
-/** Deletes everything older, write by write. @yields after each write. */
+/** Deletes all older data incrementally. @yields after each write. */
 export async function* deleteOlder(
   store: KeyValueStore,
   messages: MessageIndex,
   { whole, ids }: KeptFrom,
 ): AsyncGenerator<void, void> {
-  // From the lowest up, each block with everything of it.
+  // In ascending height order, deleting each block's entries together.
   yield* inPieces(store, operationsOfGone(store, ids))
   yield* inPieces(store, operationsOfContent(store, whole))
   yield* messages.prune(ids)
@@ -66,7 +66,7 @@ export async function* deleteOlder(
     { gte: allOf('spans').gte, lt: heightKey('spans', whole) },
     { gte: allOf('blockIds').gte, lt: heightKey('blockIds', ids) },
     allOf('indexPage'),
-    // Their keys are spread evenly.
+    // These keys are uniformly distributed, so compact the whole range.
     allOf('batchPlace'),
     allOf('blockHeight'),
   ]) {
@@ -83,7 +83,7 @@ async function* inPieces(
   const write = async () => {
     const piece = operations
     operations = []
-    // Synced, because files are deleted once no key refers to them.
+    // Fsync, because value files are deleted once no key refers to them.
     if (piece.length > 0) await store.write(piece, { sync: true })
   }
   for await (const group of groups) {
@@ -95,13 +95,13 @@ async function* inPieces(
   await write()
 }
 
-/** Everything of each block below a height. */
+/** Deletes all entries of each block below a height. */
 async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenerator<WriteOperation[], void> {
   for await (const [key, header] of store.iterate({ ...allOf('header'), lt: heightKey('header', ids) })) {
     const height = heightOfKey(key)
     const places = (await batchIdsOf(store, height)).map(batchPlaceKey)
     const stored = await store.getMany(places)
-    // An expired batch may have come into a later block again.
+    // An expired batch may have been included again in a later block.
     const own = places.filter((_, at) => {
       const place = stored[at]
       return place !== undefined && decodeBatchPlace(place).height === height
@@ -116,7 +116,7 @@ async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenera
   }
 }
 
-/** The content of each block below a height that is still whole. */
+/** Deletes the content of each complete block below a height. */
 async function* operationsOfContent(
   store: KeyValueStore,
   whole: Height,

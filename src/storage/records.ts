@@ -1,4 +1,4 @@
-// Encodes the small values of the database. Blocks, batches and frames have the codec's own form.
+// Encoding of the database's small values. Blocks, batches and frames use the codec's encoding.
 import { type ByteReader, ByteWriter, decodeAll, hashBytes } from '../codec/index.ts'
 import type { BlockId, Hash, Height, MessageId } from '../types/index.ts'
 import { corrupted } from './errors.ts'
@@ -9,29 +9,29 @@ export interface Tip {
   readonly blockId: BlockId
 }
 
-/** Place of a message in the chain. */
+/** Position of a message in the chain. */
 export interface MessagePlace {
   readonly height: Height
   /** Position in the block's sequence, from 0. */
   readonly index: number
 }
 
-/** Place of a batch in the chain. */
+/** Position of a batch in the chain. */
 export interface BatchPlace {
   readonly height: Height
   /** Position among the block's batches, from 0. */
   readonly position: number
 }
 
-/** Place of a message's bytes: in a batch of its block, from `start` up to `end`. */
+/** Location of a message's bytes: the range from `start` to `end` in a batch of its block. */
 export interface MessageSpan {
   readonly position: number
   readonly start: number
   readonly end: number
 }
 
-/** A message that its block's sequence leaves out: the batch's position in the block, and the message's in the batch,
- *  both from 0. */
+/** A message that its block's sequence skips: the batch's index in the block and the message's index in the batch, both
+ *  zero-based. */
 export interface SkippedMessage {
   readonly batch: number
   readonly message: number
@@ -43,7 +43,7 @@ export interface Refusal {
   readonly state: 'refused' | 'expired'
   /** Height of the block that decided it. */
   readonly height: Height
-  /** For people; at most 256 characters are kept. */
+  /** Human-readable; truncated to 256 characters. */
   readonly reason: string
 }
 
@@ -87,7 +87,7 @@ export function decodeVersion(bytes: Uint8Array): number {
   return read('format version', bytes, (reader) => reader.u32())
 }
 
-/** The places of a message in formats 5 to 7, newest first. With eras a message may come again. */
+/** A message's positions in formats 5 to 7, newest first. With eras a message can occur more than once. */
 export function decodeMessagePlaces(bytes: Uint8Array): MessagePlace[] {
   const length = Math.max(1, Math.floor(bytes.length / messagePlaceBytes))
   return read('message place', bytes, (reader) =>
@@ -103,11 +103,11 @@ export function decodeBatchPlace(bytes: Uint8Array): BatchPlace {
   return read('batch place', bytes, (reader) => ({ height: reader.u64(), position: reader.u16() }))
 }
 
-/** Writes the spans of a block's sequence, which may have 100,000 of them, one after another. */
+/** Encodes the spans of a block's sequence incrementally; there may be 100,000 of them. */
 export class SpanWriter {
   readonly #writer: ByteWriter
 
-  /** @param count expected number. */
+  /** @param count expected number of spans. */
   constructor(count: number) {
     this.#writer = new ByteWriter(count * spanBytes)
   }
@@ -121,7 +121,7 @@ export class SpanWriter {
   }
 }
 
-/** Reads the span of one message alone, because a block may have 100,000 of them. */
+/** Decodes a single span, because a block may have 100,000 of them. */
 export function spanAt(bytes: Uint8Array, index: number): MessageSpan | undefined {
   if (index >= Math.floor(bytes.length / spanBytes)) return undefined
   const one = bytes.subarray(index * spanBytes, (index + 1) * spanBytes)
@@ -146,7 +146,7 @@ export function decodeSkipped(bytes: Uint8Array): SkippedMessage[] {
   })
 }
 
-/** Time of reception and pin of a pool batch, which stand before the batch. */
+/** Receive time and pinned flag, stored in front of a mempool batch. */
 export interface PoolBatchHead {
   readonly receivedAt: number
   readonly pinned: boolean
@@ -177,7 +177,7 @@ export function encodeRefusal({ state, height, reason }: Refusal, number: number
 }
 
 export interface NumberedRefusal extends Refusal {
-  /** Running number of all refusals, from 0. */
+  /** Sequence number among all refusals, from 0. */
   readonly number: number
 }
 

@@ -1,5 +1,5 @@
-// Reasons why messages can never be in the chain, for `GET /v1/messages/{id}`. Only the latest are kept, because anyone
-// can cause more.
+// Bounded log of why messages can never be included in the chain, for `GET /v1/messages/{id}`. The oldest entries are
+// evicted, because anyone can cause refusals.
 import type { MessageId } from '../types/index.ts'
 import { putSealed, unseal } from './checksummed.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
@@ -19,7 +19,7 @@ export const defaultRefusalsMax = 20_000
 export class RefusalLog {
   readonly #store: KeyValueStore
   readonly #max: number
-  /** Numbers of the oldest kept refusal and of the next one. All between exist. */
+  /** Numbers of the oldest retained refusal and of the next one. There are no gaps in between. */
   #oldest: number
   #next: number
 
@@ -45,7 +45,7 @@ export class RefusalLog {
 
   /** Operations that add refusals and delete the oldest. Call `added` when they are on disk. */
   operationsFor(refusals: readonly Refusal[]): WriteOperation[] {
-    // If there are more than the limit at once, the first would be deleted in the same write.
+    // Refusals beyond the limit would be evicted in the same write.
     const kept = refusals.slice(-this.#max)
     const operations: WriteOperation[] = []
     for (let number = this.#oldest; number < this.#oldestAfter(kept.length); number += 1) {
@@ -81,7 +81,7 @@ export class RefusalLog {
   }
 }
 
-/** Message of refusal `number`; undefined if it is not kept. @throws StorageError `corrupted`. */
+/** Message id of refusal `number`; undefined if it is not retained. @throws StorageError `corrupted`. */
 export function readRefusalOrder(store: KeyValueStore, number: number): MessageId | undefined {
   const key = refusalOrderKey(number)
   const sealed = store.get(key)
@@ -89,7 +89,7 @@ export function readRefusalOrder(store: KeyValueStore, number: number): MessageI
   return decodeHash<MessageId>(unseal('refusal order', key, sealed), 'refusal order')
 }
 
-/** Latest refusal of a message with its number; undefined if it is not kept. @throws StorageError `corrupted`. */
+/** A message's latest refusal and its number; undefined if it is not retained. @throws StorageError `corrupted`. */
 export function readRefusal(store: KeyValueStore, id: MessageId): NumberedRefusal | undefined {
   const key = refusalKey(id)
   const sealed = store.get(key)

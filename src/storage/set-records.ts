@@ -1,5 +1,5 @@
-// Validator sets that requests made, each under the first height at which it is in force, and the links that prove them to
-// others (protocol §3.8).
+// Stores the validator sets created by change requests, keyed by the height at which each takes effect, and the links
+// that prove them to other nodes (protocol §3.8).
 import {
   ByteWriter,
   decodeAll,
@@ -15,7 +15,7 @@ import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, heightKey, heightOfKey } from './keys.ts'
 
-/** A set, in force from this height on until the next one is. */
+/** A validator set, in effect from this height until the next set. */
 export interface StoredSet {
   readonly from: Height
   readonly set: ValidatorSet
@@ -25,7 +25,7 @@ export function putSet({ from, set }: StoredSet): WriteOperation[] {
   return [{ type: 'put', key: heightKey('validatorSet', from), value: set.bytes }]
 }
 
-/** All sets but that of genesis, oldest first. @throws StorageError `corrupted`. */
+/** All validator sets except the genesis set, oldest first. @throws StorageError `corrupted`. */
 export async function readSets(store: Pick<KeyValueStore, 'iterate'>): Promise<StoredSet[]> {
   const sets: StoredSet[] = []
   for await (const [key, bytes] of store.iterate(allOf('validatorSet'))) {
@@ -37,7 +37,7 @@ export async function readSets(store: Pick<KeyValueStore, 'iterate'>): Promise<S
   return sets
 }
 
-/** Proofs of the sets that follow final blocks above `after`, oldest first, as many as one reply has. */
+/** Proofs of the sets that follow final blocks above `after`, oldest first, up to the limit of one response. */
 export async function readSetLinks(store: KeyValueStore, after: Height): Promise<SetLink[]> {
   const links: SetLink[] = []
   let sizeBytes = 0
@@ -46,7 +46,7 @@ export async function readSetLinks(store: KeyValueStore, after: Height): Promise
     const last = heightOfKey(key) - 1
     if (last <= after) continue
     const proof = readLinkProof(store, last + 1)
-    // The last block of the set before is not final yet.
+    // The previous set's last block is not final yet.
     if (proof === undefined) break
     const { header, finalization } = proof
     links.push({ header, finalization, set })
@@ -56,7 +56,8 @@ export async function readSetLinks(store: KeyValueStore, after: Height): Promise
   return links
 }
 
-/** Saves the proof of the set in force from this height: header and finalization of the block before, which may be pruned. */
+/** Saves the proof of the set that takes effect at this height, so that it survives pruning: the preceding block's
+ *  header and finalization. */
 export function putLinkProof(from: Height, { header, finalization }: Omit<SetLink, 'set'>): WriteOperation {
   const value = new ByteWriter(8 + header.length + finalization.length)
     .bytes(header)
@@ -65,8 +66,7 @@ export function putLinkProof(from: Height, { header, finalization }: Omit<SetLin
   return { type: 'put', key: heightKey('setLink', from), value }
 }
 
-/** Last header of the set before the one in force from a height on, with its finalization; undefined if that block is
- *  not final yet. */
+/** Header and finalization of the last block before a set takes effect; undefined if that block is not final yet. */
 export function readLinkProof(
   store: Pick<KeyValueStore, 'get'>,
   from: Height,

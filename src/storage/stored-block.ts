@@ -1,5 +1,5 @@
-// Reads a block from the database piece by piece, for `diseq check`. A damaged piece is reported, and the others are
-// still read.
+// Reads a stored block entry by entry, for `diseq check`. A corrupt entry is reported and does not prevent reading the
+// others.
 import {
   type Decoded,
   decodeBatch,
@@ -16,12 +16,11 @@ import type { KeyValueStore } from './key-value.ts'
 import { allOf, blockBatchKey, heightKey } from './keys.ts'
 
 export interface StoredPieces {
-  /** Block and finalization without batches; undefined if there is no such key. Its number of batches is not
-   *  checked. */
+  /** Block and finalization, without batches; undefined if the key is absent. The batch count is not checked. */
   readonly head: { readonly name: string; readonly final: Decoded<FinalBlock> | undefined }
   /** The stored batches, in the order of their keys. */
   readonly batches: readonly { readonly name: string; readonly batch: Decoded<Batch> }[]
-  /** Whether there is a value under the key of its header, which means that the block existed. */
+  /** Whether the header entry exists, which shows that the block was stored. */
   readonly hasHeader: boolean
 }
 
@@ -38,7 +37,7 @@ export async function readPieces(
   const stored = raw.get(headKey)
   const batches: { name: string; batch: Decoded<Batch> }[] = []
   const range = { gte: blockBatchKey(height, 0), lt: blockBatchKey(height + 1, 0) }
-  // One more than a block may have, which is enough to notice an added key.
+  // One more than a block's maximum, enough to detect an extra key.
   for await (const [key, value] of raw.iterate({ ...range, limit: context.limits.maxBlockBatches + 1 })) {
     const bytes = wholeValue(store, key, value)
     batches.push({ name: describeKey(key), batch: bytes.ok ? readStoredBatch(bytes.value, context) : bytes })
@@ -49,8 +48,8 @@ export async function readPieces(
   return { head: { name: describeKey(headKey), final }, batches, hasHeader }
 }
 
-/** Height of the last stored block; 0 if there is none. A key counts only if a block of its height stands under it, because
- *  one damaged bit makes a height that no chain reaches. */
+/** Height of the last stored block; 0 if there is none. A key counts only if its value is a block of that height,
+ *  because one flipped bit can produce an absurd height. */
 export async function lastStoredHeight(store: KeyValueStore, context: FrameContext): Promise<Height> {
   for await (const [key, stored] of checked(store).raw.iterate({ ...allOf('blockHead'), reverse: true })) {
     const head = wholeValue(store, key, stored)

@@ -1,6 +1,6 @@
-// Files that are there whole or not at all: written beside their place, synced, and only then given their name. A full disk
-// or a loss of power leaves the old content, or no file. Every file that the product writes in one piece goes this way: the
-// running node's by `replaceFile`, those of commands by `replaceFileSync`.
+// Atomic file replacement: write a temporary file in the same directory, fsync it, then rename it. A full disk or a
+// power loss leaves the old content, or no file. Every file that is written in one piece goes through here:
+// `replaceFile` in a running node, `replaceFileSync` in commands.
 import {
   accessSync,
   closeSync,
@@ -20,11 +20,11 @@ import {
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 
-/** More links than that in a row are a circle, as for the system. */
+/** A longer chain of symlinks is treated as a loop, as the operating system does. */
 const linksMax = 40
 
-/** The place to which a link leads, whether something is there or not; any other path as it is. Operators put a link in
- *  place of what is to lie on another disk, so only the place behind it may be renamed or replaced. */
+/** Resolves a symlink to its target, whether or not that exists; other paths are returned unchanged. Operators use
+ *  symlinks to put data on another disk, so only the target may be renamed or replaced. */
 export function behindLinks(path: string): string {
   let place = path
   for (let links = 0; links < linksMax; links++) {
@@ -35,7 +35,7 @@ export function behindLinks(path: string): string {
   return path
 }
 
-/** The system follows a relative link from the real folder, which may itself have been named by a link. */
+/** A relative symlink resolves against the real directory, which may itself be reached through a symlink. */
 function realFolderOf(path: string): string {
   try {
     return realpathSync(dirname(path))
@@ -48,18 +48,18 @@ function linkAt(path: string): string | undefined {
   try {
     return readlinkSync(path)
   } catch {
-    // No link, or nothing that this process may read: the user of the path gets the real error.
+    // Not a symlink, or not readable. Whoever uses the path gets the real error.
     return undefined
   }
 }
 
-/** Last write of each file that this process is writing. */
+/** The latest pending write of each file. */
 const underWay = new Map<string, Promise<void>>()
 let draftCount = 0
 
-/** Puts other content in place of a file, making it if there is none; durable when it resolves. Writes of one file follow one
- *  another, so the last one counts.
- *  @param mode who may read it, as for `open`. @throws the system's error; the old content is there then. */
+/** Atomically replaces or creates a file; durable when it resolves. Writes to one file are serialized, so the last one
+ *  wins.
+ *  @param mode permissions, as for `open`. @throws the system error, leaving the old content in place. */
 export async function replaceFile(name: string, content: Uint8Array, mode = 0o666): Promise<void> {
   const path = behindLinks(name)
   const before = underWay.get(path)?.catch(() => undefined)
@@ -90,8 +90,8 @@ async function replaceNow(path: string, content: Uint8Array, mode: number): Prom
   await syncDirectory(dirname(draft))
 }
 
-/** The same for commands, which have nothing else to do meanwhile. A device or a pipe is written through.
- *  @param options.isNew throws the system's `EEXIST` where the file is there already. */
+/** Synchronous `replaceFile`, for commands. A device or pipe is written to directly.
+ *  @param options.isNew throws `EEXIST` if the file already exists. */
 export function replaceFileSync(
   name: string,
   content: string | Uint8Array,
@@ -108,7 +108,7 @@ export function replaceFileSync(
   try {
     writeDraft(draft, typeof content === 'string' ? Buffer.from(content) : content, mode)
     if (isNew) {
-      // If two processes make the same file, only one succeeds.
+      // If two processes create the same file, only one succeeds.
       closeSync(openSync(path, 'wx', mode))
       placeholder = path
     }
@@ -120,7 +120,8 @@ export function replaceFileSync(
   syncDirectorySync(dirname(draft))
 }
 
-/** Makes a folder and those above it. Node reports a read-only disk as a missing folder; this throws the real error. */
+/** Creates a directory and its parents. Node reports a read-only disk as a missing directory; this throws the real
+ *  error. */
 export function makeFolderSync(path: string, mode = 0o777): void {
   try {
     mkdirSync(path, { recursive: true, mode })
@@ -132,7 +133,7 @@ export function makeFolderSync(path: string, mode = 0o777): void {
   }
 }
 
-/** At a place in the file, whatever the system takes at a time. */
+/** Writes all bytes at a position, continuing after short writes. */
 export async function writeAll(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   let written = 0
   while (written < bytes.length) {
@@ -141,9 +142,9 @@ export async function writeAll(handle: FileHandle, bytes: Uint8Array, position: 
   }
 }
 
-/** Makes a new or renamed name in it durable. */
+/** Fsyncs a directory, so that new or renamed entries are durable. */
 export async function syncDirectory(directory: string): Promise<void> {
-  // Windows opens no folders, and keeps names in its journal.
+  // Windows cannot open directories, and journals their entries.
   if (process.platform === 'win32') return
   const handle = await open(directory, 'r')
   try {
@@ -163,12 +164,12 @@ function syncDirectorySync(directory: string): void {
   }
 }
 
-/** The system's error with the file's own name: without it a full disk's has none, and others have the draft's. */
+/** Sets the error's path to the target file. A full-disk error has no path, and others name the temporary file. */
 function ofFile(error: unknown, path: string): unknown {
   return error instanceof Error && 'syscall' in error ? Object.assign(error, { path }) : error
 }
 
-/** Each write has a draft of its own, also where two processes write the same file. */
+/** A temporary path that is unique to each write, even across processes. */
 function draftOf(path: string): string {
   draftCount += 1
   return join(dirname(resolve(path)), `.${basename(path)}.${process.pid}.${draftCount}.new`)

@@ -1,6 +1,7 @@
-// After a failed write nobody knows how much of it is on disk. LevelDB then continues behind it in a log that the next
-// start reads only up to the torn place. So every later write would be lost, synced or not. Therefore the first failure
-// ends all writing of a store, to its database and to its pages, and the node is told to stop.
+// Fail-stop guard for writes. After a failed write, it is unknown how much reached the disk. LevelDB would keep
+// appending to a log that recovery reads only up to the torn record, so all later writes would be lost, fsynced or
+// not. The first failure therefore disables all writes to the store's database and pages, and notifies the node to
+// stop.
 import type { StorageError } from './errors.ts'
 
 export class WriteGuard {

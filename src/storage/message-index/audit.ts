@@ -1,5 +1,5 @@
-// Checks the message index for `diseq check`. Its layout depends on the node's history: when it joined, pruned, restarted or
-// migrated. So its content is compared with that of the rebuilt index, not its keys.
+// Audits the message index for `diseq check`. Its layout depends on when the node joined, pruned, restarted or
+// migrated, so the audit compares its content, not its keys, with the rebuilt index.
 import type { Height } from '../../types/index.ts'
 import { type CheckedStore, checked } from '../checked-store.ts'
 import { unlessDamaged } from '../errors.ts'
@@ -15,7 +15,7 @@ import { MessageIndex } from './message-index.ts'
 import { oldEntries } from './migration.ts'
 import { runOf } from './run.ts'
 
-/** Kinds of keys that this file checks, besides the manifest. */
+/** Key kinds that this file audits, besides the manifest. */
 export const indexKinds: readonly KeyKind[] = ['messagePlace', 'messageFilter', 'indexPage']
 
 export interface IndexAuditOptions {
@@ -47,13 +47,13 @@ export async function auditIndex(options: IndexAuditOptions): Promise<void> {
   for await (const page of due.pages())
     for (const entry of await absentFrom(own, decodeEntries(page))) {
       if (isInOldForm(entry)) continue
-      // Older releases kept only the newest place of a message that came again.
+      // Older releases kept only the latest position of a repeated message.
       const [newest] = await own.find([entry.id])
       if ((newest?.height ?? 0) <= entry.height) report(entry, 'missing')
     }
 }
 
-/** Keys that are damaged, missing or unknown to the manifest. */
+/** Keys that are corrupt, missing or not in the manifest. */
 async function* faultsOfKeys(store: CheckedStore): AsyncGenerator<readonly [key: Uint8Array, fault: string]> {
   const stored = unlessDamaged(() => store.get(metaKeys.indexManifest))
   const manifest = stored && decodeManifest(stored)
@@ -62,7 +62,7 @@ async function* faultsOfKeys(store: CheckedStore): AsyncGenerator<readonly [key:
   let hasPages = false
   for (const kind of indexKinds)
     for await (const [key, value] of store.raw.iterate(allOf(kind))) {
-      // `auditStore` reports keys of a wrong length.
+      // `auditStore` reports keys of the wrong length.
       if (kindOf(key) !== kind) continue
       hasPages ||= kind === 'indexPage'
       const isWhole =
@@ -79,7 +79,7 @@ async function* faultsOfKeys(store: CheckedStore): AsyncGenerator<readonly [key:
       if (!store.has(pageKey(segment, page))) yield [pageKey(segment, page), 'missing']
 }
 
-/** Pages of an unfinished merge count too. */
+/** Includes the pages of an unfinished merge. */
 function isNamed(key: Uint8Array, { log, runs, garbage }: Manifest): boolean {
   const isIn = (segment: Segment) =>
     Buffer.compare(key, pageKey(segment, 0)) >= 0 &&
@@ -92,7 +92,7 @@ async function* allEntries(store: CheckedStore, index: MessageIndex): AsyncGener
   for await (const { entries } of oldEntries(store)) yield entries
 }
 
-/** The entries that a lookup in the index does not find at their place. */
+/** The entries that an index lookup does not find at their position. */
 async function absentFrom(index: MessageIndex, entries: readonly Entry[]): Promise<Entry[]> {
   const newest = await index.find(entries.map(({ id }) => id))
   const absent: Entry[] = []
@@ -104,7 +104,7 @@ async function absentFrom(index: MessageIndex, entries: readonly Entry[]): Promi
   return absent
 }
 
-/** Makes a function that tells whether keys of formats 5 to 7 have an entry's message at its height or above. */
+/** Returns a predicate: whether the keys of formats 5 to 7 record an entry's message at or above its height. */
 async function oldLookup(store: CheckedStore): Promise<(entry: Entry) => boolean> {
   const newestOf = (value: Uint8Array | undefined) => (value && decodeMessagePlaces(value)[0]?.height) ?? 0
   const lastHeights = new Map<number, Height>()

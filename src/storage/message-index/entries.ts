@@ -7,7 +7,7 @@ import type { MessagePlace } from '../records.ts'
 export const idBytes = 32
 export const entryBytes = idBytes + 8
 
-/** Entries, or bare ids, one after another. Functions take the offset of one of them. */
+/** Packed entries or bare ids. Functions address one by its byte offset. */
 export type Entries = DataView
 
 export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): Entries {
@@ -46,7 +46,7 @@ export function encodeEntries(list: readonly Entry[]): Entries {
   return entries
 }
 
-/** Entries of a block's messages, given in sequence. */
+/** Entries for a block's message ids, given in sequence order. */
 export function entriesOfBlock(height: Height, ids: readonly MessageId[]): Entries {
   return encodeEntries(ids.map((id, index) => ({ id, height, index })))
 }
@@ -73,8 +73,8 @@ export function placeAt(entries: Entries, at: number): MessagePlace {
 
 export const prefixBytes = 6
 
-/** The first 48 bits of an id, by which runs are sorted. Ids that share them stand side by side in any order; finding
- *  enough of those to fill a page is infeasible. */
+/** The first 48 bits of an id: the sort key of runs. Ids with equal prefixes are adjacent, in any order; finding enough
+ *  collisions to fill a page is infeasible. */
 export function prefixAt(entries: Entries, at: number): number {
   return entries.getUint32(at) * 2 ** 16 + entries.getUint16(at + 4)
 }

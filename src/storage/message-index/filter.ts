@@ -1,8 +1,8 @@
-// The blocked Bloom filter of a run. It spares nearly all reads, because most ids that a node looks up are new. An id is a
-// SHA-256 hash, so its own bytes choose its bits. Ids ground to fill a line only cause reads that find nothing.
+// A run's blocked Bloom filter. It avoids nearly all reads, because most ids that a node looks up are new. An id is a
+// SHA-256 hash, so its own bytes select the bits. Grinding ids to saturate a line only causes wasted reads.
 import type { Entries } from './entries.ts'
 
-/** With these, about one id in 500 is a false positive. */
+/** These give a false positive rate of about 1 in 500. */
 const bitsPerEntry = 14
 const bitsPerId = 8
 /** All bits of an id are in one cache line. */
@@ -32,7 +32,7 @@ export function mayHave(filter: Uint8Array, ids: Entries, at: number): boolean {
   return true
 }
 
-/** Rises with the id, so that sorted entries fill the filter from start to end. */
+/** Monotonic in the id, so that sorted entries fill the filter sequentially. */
 function lineOf(filter: Uint8Array, ids: Entries, at: number): number {
   return Math.floor((ids.getUint32(at) / 2 ** 32) * (filter.length / lineBytes)) * lineBytes
 }

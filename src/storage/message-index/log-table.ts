@@ -1,18 +1,19 @@
-// The entries of the index's log, in a hash table in memory. Typed arrays keep them away from the garbage collector.
+// The message index's memtable: an in-memory hash table of the log's entries. Typed arrays avoid garbage collection
+// overhead.
 import { randomInt } from 'node:crypto'
 import { bytesOf, countOf, type Entries, entryBytes, isSameId, viewOf } from './entries.ts'
 
-/** Secret, so that nobody can grind ids that share a slot. They affect only the table's layout. */
+/** Secret multipliers that prevent hash flooding with ground ids. They affect only the table's layout. */
 const [firstFactor, secondFactor] = [2 * randomInt(2 ** 31) + 1, 2 * randomInt(2 ** 31) + 1]
 const firstCapacity = 64
 
 export class LogTable {
   #entries: Entries = viewOf(new Uint8Array(firstCapacity * entryBytes))
   #sizeBytes = 0
-  /** Open addressing, at most half full. A slot has the offset at which its entry ends, or 0. */
+  /** Open addressing, at most half full. A slot holds the end offset of its entry, or 0. */
   #slots = new Uint32Array(2 * firstCapacity)
 
-  /** All entries, in the order in which they were added. */
+  /** All entries, in insertion order. */
   get entries(): Entries {
     return new DataView(this.#entries.buffer, 0, this.#sizeBytes)
   }

@@ -1,5 +1,5 @@
-// The manifest names the segments of the message index. A segment is a row of values under consecutive keys. Level 0 is the
-// log, with one page for each write; higher levels are sorted runs (run.ts).
+// The manifest lists the segments of the message index. A segment is a series of pages under consecutive keys. Level 0
+// is the log, with one page per write; higher levels are sorted runs (run.ts).
 import { type ByteReader, ByteWriter, decodeAll } from '../../codec/index.ts'
 import type { Height } from '../../types/index.ts'
 import { corrupted } from '../errors.ts'
@@ -17,9 +17,9 @@ export interface Segment {
 
 export interface Manifest {
   readonly log: Segment
-  /** Oldest first, so levels never rise. */
+  /** Oldest first, so levels are non-increasing. */
   readonly runs: readonly Segment[]
-  /** Retired segments. `pageCount` falls as their pages are deleted. */
+  /** Retired segments. `pageCount` decreases as their pages are deleted. */
   readonly garbage: readonly Segment[]
 }
 

@@ -1,16 +1,16 @@
-// Merges runs into one of the next level, a few pages with each write. Its progress is not stored: after a restart the
-// same inputs give the same pages under the same keys.
+// Incremental compaction of the message index: merges runs into one run of the next level, a few pages per write.
+// Progress is not persisted: after a restart, the same inputs produce the same pages under the same keys.
 import { type Entries, entryBytes, prefixAt, viewOf } from './entries.ts'
 import type { Segment } from './manifest.ts'
 import { entryPageCount, RunWriter, runOf } from './run.ts'
 
-/** Runs of one level that become one of the next. */
+/** Number of runs that are merged into one run of the next level. */
 const fanIn = 8
-/** Runs of this level have 8 million entries and are not merged. That bounds what pruning has to keep and the size of a
- *  filter. A hundred million messages are in at most 30 runs. */
+/** Runs at this level have 8 million entries and are never merged, which bounds the filter size and what pruning must
+ *  retain. A hundred million messages need at most 30 runs. */
 const topLevel = 3
 
-/** Groups of runs that are due to be merged, the lowest level first: the oldest runs of each level that has enough. */
+/** Groups of runs that are due for merging, lowest level first: the oldest runs of each level that has enough. */
 export function dueMerges(runs: readonly Segment[]): Segment[][] {
   const levels = Array.from({ length: topLevel - 1 }, (_, at) => runs.filter(({ level }) => level === at + 1))
   return levels.filter(({ length }) => length >= fanIn).map((inputs) => inputs.slice(0, fanIn))
@@ -43,7 +43,7 @@ function lower(a: Cursor, b: Cursor): Cursor {
   return b.prefix < a.prefix ? b : a
 }
 
-/** The next entry of an input. */
+/** Read position in an input run. */
 class Cursor {
   entries: Entries = viewOf(new Uint8Array())
   at = 0

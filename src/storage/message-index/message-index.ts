@@ -1,11 +1,12 @@
-// Finds a message's place in the chain by its id. Ids are spread evenly, so as keys of LevelDB they would be sorted again
-// and again. This index is a small log-structured merge tree instead, whose pages are ordinary values of the store:
+// Maps message ids to positions in the chain. Ids are uniformly distributed, so as LevelDB keys they would be
+// compacted over and over. Instead this is a small log-structured merge (LSM) tree whose pages are ordinary values in
+// the store:
 //
-// - New entries are appended to a log, which is also a hash table in memory (log-table.ts).
-// - A full log is sorted into a run (run.ts), and runs are merged (merge.ts), so that a lookup has few filters to check.
+// - New entries are appended to a log, mirrored by an in-memory hash table (log-table.ts).
+// - A full log is sorted into a run (run.ts), and runs are merged (merge.ts), so that a lookup checks few filters.
 //
-// There is no background task. Each change, with its share of merging and deleting and with the new manifest, is part of
-// the caller's atomic write. So the index is in step with the chain after any crash.
+// There is no background task. Each change, its share of merging and deletion, and the new manifest are part of the
+// caller's atomic write, so the index is consistent with the chain after any crash.
 import type { Height, MessageId } from '../../types/index.ts'
 import { type CheckedStore, checked } from '../checked-store.ts'
 import { corrupted } from '../errors.ts'
@@ -33,17 +34,17 @@ import { decodeManifest, emptyLog, encodeManifest, type Manifest, pageKey, type 
 import { dueMerges, Merge } from './merge.ts'
 import { entryPageCount, Run, runOf, sortLog } from './run.ts'
 
-/** Entries from which the log is full; the write that reaches the number still belongs to it. A start reads the log. */
+/** Number of entries at which the log is full, including the write that reaches it. The log is read at startup. */
 export const defaultPartMessages = 2 ** 17
 
-/** Entries merged for each new one. Each is merged twice, so merges keep up and run half of the time at most. */
+/** Entries merged per new entry. Each is merged twice, so merging keeps up while running at most half the time. */
 const mergedPerEntry = 4
-/** Least work of a write, so that a chain of small blocks finishes a merge within a few thousand of them. */
+/** Minimum work per write, so that even with small blocks a merge finishes within a few thousand blocks. */
 const mergedMin = 1_024
 const deletedMin = 64
 /** Pages that pruning deletes in one write. */
 const deletedByPruning = 2_000
-/** Pages of one read, after which others get their turn. */
+/** Pages per read, so that other tasks can run in between. */
 const readPagesMax = 64
 
 /** Writes the operations atomically, together with any of the caller's own. */
@@ -58,7 +59,7 @@ interface Change {
   merge: Merge | undefined
 }
 
-/** A page to read, and the offsets of the ids that it may have. */
+/** A page to read, and the offsets of the ids that it may contain. */
 interface Candidate {
   readonly run: Run
   readonly key: Uint8Array
@@ -73,7 +74,7 @@ export class MessageIndex {
   #runs: readonly Run[]
   #garbage: readonly Segment[]
   #merge: Merge | undefined
-  /** The change that is being written. Each builds on the one before. */
+  /** The change being written. Changes are serialized, because each builds on the previous one. */
   #changing: Promise<unknown> | undefined
 
   private constructor(store: CheckedStore, { log, runs, garbage }: Manifest, partMessages: number) {
@@ -92,13 +93,13 @@ export class MessageIndex {
     return index
   }
 
-  /** Adds entries. If `write` fails, the index stays as it was. */
+  /** Adds entries. If `write` fails, the index is unchanged. */
   add(entries: Entries, write: Write): Promise<void> {
     const count = countOf(entries)
     if (count === 0) return write([])
     return this.#inTurn(async () => {
       const change = this.#beginChange()
-      // First, because it reads the runs and deletes the pages that earlier writes left.
+      // Merge first, because it reads the runs and deletes the pages that earlier writes left.
       this.#advanceMerge(change, Math.max(mergedMin, mergedPerEntry * count))
       this.#append(change, entries)
       await this.#commit(change, deletedMin + Math.ceil(count / 8), write)
@@ -124,7 +125,7 @@ export class MessageIndex {
     }
   }
 
-  /** Finds the newest place of each message up to a height, or undefined if the chain does not have it there. */
+  /** Finds each message's latest position up to a height; undefined if it has none. */
   async find(
     ids: readonly MessageId[],
     upTo: Height = Number.MAX_SAFE_INTEGER,
@@ -143,7 +144,7 @@ export class MessageIndex {
       const pages = await this.#store.getMany(some.map(({ key }) => key))
       for (const [position, { run, key, idsAt }] of some.entries()) {
         const page = pages[position]
-        // A merge or pruning has deleted it meanwhile. The write that retires a run deletes none of its pages.
+        // A concurrent merge or pruning deleted the page. The write that retires a run deletes none of its pages.
         if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo)
         searchPage(this.#demand(key, page), { wanted, idsAt, onFound })
       }
@@ -151,7 +152,7 @@ export class MessageIndex {
     return places
   }
 
-  /** All entries, page by page and in no order. The index must not change meanwhile. */
+  /** All entries, page by page, in no particular order. The index must not change during iteration. */
   async *pages(): AsyncGenerator<Entries, void> {
     for (const { segment } of this.#runs) yield* this.#pagesOf(segment)
     yield* this.#pagesOf(this.#log)
@@ -172,7 +173,7 @@ export class MessageIndex {
     return this.#demand(key, this.#store.get(key))
   }
 
-  /** A missing page must never pass for one without the id: the node would take a message twice. */
+  /** A missing page must never be treated as a miss, or the node would sequence a message twice. */
   #demand(key: Uint8Array, page: Uint8Array | undefined): Entries {
     if (page !== undefined) return viewOf(page)
     this.#store.onDamage?.(key)
@@ -189,7 +190,7 @@ export class MessageIndex {
     await running
   }
 
-  /** The merge belongs to the change until that is written, so it starts over after a failed write. */
+  /** The change owns the merge until it is written, so the merge restarts after a failed write. */
   #beginChange(): Change {
     const merge = this.#merge
     this.#merge = undefined
@@ -253,7 +254,7 @@ export class MessageIndex {
   }
 }
 
-/** The manifest of a store; that of an empty index if there is none. @throws StorageError `corrupted`. */
+/** A store's manifest, or an empty one if there is none. @throws StorageError `corrupted`. */
 async function readManifest(store: CheckedStore): Promise<Manifest> {
   const stored = store.get(metaKeys.indexManifest)
   if (stored !== undefined) return decodeManifest(stored)
@@ -266,7 +267,7 @@ function segmentsOf(runs: readonly Run[]): Segment[] {
   return runs.map(({ segment }) => segment)
 }
 
-/** Retires the oldest run, and whatever a merge of it has written, also before a restart. */
+/** Retires the oldest run and any partial merge output from it, including output written before a restart. */
 function dropOldest(change: Change): void {
   const segments = segmentsOf(change.runs)
   const merges = dueMerges(segments).filter(([first]) => first === segments[0])

@@ -1,5 +1,5 @@
-// Formats 5 to 7 had a key of the database for each message. This moves them into the index. Each write adds some entries
-// and deletes their old keys, so an interrupted migration continues where it stopped.
+// Migrates the per-message database keys of formats 5 to 7 into the message index. Each write adds some entries and
+// deletes their old keys, so an interrupted migration resumes where it stopped.
 import type { MessageId } from '../../types/index.ts'
 import type { CheckedStore } from '../checked-store.ts'
 import type { WriteOperation } from '../key-value.ts'
@@ -8,10 +8,10 @@ import { decodeMessagePlaces } from '../records.ts'
 import { type Entry, encodeEntries, idBytes } from './entries.ts'
 import type { MessageIndex } from './message-index.ts'
 
-/** Old keys of one write. */
+/** Legacy keys migrated per write. */
 const pieceKeys = 8_192
 
-/** The entries that are still in the old form, in pieces, with their keys. @throws StorageError `corrupted`. */
+/** The remaining legacy entries and their keys, in chunks. @throws StorageError `corrupted`. */
 export async function* oldEntries(
   store: CheckedStore,
 ): AsyncGenerator<{ readonly keys: readonly Uint8Array[]; readonly entries: readonly Entry[] }, void> {
@@ -27,8 +27,8 @@ export async function* oldEntries(
   if (piece.keys.length > 0) yield piece
 }
 
-/** Does nothing if there are no old keys. The store must have format 8 already: an older release would open the rest of its
- *  index, and miss ids. @param onProgress is called with 0, then with each further tenth in percent. */
+/** Does nothing if there are no legacy keys. The store must already be marked as format 8, or an older release would
+ *  open the partial index and miss ids. @param onProgress called with 0, then at every 10 percent. */
 export async function migrateIndex(
   store: CheckedStore,
   index: MessageIndex,
@@ -37,7 +37,7 @@ export async function migrateIndex(
   const [first, last] = [await endKey(store, false), await endKey(store, true)]
   if (first === undefined || last === undefined) return
   onProgress(0)
-  // First, because the old entries tell that the migration is unfinished.
+  // Delete these first, because only the legacy entries mark the migration as unfinished.
   const others = [metaKeys.firstPart]
   for await (const key of store.keys(allOf('messageFilter'))) others.push(key)
   await store.write(others.map(del), { sync: true })
@@ -61,7 +61,7 @@ async function endKey(store: CheckedStore, reverse: boolean): Promise<Uint8Array
   return undefined
 }
 
-/** A key's part and the start of its id, as one number. Parts are about equally large, and ids are spread evenly. */
+/** A key's part and id prefix as one number. Parts are about equal in size, and ids are uniformly distributed. */
 function positionOf(key: Uint8Array): number {
   return Buffer.from(key).readUIntBE(1, 6)
 }

@@ -10,7 +10,7 @@ import { pageKey, type Segment } from './manifest.ts'
 /** A lookup that passes the filter reads 5 KiB. */
 const pageEntries = 128
 
-/** The run that has the entries of these segments, oldest first, and is one level above them. */
+/** Describes the run that results from merging these segments (oldest first), one level above them. */
 export function runOf(inputs: readonly Segment[]): Segment {
   const { level = 0, number = 0 } = inputs[0] ?? {}
   const entryCount = inputs.reduce((sum, input) => sum + input.entryCount, 0)
@@ -39,7 +39,7 @@ export class Run {
     this.#prefixes = viewOf(this.summary.subarray(0, prefixesBytes))
   }
 
-  /** Pages that may have ids with this prefix: almost always one. */
+  /** Pages that may contain ids with this prefix: almost always one. */
   pagesWith(prefix: number): number[] {
     const firstOf = (page: number) => prefixAt(this.#prefixes, page * prefixBytes)
     const pageCount = entryPageCount(this.segment)
@@ -69,7 +69,7 @@ export class RunWriter {
     return this.#count === this.run.segment.entryCount
   }
 
-  /** Appends an entry. Prefixes must not fall. */
+  /** Appends an entry. Prefixes must be non-decreasing. */
   add(entries: Entries, at: number): void {
     const { segment, summary, filter } = this.run
     const number = Math.floor(this.#count / pageEntries)
@@ -89,7 +89,7 @@ export class RunWriter {
       this.#operations.push({ type: 'put', key: pageKey(segment, number + 1), value: summary })
   }
 
-  /** Takes the writes of the pages that were completed since the last call. */
+  /** Returns and clears the writes for the pages completed since the last call. */
   takeOperations(): WriteOperation[] {
     return this.#operations.splice(0)
   }

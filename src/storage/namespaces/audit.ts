@@ -1,5 +1,6 @@
-// Compares the namespace index with the blocks (`diseq check`). Its segments depend on when it was flushed, so two correct
-// indexes differ. What has to be equal is the set of runs, which a sum of their hashes shows in constant memory.
+// Audits the namespace index against the blocks (`diseq check`). Segment boundaries depend on when the index was
+// flushed, so two correct indexes can differ. The audit compares the sets of runs instead, in constant memory, by
+// summing their hashes.
 import { sha256 } from '../../crypto/native/index.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { isDamage, unlessDamaged } from '../errors.ts'

@@ -1,6 +1,6 @@
-// Maintains the namespace index. It follows the chain and is no part of a block's write: new positions collect in memory
-// and are appended in bulk, without a sync. So one mechanism, catching up from the stored blocks, serves a restart after a
-// crash, a database of an earlier release, a state sync and the repair of a damaged index.
+// Maintains the namespace index. It trails the chain and is not part of a block's write: new positions are buffered in
+// memory and appended in bulk, without fsync. One mechanism, catching up from the stored blocks, therefore covers
+// crash recovery, databases of older releases, state sync and repair of a corrupt index.
 import type { Height, SequencedMessage } from '../../types/index.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { corrupted, isDamage, unlessDamaged } from '../errors.ts'
@@ -23,9 +23,9 @@ import {
 
 type Chain = Pick<ChainStore, 'tip' | 'firstHeight' | 'readHeaders' | 'readMessages'>
 
-/** Memory is flushed at this many runs, blocks or messages. The last two bound what a restart after a crash reads again. */
+/** The buffer is flushed at this many runs, blocks or messages. The last two bound the replay after a crash. */
 const defaultFlushAt = { runs: 4_096, blocks: 1_024, messages: 100_000 }
-/** The work of one step. */
+/** Maximum work per step. */
 const perStep = { blocks: 64, messages: 2_000, entries: 1_000 }
 
 export class NamespaceIndex {
@@ -38,10 +38,10 @@ export class NamespaceIndex {
   /** Runs above the stored coverage. A flush replaces the map, so a query that holds the old one misses nothing. */
   #recent = new Map<string, Run[]>()
   #unflushed = { runs: 0, messages: 0 }
-  /** A deletion under way: of all entries that end below a height, from a key on. */
+  /** A deletion in progress: it removes entries that end below a height, and resumes at a key. */
   #sweep: { readonly below: Height; readonly gte: Uint8Array } | undefined
   #isDamaged = false
-  /** Grows when the stored entries are discarded. */
+  /** Incremented when the stored entries are discarded. */
   #generation = 0
 
   constructor(store: KeyValueStore, chain: Chain, flushAt = defaultFlushAt) {
@@ -53,7 +53,7 @@ export class NamespaceIndex {
     this.#height = this.#stored?.to ?? 0
   }
 
-  /** Makes the next start rebuild the index, which may lack a write that the database lost. */
+  /** Forces the next start to rebuild the index, which may be missing a write that the database lost. */
   static discard(store: KeyValueStore): Promise<void> {
     return store.write([deleteCoverage], { sync: true })
   }
@@ -63,10 +63,10 @@ export class NamespaceIndex {
     return this.#height
   }
 
-  /** Called when a query has found damage, and so there is work for `step`. */
+  /** Called when a query detects corruption, which creates work for `step`. */
   onDamage: (error: Error) => void = () => undefined
 
-  /** Takes a new final block, which saves reading it. If the index is behind, `step` reads it later. */
+  /** Indexes a new final block without reading it from disk. If the index is behind, `step` reads it later. */
   add(height: Height, messages: readonly SequencedMessage[]): void {
     const isFull = this.#unflushed.runs >= 8 * this.#flushAt.runs
     if (this.#stored === undefined || isFull || height !== this.#height + 1) return
@@ -80,7 +80,8 @@ export class NamespaceIndex {
     this.#height = height
   }
 
-  /** Runs a query. Undefined: the index is being rebuilt, perhaps because this query found damage. */
+  /** Runs a query. Returns undefined while the index is being rebuilt, possibly because this query detected
+   *  corruption. */
   async query<T>(run: (view: IndexView) => Promise<T>): Promise<T | undefined> {
     if (this.#stored === undefined || this.#isDamaged) return undefined
     const generation = this.#generation
@@ -90,8 +91,8 @@ export class NamespaceIndex {
     return generation === this.#generation && firstHeight === this.#chain.firstHeight ? result : undefined
   }
 
-  /** Does a bounded piece of the outstanding work. Calls of this and `flush` must not overlap.
-   *  @returns false if there was none. @throws StorageError, also for a block that cannot be read. */
+  /** Does a bounded amount of pending work. Calls to this and `flush` must not overlap.
+   *  @returns false if there was none. @throws StorageError, also for an unreadable block. */
   async step(): Promise<boolean> {
     if (this.#isDamaged) await this.#reset()
     const stored = this.#stored
@@ -110,7 +111,7 @@ export class NamespaceIndex {
     return true
   }
 
-  /** Writes what is only in memory, in one atomic write. */
+  /** Writes the buffered runs atomically. */
   async flush(): Promise<void> {
     if (this.#stored === undefined || this.#isDamaged || this.#stored.to === this.#height) return
     const coverage = { from: this.#stored.from, to: this.#height }
@@ -130,7 +131,7 @@ export class NamespaceIndex {
     } catch (error) {
       return this.#noteDamage(error)
     }
-    // Blocks may have been added meanwhile.
+    // Blocks may have been added during the write.
     const later = new Map<string, Run[]>()
     for (const [name, own] of this.#recent) {
       const left = own.filter(({ height }) => height > coverage.to)
@@ -160,7 +161,7 @@ export class NamespaceIndex {
     }
   }
 
-  /** Deletes entries that cannot be trusted, and then begins an empty index. */
+  /** Deletes untrusted entries, then starts an empty index. */
   async #clear(): Promise<void> {
     if (!(await this.#sweepOn(Number.POSITIVE_INFINITY, () => true))) return
     const coverage = { from: this.#chain.firstHeight, to: this.#chain.firstHeight - 1 }
@@ -191,7 +192,7 @@ export class NamespaceIndex {
     return last === undefined
   }
 
-  /** @throws the error, unless it is damage. */
+  /** @throws the error, unless it reports corruption. */
   #noteDamage(error: unknown): undefined {
     if (!isDamage(error)) throw error
     if (this.#isDamaged || this.#stored === undefined) return

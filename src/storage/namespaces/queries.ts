@@ -1,5 +1,5 @@
-// Queries of the namespace index. They take no lock. Runs move from memory to the head to older segments, and a query
-// reads them in this order, so it may meet a run twice but never misses one.
+// Lock-free queries of the namespace index. Runs move from memory to the head to older segments, and a query reads in
+// the same order, so it may see a run twice but never misses one.
 import type { Height } from '../../types/index.ts'
 import type { KeyValueStore } from '../key-value.ts'
 import type { MessagePlace } from '../records.ts'
@@ -15,7 +15,7 @@ import {
   segmentKey,
 } from './records.ts'
 
-/** The index when a query began. */
+/** The state of the index at the start of a query. */
 export interface IndexView {
   readonly store: Pick<KeyValueStore, 'get' | 'iterate'>
   readonly recent: ReadonlyMap<string, readonly Run[]>
@@ -33,7 +33,7 @@ export interface NamespaceSummary {
 
 interface Search {
   readonly namespace: string
-  /** The lowest and the highest position, both included. */
+  /** Lowest and highest position, inclusive. */
   readonly low: MessagePlace
   readonly high: MessagePlace
   readonly isReverse: boolean
@@ -66,7 +66,7 @@ export async function findPlaces(view: IndexView, search: Search): Promise<Messa
   return places
 }
 
-/** The segments that may have positions of a search, in its order. */
+/** The segments that may contain matches, in search order. */
 async function* segmentsOf(view: IndexView, search: Search): AsyncGenerator<Segment, void> {
   const { namespace, low, high, isReverse, limit } = search
   const key = headKey(namespace)
@@ -97,7 +97,7 @@ function headOf({ recent, height }: IndexView, namespace: string, stored: Segmen
   return extended(stored, runs)
 }
 
-/** Namespaces in the order of their UTF-8 bytes. A page may be short, even empty, while pruned ones await their deletion.
+/** Lists namespaces in UTF-8 byte order. A page may be short or empty while pruned namespaces await deletion.
  *  @throws StorageError `corrupted`. */
 export async function listNamespaces(
   view: IndexView,
@@ -105,7 +105,7 @@ export async function listNamespaces(
 ): Promise<{ namespaces: NamespaceSummary[]; next: string | null }> {
   const [start, following] = [headKey(prefix), headKey(`${after}\0`)]
   const gte = start.compare(following) > 0 ? start : following
-  // No UTF-8 has this byte.
+  // This byte never occurs in UTF-8.
   const lt = Buffer.concat([start, Buffer.of(0xff)])
   const heads = new Map<string, Segment>()
   for await (const entry of view.store.iterate({ gte, lt, limit: limit + 1 }))

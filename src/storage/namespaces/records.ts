@@ -1,5 +1,5 @@
-// The entries of the namespace index. A namespace's positions are a sequence of segments. The newest, its head, is stored
-// under the name alone, so a namespace with few messages has one key. Older segments never change.
+// Record format of the namespace index. A namespace's positions form a sequence of segments. The newest, the head, is
+// keyed by the name alone, so a namespace with few messages has one key. Older segments are immutable.
 import { ByteWriter, decodeAll } from '../../codec/index.ts'
 import type { Height, SequencedMessage } from '../../types/index.ts'
 import { corrupted } from '../errors.ts'
@@ -29,7 +29,7 @@ export interface Coverage {
   readonly to: Height
 }
 
-/** Each append rewrites the head, so it stays small. */
+/** Each append rewrites the head, so it is kept small. */
 const headRunsMax = 8
 const segmentRunsMax = 256
 const what = 'namespace index'
@@ -37,7 +37,7 @@ const coverageKey = Uint8Array.of(kinds.namespaceCoverage)
 
 /** Heads and older segments. */
 export const allSegments = { gte: allOf('namespaceHead').gte, lt: allOf('namespaceSegment').lt }
-/** Without its coverage the index is rebuilt. */
+/** Deleting the coverage record forces a rebuild of the index. */
 export const deleteCoverage: WriteOperation = { type: 'del', key: coverageKey }
 
 /** Calls `add` with the runs of a block, in order. Messages without a namespace are not indexed. */
@@ -62,14 +62,14 @@ export function lastHeightOf({ runs }: Segment): Height {
   return runs.at(-1)?.height ?? 0
 }
 
-/** The head followed by those of `runs` that it does not have yet; undefined if that leaves nothing. */
+/** The head plus those of `runs` that it does not contain yet; undefined if the result is empty. */
 export function extended(head: Segment | undefined, runs: readonly Run[]): Segment | undefined {
   if (head === undefined) return runs[0] && { firstHeight: runs[0].height, countBefore: 0, runs: [...runs] }
   const last = lastHeightOf(head)
   return { ...head, runs: [...head.runs, ...runs.filter(({ height }) => height > last)] }
 }
 
-/** Stores a head. If it has grown too long, all runs but the last move to segments of their own. */
+/** Stores a head. If it has grown too long, all runs but the last move to separate segments. */
 export function* putHead(namespace: string, head: Segment): Generator<WriteOperation, void> {
   const { firstHeight, runs } = head
   let { countBefore } = head

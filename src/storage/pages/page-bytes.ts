@@ -1,4 +1,4 @@
-// Bytes of pages in the files of their log (page-files.ts describes the layout), for the writer and for readers.
+// Page file names, checksums and decoding, shared by the writer and readers. See page-files.ts for the layout.
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import {
@@ -10,12 +10,12 @@ import {
 } from '../../trie/ports.ts'
 import { corrupted, type StorageError, unlessDamaged } from '../errors.ts'
 
-/** Bytes read at a time when going through the log, and for a single page, which is shorter. */
+/** Read sizes for a sequential scan and for a single page, which is always smaller than its buffer. */
 const chunkBytes = 256 * 1024
 const pageBytes = 2 * 1024
 const CHECKSUM_BYTES = PAGE_ROOM_BYTES - PAGE_LENGTH_BYTES
 
-/** Folder of the files within a database's folder. */
+/** The page files' directory within a database directory. */
 export function pagesDirectory(database: string): string {
   return join(database, 'pages')
 }
@@ -30,10 +30,10 @@ export function firstPageOf(name: string): number | undefined {
   return first === undefined ? undefined : Number(first)
 }
 
-/** Reads pages from files. Subclasses find the bytes. */
+/** Decodes pages from files. Subclasses supply the bytes. */
 export abstract class PageSource implements TriePageSource {
   readonly #chunk = Buffer.allocUnsafe(chunkBytes)
-  /** A buffer of its own, because callers read single pages while they go through a chunk. */
+  /** A separate buffer, because callers read single pages while scanning a chunk. */
   readonly #page = Buffer.allocUnsafe(pageBytes)
 
   get(id: number): Uint8Array | undefined {
@@ -46,24 +46,24 @@ export abstract class PageSource implements TriePageSource {
     return chunk === undefined ? [] : pagesIn(chunk, id)
   }
 
-  /** Reads from a page on as much as fits the buffer; undefined if there is nothing. */
+  /** Reads as much as fits in the buffer, starting at a page; undefined if there is nothing to read. */
   protected abstract read(id: number, into: Buffer): Buffer | undefined
 }
 
 /** First page of a chunk, as a view. @throws StorageError `corrupted`, also if the chunk ends within the page. */
 function firstPageIn(chunk: Buffer, id: number): Uint8Array {
   const page = pageIn(chunk, 0, id)
-  // No page is that long, so its length is damaged.
+  // No page is that long, so the length field is corrupt.
   if (page === undefined) throw cutShort(id)
   return page
 }
 
-/** Complete pages of a chunk up to the first damaged one, as views. @throws StorageError `corrupted` if the first is
- *  damaged. */
+/** A chunk's complete pages up to the first corrupt one, as views. @throws StorageError `corrupted` if the first page
+ *  is corrupt. */
 function pagesIn(chunk: Buffer, id: number): StoredPage[] {
   const pages: StoredPage[] = []
   for (let at = 0; at < chunk.length; ) {
-    // The reader meets a damaged page again at its turn, and reports it then.
+    // A corrupt page is reported later, when the scan reaches it.
     const bytes = at === 0 ? pageIn(chunk, 0, id) : unlessDamaged(() => pageIn(chunk, at, id + at))
     if (bytes === undefined) break
     pages.push({ id: id + at, bytes })
@@ -99,7 +99,7 @@ export function setChecksums({ firstId, bytes }: PagePiece): void {
   }
 }
 
-/** Starts with the page's number, so that a page in a wrong place is found like a changed one. */
+/** Seeded with the page number, so that a page at the wrong offset is detected too. */
 function checksumOf(page: Uint8Array, id: number): number {
   return crc32(page, ((id % 2 ** 32) ^ Math.floor(id / 2 ** 32)) >>> 0)
 }

@@ -1,9 +1,9 @@
-// The log of the trie's pages on a real disk: files of about 64 MiB that are only appended to and later removed whole.
-// A page's offset in its file is its number minus that of the file's first page. Format of a page:
+// The on-disk log of trie pages: append-only files of about 64 MiB that are later deleted whole.
+// A page's offset in its file is its number minus that of the file's first page. Page format:
 //
-// length u16, big-endian · bytes · CRC-32 over the page's number and them, u32, big-endian
+// length u16, big-endian · bytes · CRC-32 of the page number and the bytes, u32, big-endian
 //
-// A crash may tear pages that no checkpoint names yet. The next start cuts them off.
+// A crash may tear pages that no checkpoint refers to yet. The next start truncates them.
 import { type FileHandle, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PagePiece } from '../../trie/ports.ts'
@@ -14,9 +14,9 @@ import { firstPageOf, PageSource, pageFileName, setChecksums } from './page-byte
 import { assertNext, type PageLog, type PageRange } from './page-log.ts'
 import { ReadDescriptors } from './read-descriptors.ts'
 
-/** A file of this size gets no further pages. */
+/** A new file is started once the current one reaches this size. */
 const fileBytesMax = 64 * 1024 * 1024
-/** Beyond so many unsynced bytes the disk starts syncing, so that a checkpoint has little left to wait for. */
+/** A background fsync starts at this many unsynced bytes, so that a checkpoint has little to wait for. */
 const unsyncedBytesMax = 4 * 1024 * 1024
 
 export interface PageFileOptions {
@@ -33,7 +33,7 @@ interface PageFile {
   handle?: FileHandle | undefined
   /** Readable bytes of the file. */
   sizeBytes: number
-  /** Bytes that a sync has made durable. */
+  /** Bytes made durable by fsync. */
   syncedBytes: number
 }
 
@@ -44,13 +44,13 @@ export class PageFiles extends PageSource implements PageLog {
   readonly #unsyncedBytesMax: number
   /** Ascending. */
   #files: PageFile[]
-  /** A new file's name may not be durable yet. */
+  /** A new file's directory entry may not be durable yet. */
   #hasNewName = false
   #unsyncedBytes = 0
-  /** A sync in the background. */
+  /** The background fsync in progress. */
   #syncing: Promise<void> | undefined
   readonly #guard: WriteGuard
-  /** The last change, running or complete. */
+  /** The most recent change, in progress or complete. */
   #changing: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
@@ -64,8 +64,8 @@ export class PageFiles extends PageSource implements PageLog {
     this.#guard = options.guard
   }
 
-  /** Opens the log in `directory`, which is made if necessary. Only one process may have it open, which the database's
-   *  lock ensures. @throws StorageError `open-failed`. */
+  /** Opens the log in `directory`, creating it if necessary. The database lock ensures that only one process has it
+   *  open. @throws StorageError `open-failed`. */
   static async open(directory: string, options: PageFileOptions = {}): Promise<PageFiles> {
     const files: PageFile[] = []
     try {
@@ -97,7 +97,7 @@ export class PageFiles extends PageSource implements PageLog {
   sync(): Promise<void> {
     return this.#change(async () => {
       await this.#syncing
-      // The write may have failed meanwhile, and a later sync would not notice.
+      // The background fsync may have failed, and another fsync would not report that.
       this.#guard.assertWhole()
       await this.#syncFiles()
     })
@@ -111,11 +111,11 @@ export class PageFiles extends PageSource implements PageLog {
     return this.#change(() => this.#cut(range))
   }
 
-  /** Waits for running operations and closes the files. Closing again does nothing. */
+  /** Waits for operations in progress and closes the files. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#changing.catch(() => {
-      // The caller of the failed change got its error.
+      // The error was already reported to the change's caller.
     })
     await this.#syncing
     const files = this.#files
@@ -133,7 +133,7 @@ export class PageFiles extends PageSource implements PageLog {
     setChecksums(piece)
     await writeAll(file.handle, piece.bytes, file.sizeBytes)
     this.#unsyncedBytes += piece.bytes.length
-    // From here on the page can be read, and the next sync includes it.
+    // The pages are now readable, and the next fsync covers them.
     file.sizeBytes += piece.bytes.length
     if (this.#unsyncedBytes < this.#unsyncedBytesMax || this.#syncing !== undefined) return
     this.#syncing = this.#syncFiles()
@@ -163,7 +163,7 @@ export class PageFiles extends PageSource implements PageLog {
     return true
   }
 
-  /** Index of the file that has a page, or would have it. */
+  /** Index of the file that contains a page, or would contain it. */
   #indexOf(id: number): number {
     return Math.max(
       0,
@@ -179,7 +179,7 @@ export class PageFiles extends PageSource implements PageLog {
     try {
       return await changing
     } catch (error) {
-      // This was a wrong call, which wrote nothing.
+      // An invalid call; nothing was written.
       if (error instanceof RangeError) throw error
       throw this.#guard.fail(this.#writeFailure(error))
     }
@@ -212,7 +212,7 @@ export class PageFiles extends PageSource implements PageLog {
     if (hasNewName) await syncDirectory(this.#directory)
   }
 
-  /** Removes all other files. */
+  /** Deletes all files except `kept`. */
   async #keep(kept: PageFile[]): Promise<void> {
     const gone = this.#files.filter((file) => !kept.includes(file))
     if (gone.length === 0) return
@@ -222,7 +222,7 @@ export class PageFiles extends PageSource implements PageLog {
       await this.#closeFile(file)
       await rm(file.path, { force: true })
     }
-    // A removed file that returned after a loss of power would stand at the place of newer ones.
+    // A deleted file that reappeared after a power loss would shadow newer ones.
     await syncDirectory(this.#directory)
   }
 

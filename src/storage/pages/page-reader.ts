@@ -1,5 +1,5 @@
-// Reads the files of the trie's pages while another thread of the same process appends to them and removes them
-// (page-files.ts). The writer asks only for pages that are in the files by then (`StateTrie.append`).
+// Reads trie page files while another thread of the process appends to and deletes them (page-files.ts). The writer
+// requests only pages that have already been written (`StateTrie.append`).
 import { readdirSync } from 'node:fs'
 import { firstPageOf, PageSource } from './page-bytes.ts'
 import { ReadDescriptors, readFailure } from './read-descriptors.ts'
@@ -16,7 +16,7 @@ export class PageFileReader extends PageSource {
     this.#descriptors = new ReadDescriptors(directory)
   }
 
-  /** Closes files whose pages are all before `first`. Until then they take disk space, even if they are removed. */
+  /** Closes files whose pages all precede `first`. A deleted file occupies disk space until it is closed. */
   release(first: number): void {
     const kept = this.#files.findLastIndex((file) => file <= first)
     for (const file of this.#files.splice(0, Math.max(0, kept))) this.#descriptors.close(file)

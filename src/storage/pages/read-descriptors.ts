@@ -1,5 +1,5 @@
-// Keeps a bounded number of page files open for reading. The log gains a file with every half a million messages, and the
-// node's budget of open files has a fixed share for them (node/open-files.ts).
+// A bounded cache of read descriptors for page files. The log gains a file every half million messages, and has a
+// fixed share of the node's file descriptor budget (node/open-files.ts).
 import { closeSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { StorageError } from '../errors.ts'
@@ -10,14 +10,14 @@ const descriptorsMax = 16
 /** A file is identified by the number of its first page. */
 export class ReadDescriptors {
   readonly #directory: string
-  /** By file, in the order in which they were opened. */
+  /** Descriptors by file, in the order they were opened. */
   readonly #open = new Map<number, number>()
 
   constructor(directory: string) {
     this.#directory = directory
   }
 
-  /** Reads from page `id` on; undefined if the file ends before it, or is gone. @throws StorageError `read-failed`. */
+  /** Reads starting at page `id`; undefined if the file is too short or missing. @throws StorageError `read-failed`. */
   read(file: number, id: number, into: Buffer): Buffer | undefined {
     try {
       const length = readSync(this.#descriptorOf(file), into, 0, into.length, id - file)

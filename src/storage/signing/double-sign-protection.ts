@@ -1,5 +1,5 @@
-// Rules of the signing record: the statements that a validator may sign after its earlier ones (protocol §6.2). They
-// depend only on the signed bytes, not on the state of the node.
+// Double-sign protection: the rules for what a validator may sign, given its earlier signatures (protocol §6.2). They
+// depend only on the signed bytes, not on the node's state.
 import { bodyTags, decodeAll, decodeProposalBody, decodeVoteBody } from '../../codec/index.ts'
 import type { BlockId, FaultModel, Height, SignedKind, View } from '../../types/index.ts'
 
@@ -22,65 +22,65 @@ export type SigningSubject =
 
 /** One signature in the record. */
 export interface RecordedSignature {
-  /** Running number, from 1. */
+  /** Sequence number, from 1. */
   readonly number: number
   readonly subject: SigningSubject
   readonly bytes: Uint8Array
   readonly signature: Uint8Array
 }
 
-/** The reason why nothing is signed until an operator decides. Either the record was exported, so another home may sign
- *  with the key, or somebody saw a signature of the key that this record lacks, so another process does sign with
- *  it. */
+/** Why signing is disabled until an operator intervenes. Either the record was exported, so another home may be signing
+ *  with the key, or a signature by the key was seen that this record lacks, so another process is signing with it. */
 export type SigningHalt = 'exported' | 'used-elsewhere'
 
-/** Others may have signatures of the key that this record lacks, so nothing is signed until the gap is closed (D3). */
+/** Other nodes may hold signatures by the key that this record lacks. Signing is disabled until the gap is closed
+ *  (D3). */
 export interface Gap {
-  /** Eight random bytes in hex. What closes the gap names it, and closes no other. */
+  /** Eight random bytes in hex, so that a recovery closes only the gap that it was started for. */
   readonly name: string
-  /** The operator has decided that the others whom the node reaches are enough. */
+  /** The operator has confirmed that the reachable peers are sufficient. */
   readonly isDecided: boolean
-  /** The operator knows that the key never signed from this height on (`--from`). Counts as `isDecided` once the chain is
-   *  there. */
+  /** The operator asserts that the key never signed at or above this height (`--from`). Counts as `isDecided` once the
+   *  chain reaches it. */
   readonly unsignedFrom?: Height | undefined
 }
 
-/** The operator's word about a gap. */
+/** The operator's decision about a gap. */
 export type RecoveryDecision = Omit<Gap, 'name'>
 
-/** Whether the operator's word lets a validator go on at the height that it works on (protocol D9). */
+/** Whether the operator's decision lets a validator resume at its current height (protocol D9). */
 export function isDecidedAt({ isDecided, unsignedFrom }: RecoveryDecision, next: Height): boolean {
   return isDecided || (unsignedFrom !== undefined && unsignedFrom <= next)
 }
 
 export type RefusalCode =
-  /** The bytes are not of their kind. */
+  /** The bytes do not decode as the stated kind. */
   | 'malformed'
-  /** The record may lack signatures that others have (`Gap`). */
+  /** The record may lack signatures that other nodes hold (`Gap`). */
   | 'gap'
-  /** The record does not know all signatures of this height. */
+  /** The record may not contain all signatures at this height. */
   | 'forgotten'
-  /** The record has another pool commitment of this height. */
+  /** The record has a different pool commitment at this height. */
   | 'second-commitment'
-  /** The record has another notarize, finalize or proposal of this view, for another block. */
+  /** The record has a notarize, finalize or proposal in this view for a different block. */
   | 'second-in-view'
-  /** The record has a finalize of this height for another block. Only in the synchronous model (protocol D3s). */
+  /** The record has a finalize at this height for a different block. Synchronous model only (protocol D3s). */
   | 'second-finalized'
   | 'finalize-after-nullify'
   | 'nullify-after-finalize'
-  /** An operator has to decide first (`SigningHalt`). */
+  /** Signing is disabled until an operator intervenes (`SigningHalt`). */
   | 'halted'
-  /** A write to the record failed, so its content is unknown until it is opened again. */
+  /** A write to the record failed, so its content is unknown until it is reopened. */
   | 'record-failed'
-  /** This process has given the record back. */
+  /** This process has closed the record. */
   | 'closed'
 
 export interface Refused {
   readonly kind: 'refused'
   readonly code: RefusalCode
-  /** The refused request, if its bytes could be read. */
+  /** The refused request, if it could be decoded. */
   readonly asked?: SigningSubject
-  /** The earlier signature that forbids it, if it is a single one. */
+  /** The conflicting earlier signature, if there is a specific one. */
   readonly signed?: SigningSubject
 }
 export type Verdict =
@@ -103,19 +103,20 @@ export class SigningRefused extends Error {
   }
 }
 
-/** A validator signs for a height only when a quorum has signed the one before, so nobody needs signatures of a fourth. */
+/** A validator signs at a height only after a quorum has signed the previous one, so a fourth height is never
+ *  needed. */
 export const heightsKept = 3
 
 /** Signatures of the three highest heights. Mutable; use `clone` to try a change. */
 export class SignedState {
-  /** All signatures from this height on are known. Nothing is signed at lower heights. */
+  /** The record is complete from this height up. Nothing is signed below it. */
   #from: Height = 0
-  /** Up to this height signatures may turn up that the record lacks, and tell nothing about other processes. */
+  /** Up to this height, signatures that the record lacks may still appear, and do not indicate another process. */
   #lateTo: Height = 0
-  /** Highest height of a signature. */
+  /** Highest signed height. */
   #top: Height = 0
-  /** By height, view and kind. Their number grows with the views of a height, whose timers grow too: a few thousand in a
-   *  day without a quorum. */
+  /** Keyed by height, view and kind. Grows with a height's views, but so do the view timeouts: a few thousand entries
+   *  after a day without a quorum. */
   #entries = new Map<string, RecordedSignature>()
   readonly #faultModel: FaultModel
 
@@ -153,19 +154,19 @@ export class SignedState {
     return voted
   }
 
-  /** Signs nothing below `from`, where signatures may be missing here. */
+  /** Disallows signing below `from`, where the record may be incomplete. */
   signFrom(from: Height, lateTo: Height): void {
     this.#from = from
     this.#lateTo = lateTo
     this.#forget()
   }
 
-  /** The kept signatures, ascending by number. */
+  /** The retained signatures, sorted by number. */
   entries(): RecordedSignature[] {
     return [...this.#entries.values()].sort((a, b) => a.number - b.number)
   }
 
-  /** Whether a request may be signed: it is new, or its bytes are recorded, or a rule forbids it. */
+  /** Classifies a request as new, already recorded, or forbidden by a rule. */
   judge(request: SigningRequest): Verdict {
     const subject = subjectOf(request)
     if (subject === undefined) return { kind: 'refused', code: 'malformed' }
@@ -186,7 +187,7 @@ export class SignedState {
     return { kind: 'refused', code, asked: subject, signed: other.subject }
   }
 
-  /** Whether a signature of this key was made without this record, which would otherwise still have it. */
+  /** Whether a signature by this key was made without this record, which would otherwise still contain it. */
   lacks({ kind, bytes }: SigningRequest): boolean {
     const subject = subjectOf({ kind, bytes })
     if (subject === undefined || subject.height < this.first || subject.height <= this.#lateTo) return false
@@ -194,7 +195,7 @@ export class SignedState {
     return own === undefined || !isSame(own, { subject, bytes })
   }
 
-  /** Adds a signature that `judge` called new, and forgets those of heights that nobody needs. */
+  /** Adds a signature that `judge` classified as new, and prunes heights that are no longer needed. */
   add(entry: RecordedSignature): void {
     const { subject } = entry
     if (subject.height < this.first) return
@@ -204,9 +205,9 @@ export class SignedState {
     this.#forget()
   }
 
-  /** Lets another pool commitment take the place of that of this height, whose batches are lost. */
+  /** Discards this height's pool commitment, whose batches are lost, so that another can be signed. */
   strike(height: Height): void {
-    // The highest height may go with it. Heights that were forgotten because of it stay closed.
+    // This may remove the highest height's only entry. Heights pruned because of it stay closed.
     this.#from = this.first
     this.#entries.delete(keyOf({ kind: 'pool-commitment', height }))
     this.#lateTo = Math.max(this.#lateTo, height)
@@ -216,7 +217,7 @@ export class SignedState {
     for (const [key, { subject }] of this.#entries) if (subject.height < this.first) this.#entries.delete(key)
   }
 
-  /** D3s: a finalize of the same height for another block than this finalize. */
+  /** D3s: finds an earlier finalize at the same height for a different block. */
   #otherFinalized(subject: SigningSubject): SigningSubject | undefined {
     if (this.#faultModel !== 'synchronous' || subject.kind !== 'finalize') return undefined
     for (const { subject: earlier } of this.#entries.values()) {
@@ -227,7 +228,7 @@ export class SignedState {
   }
 }
 
-/** Reads the subject of a request; undefined if its bytes are not of its kind. */
+/** Decodes a request's subject; undefined if the bytes do not match its kind. */
 export function subjectOf({ kind, bytes }: SigningRequest): SigningSubject | undefined {
   switch (kind) {
     case 'pool-commitment': {
@@ -246,12 +247,12 @@ export function subjectOf({ kind, bytes }: SigningRequest): SigningSubject | und
   }
 }
 
-/** One signature of each is allowed. */
+/** At most one signature is allowed per key returned here. */
 function keyOf(subject: SigningSubject, kind = subject.kind): string {
   return `${subject.height}/${'view' in subject ? subject.view : ''}/${kind}`
 }
 
-/** Finalize and nullify of one view exclude each other, because their certificates would contradict. */
+/** Finalize and nullify are mutually exclusive within a view, because their certificates would conflict. */
 function excludedBy(kind: SignedKind): SignedKind | undefined {
   if (kind === 'finalize') return 'nullify'
   return kind === 'nullify' ? 'finalize' : undefined
@@ -259,7 +260,7 @@ function excludedBy(kind: SignedKind): SignedKind | undefined {
 
 type Signed = Pick<RecordedSignature, 'subject' | 'bytes'>
 
-/** Whether two statements are one. Votes of one kind, height and view can differ only in the block. */
+/** Whether two statements are identical. Votes of one kind, height and view can differ only in the block. */
 function isSame(a: Signed, b: Signed): boolean {
   if (a.subject.kind === 'pool-commitment') return Buffer.compare(a.bytes, b.bytes) === 0
   return keyOf(a.subject) === keyOf(b.subject) && blockOf(a.subject) === blockOf(b.subject)

@@ -1,5 +1,5 @@
-// Heads of signing records that releases before version 3 wrote. They kept the votes of one height and two pool commitments,
-// and marks for what they had forgotten.
+// Converts the headers of signing records older than version 3. Those kept one height's votes, two pool commitments,
+// and high-water marks for what they had pruned.
 import type { Height } from '../../types/index.ts'
 import type { Gap, RecordedSignature, SigningHalt } from './double-sign-protection.ts'
 
@@ -10,15 +10,15 @@ export interface OldHead {
   /** Highest height of a vote or proposal; -1 before the first. */
   readonly voteHeight: number
   readonly signFrom: Height
-  /** Nothing may be signed until others have told their heights. */
+  /** Signing is disabled until peers have reported their heights. */
   readonly awaitsFloor: boolean
   readonly halted?: SigningHalt
 }
 
-/** Most pool commitments in an old record. */
+/** Maximum pool commitments in a legacy record. */
 const commitmentsKept = 2
 
-/** An old head in the words of today.
+/** Converts a legacy header to the current fields.
  *  @param kept the signatures that were written with it. */
 export function marksOfOld(
   head: OldHead,

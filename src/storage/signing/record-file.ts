@@ -1,25 +1,24 @@
-// File of the signing record on a real disk. Slower and simpler than the database: a line counts when it is synced.
+// The signing record's file on disk. Slower and simpler than the database: a line counts once it is fsynced.
 //
-// The home's lock is in the database folder (home-lock.ts). An operator may move that folder away while a node still runs,
-// and then a second one can start with the same keys. So this file notices by itself that another process wrote to it: a
-// signature counts only if the file has grown by exactly its line. Of two processes that append at once, at most one finds
-// that.
+// The home lock is in the database directory (home-lock.ts). If an operator moves that directory while a node is
+// running, a second node can start with the same keys. So this file detects other writers itself: a signature counts
+// only if the file grew by exactly its line. If two processes append concurrently, at most one passes that check.
 import { constants, statSync, writeFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { likelyCause, StorageError } from '../errors.ts'
 import { replaceFile, syncDirectory } from '../whole-file.ts'
 
-/** Functions that the signing record needs from its file. Calls must not overlap. Failures are `StorageError`s. */
+/** File operations that the signing record needs. Calls must not overlap. Failures are `StorageError`s. */
 export interface RecordFile {
   /** The whole content; undefined if there is no file. */
   read(): Promise<Uint8Array | undefined>
-  /** Appends bytes. Durable when it resolves. After a crash any part from their beginning may be there. */
+  /** Appends bytes. Durable when it resolves. A crash may leave any prefix of them. */
   append(bytes: Uint8Array): Promise<void>
-  /** Replaces the whole content, and makes the file if necessary. Durable when it resolves. After a crash the file has
-   *  either the old or the new content completely. */
+  /** Atomically replaces the content, creating the file if necessary. Durable when it resolves. A crash leaves either
+   *  the old or the new content. */
   replace(bytes: Uint8Array): Promise<void>
-  /** Gives back what the system holds for the file. Absent if that is nothing. */
+  /** Releases the file's system resources. Absent if there are none. */
   close?(): Promise<void>
 }
 
@@ -27,12 +26,12 @@ export class NodeRecordFile implements RecordFile {
   readonly #path: string
   /** Opened by the first append. */
   #handle: FileHandle | undefined
-  /** Tells the open file from another one of its name. */
+  /** Distinguishes the open file from a replacement with the same name. */
   #inode: number | undefined
-  /** Size that this process read or wrote last; 0 if there was no file, undefined before it looked. */
+  /** Size that this process last read or wrote; 0 if there was no file, undefined before the first access. */
   #sizeBytes: number | undefined
 
-  /** @param path of the file. The first `replace` makes its folder. */
+  /** @param path the file's path. The first `replace` creates its directory. */
   constructor(path: string) {
     this.#path = resolve(path)
   }
@@ -55,10 +54,10 @@ export class NodeRecordFile implements RecordFile {
 
   async append(bytes: Uint8Array): Promise<void> {
     try {
-      // Does not create the file: a name that was not synced with its folder could vanish in a loss of power.
+      // Does not create the file: a directory entry that has not been fsynced could vanish in a power loss.
       const handle = this.#handle ?? (await this.#open())
       this.#assertUntouched()
-      // Only copies a line into the system's memory, which takes less time than asking a thread for it.
+      // This only copies a line into the page cache, which is faster than a trip to the thread pool.
       writeFileSync(handle.fd, bytes)
       this.#sizeBytes = (this.#sizeBytes ?? 0) + bytes.length
       await handle.datasync()
@@ -81,7 +80,7 @@ export class NodeRecordFile implements RecordFile {
     }
   }
 
-  /** Closes the file. The next write opens it again. */
+  /** Closes the file. The next write reopens it. */
   async close(): Promise<void> {
     const handle = this.#handle
     this.#handle = undefined
@@ -98,8 +97,8 @@ export class NodeRecordFile implements RecordFile {
     return handle
   }
 
-  /** Synchronous, because it takes microseconds and each vote waits for it.
-   *  @throws StorageError `home-locked` if the file is not as this process read or wrote it last. */
+  /** Synchronous, because it takes microseconds and every vote waits for it.
+   *  @throws StorageError `home-locked` if the file changed since this process last read or wrote it. */
   #assertUntouched(): void {
     if (this.#sizeBytes === undefined) return
     const there = statSync(this.#path, { throwIfNoEntry: false })

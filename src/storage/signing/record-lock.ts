@@ -1,6 +1,6 @@
-// Allows only one process to sign with a record: a node with its own keys, a signer, or a command that changes the record.
-// The home's lock does not do that, because a node and the signer of its home run at the same time. As there, the lock is
-// that of a LevelDB (home-lock.ts), here an empty one in a folder of its own.
+// Gives one process exclusive use of a signing record: a node with local keys, a remote signer, or a command that
+// modifies the record. The home lock cannot do this, because a node and its home's signer run at the same time. Like
+// the home lock (home-lock.ts) it is a LevelDB lock, here of an empty database in its own directory.
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Level } from 'level'
@@ -8,10 +8,11 @@ import { StorageError } from '../errors.ts'
 import { lockFailure } from '../home-lock.ts'
 import type { SigningRecord } from './signing-record.ts'
 
-/** Takes the lock of a signing record, and resolves with the function that gives it back.
- *  @param path of the record. @throws StorageError `home-locked` while another process signs with it; `open-failed`. */
+/** Acquires a signing record's lock and resolves with a function that releases it.
+ *  @param path the record's path. @throws StorageError `home-locked` while another process holds it; `open-failed`. */
 export async function lockRecord(path: string): Promise<() => Promise<void>> {
-  // LevelDB would make the folder, and a record behind a link would then count as lost, or begin again on the disk below.
+  // LevelDB would create the directory, so a record behind a symlink would appear lost, or start over under the mount
+  // point.
   if (!existsSync(dirname(path)))
     throw new StorageError(
       'open-failed',
@@ -33,7 +34,8 @@ export async function lockRecord(path: string): Promise<() => Promise<void>> {
   return () => lock.close()
 }
 
-/** Ends the use of a signing record, and then the lock: a write that still runs must not meet another process.
+/** Closes a signing record and only then releases its lock, so that a write in progress cannot race with another
+ *  process.
  *  @param record undefined if it was not opened. @param unlock the function that `lockRecord` returned. */
 export async function giveBack(
   record: Pick<SigningRecord, 'close'> | undefined,

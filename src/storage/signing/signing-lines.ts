@@ -1,7 +1,7 @@
-// The signing record as text, for the file and for export. The file has one line for its head and one for each
-// signature: a JSON object, a blank, a checksum. The first `kept` signatures of the head were written together with it
-// by one replacement. Later ones were appended, and their numbers continue without a gap. So a crash can only leave the
-// beginning of appended lines, the last of them incomplete.
+// Text format of the signing record, for its file and for export. The file has a header line and one line per
+// signature: a JSON object, a space, a checksum. The first `kept` signatures were written atomically with the header.
+// Later ones were appended, with consecutive numbers. So a crash can only truncate the appended lines, possibly in
+// mid-line.
 import { createHash } from 'node:crypto'
 import type { FaultModel, Hash, Height, PublicKey, SignedKind } from '../../types/index.ts'
 import { StorageError } from '../errors.ts'
@@ -18,14 +18,14 @@ import {
 export interface RecordOwner {
   readonly genesisHash: Hash
   readonly votingKey: PublicKey
-  /** Decides whether two finalizes of one height exclude each other. */
+  /** Determines whether two finalizes at one height conflict. */
   readonly faultModel: FaultModel
 }
 
 /** Everything that a record contains. */
 export interface RecordContent {
   readonly state: SignedState
-  /** The highest running number. */
+  /** The highest sequence number. */
   readonly number: number
   readonly gap: Gap | undefined
   readonly halted: SigningHalt | undefined
@@ -53,7 +53,7 @@ interface EntryFields {
 }
 
 const recordName = 'diseq-signing-record'
-/** Older releases refuse it, because they would not keep to `gap` and to the heights between. */
+/** Older releases reject this version, because they would not honor `gap` and the heights in between. */
 const recordVersion = 3
 const halts: readonly unknown[] = ['exported', 'used-elsewhere'] satisfies SigningHalt[]
 const checksumDigits = 16
@@ -72,14 +72,14 @@ export function encodeEntries(entries: readonly RecordedSignature[]): Uint8Array
   return Buffer.from(entries.map(entryLine).join(''))
 }
 
-/** Reads a file. `tornBytes` at its end belong to an append that never became durable, so nothing of it was sent.
+/** Decodes a file. The trailing `tornBytes` belong to an append that never became durable, so none of it was sent.
  *  Throws `StorageError`: `record-corrupted`, `record-of-another`, `format-too-new`. */
 export function decodeRecord(
   owner: RecordOwner,
   file: Uint8Array,
 ): RecordContent & {
   readonly tornBytes: number
-  /** A release before this one wrote it. */
+  /** Written in an older version of the format. */
   readonly isOld: boolean
   /** All lines, including those that no longer matter. */
   readonly lines: readonly RecordedSignature[]
@@ -103,7 +103,7 @@ export function decodeRecord(
   return { state, number, gap, halted, tornBytes, isOld: !('from' in head), lines: entries }
 }
 
-/** JSON text for another machine. It leaves out the reason why this record signs nothing. */
+/** JSON export for another machine. Omits the halt reason. */
 export function exportText(owner: RecordOwner, content: RecordContent): string {
   const entries = content.state.entries()
   const head = headOf(owner, { ...content, halted: undefined }, entries.length)
@@ -111,7 +111,7 @@ export function exportText(owner: RecordOwner, content: RecordContent): string {
     const wanted = entries.filter(({ subject }) => (subject.kind === 'pool-commitment') === isCommitment)
     return Math.max(-1, ...wanted.map(({ subject }) => subject.height))
   }
-  // Programs may read the two heights, which exports had from the first release on.
+  // Exports have included these two heights since the first release, and programs may rely on them.
   const heights = { commitmentHeight: highest(true), voteHeight: highest(false) }
   return `${JSON.stringify({ ...head, ...heights, entries: entries.map(entryFields) }, null, 2)}\n`
 }
@@ -159,7 +159,7 @@ function contentOf(
   return { state, number: head.number, gap, halted }
 }
 
-/** Lines that contradict the record's own rules were not written by it. */
+/** A line that violates the record's own rules cannot have been written by it. */
 function addChecked(state: SignedState, entry: RecordedSignature, line: number): void {
   const { kind } = entry.subject
   const verdict = state.judge({ kind, bytes: entry.bytes })

@@ -1,9 +1,9 @@
-// Record of this validator's signatures, apart from the database. It is the last guard against signing two
-// contradicting statements, in spite of any crash, restored backup or bug. Every signature of the voting key is made
-// here, after a check of the rules and before anything can be sent.
+// The signing record: a write-ahead log of this validator's signatures, kept separately from the database. It provides
+// double-sign protection despite crashes, restored backups or bugs. Every signature by the voting key is made here,
+// after the rules are checked and before anything can be sent.
 //
 // Order of a step (protocol §3, "On disk before the wire"): save the data that the signature depends on
-// (`ChainStore.saveStep`: a commitment's batches, a vote's block), call `signAll`, note the number that it returns
+// (`ChainStore.saveStep`: a commitment's batches, a vote's block), call `signAll`, store the number that it returns
 // (`ChainStore.noteSigningNumber`), send.
 import { randomBytes } from 'node:crypto'
 import type { Height, SignedKind, SignedPayload } from '../../types/index.ts'
@@ -31,30 +31,31 @@ export interface SigningRecordOptions extends RecordOwner {
   readonly file: RecordFile
   /** Signs these bytes with the voting key in the domain of `kind`. */
   readonly sign: (kind: SignedKind, bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
-  /** The file is rewritten when it is larger than this and than four times the kept lines. */
+  /** The file is compacted when it exceeds both this size and four times the size of the retained lines. */
   readonly compactAboveBytes?: number
 }
 
 const defaultCompactAboveBytes = 256 * 1024
 const undecided: RecoveryDecision = { isDecided: false }
 
-/** End of a gap, as the others' answers allow it. */
+/** How to close a gap, based on peers' responses. */
 export interface RecoveryEnd {
-  /** The gap that was open when the others were asked. */
+  /** The gap that was open when the peers were queried. */
   readonly name: string
-  /** Signing is safe from this height on. */
+  /** Signing is safe at and above this height. */
   readonly from: Height
-  /** Signatures of the key that others hold for `from` and the next height. Absent if there can be none. */
+  /** Signatures by the key that peers hold for `from` and the next height. Absent if none can exist. */
   readonly held?: readonly SignedPayload[]
-  /** Statements that the key has surely signed, and whose signatures only the lost record had. They are made again. */
+  /** Statements that the key is known to have signed, but whose signatures only the lost record had. They are
+   *  re-signed. */
   readonly again?: readonly SigningRequest[]
 }
 
-/** A record that opens a gap numbers its signatures from the next multiple of this, above all that a database knows of.
- *  Otherwise a node that comes back later would take the new record for an old copy. Twenty years of signatures. */
+/** Opening a gap advances the numbering to the next multiple of this, above any number that a database knows. Otherwise
+ *  a node that returns later would mistake the new record for a stale copy. Enough for twenty years of signatures. */
 const numbersOfARecord = 2 ** 36
 
-/** Signatures since the record began or last opened a gap. */
+/** Signatures since the record was created or last opened a gap. */
 export function signatureCount(number: number): number {
   return number % numbersOfARecord
 }
@@ -65,12 +66,12 @@ export class SigningRecord {
   #sizeBytes: number
   #compactAboveBytes: number
   #isMissing: boolean
-  /** A signature is known before it is on disk: nothing that is signed meanwhile may be sent. */
+  /** Set before the halt is on disk, so that nothing signed in the meantime is sent. */
   #halted: SigningHalt | undefined
   /** Error of a failed write, which may or may not be on disk. */
   #failure: unknown
   #isClosed = false
-  /** Calls wait for one another, so that each is checked against all earlier ones. */
+  /** Serializes calls, so that each is checked against all earlier ones. */
   #last: Promise<unknown> = Promise.resolve()
 
   private constructor(options: SigningRecordOptions, content: RecordContent, file: Uint8Array | undefined) {
@@ -82,10 +83,9 @@ export class SigningRecord {
     this.#halted = content.halted
   }
 
-  /** Reads the record, without an append that a crash cut short. If there is none, it begins an empty one, which
-   *  reaches the disk with the first signature. Compare it with the database (`checkAgainstDatabase`) before anything
-   *  is signed. Throws `StorageError`: `record-corrupted`, `record-of-another`, `format-too-new`, `read-failed`,
-   *  `write-failed`. */
+  /** Reads the record and discards a torn append. If there is none, starts an empty one, which is written with the
+   *  first signature. Call `checkAgainstDatabase` before signing anything. Throws `StorageError`: `record-corrupted`,
+   *  `record-of-another`, `format-too-new`, `read-failed`, `write-failed`. */
   static async open(options: SigningRecordOptions): Promise<SigningRecord> {
     const file = await options.file.read()
     if (file === undefined) {
@@ -101,12 +101,12 @@ export class SigningRecord {
     const whole = file.subarray(0, file.length - tornBytes)
     if (tornBytes > 0) await options.file.replace(whole)
     const record = new SigningRecord(options, content, whole)
-    // The first signature replaces the file.
+    // The first signature rewrites the file in the current format.
     if (isOld) record.#compactAboveBytes = 0
     return record
   }
 
-  /** The highest running number; 0 before the first signature. */
+  /** The highest sequence number; 0 before the first signature. */
   get number(): number {
     return this.#content.number
   }
@@ -116,12 +116,12 @@ export class SigningRecord {
     return this.#isMissing
   }
 
-  /** Others may have signatures that this record lacks. Nothing is signed until `finishRecovery`. */
+  /** Other nodes may hold signatures that this record lacks. Signing is disabled until `finishRecovery`. */
   get gap(): Gap | undefined {
     return this.#content.gap
   }
 
-  /** Why nothing is signed until an operator decides. */
+  /** Why signing is disabled until an operator intervenes. */
   get halted(): SigningHalt | undefined {
     return this.#halted
   }
@@ -136,27 +136,27 @@ export class SigningRecord {
     return this.#content.state.votedHeight
   }
 
-  /** Signatures of the three highest heights, ascending by number. They are sent again when their height begins. */
+  /** Signatures of the three highest heights, sorted by number. They are resent when their height starts. */
   entries(): RecordedSignature[] {
     return this.#content.state.entries()
   }
 
-  /** Signs all requests or none. The signatures are durable when it resolves and must not be sent before. Recorded
-   *  bytes get their earlier signature. `number` is the running number to note in the database. Throws `SigningRefused`
-   *  if a rule forbids a request, and `StorageError` if the record could not be written; then nothing more is signed,
-   *  and the node has to stop. */
+  /** Signs all requests or none. The signatures are durable when it resolves and must not be sent earlier. Idempotent:
+   *  recorded bytes get their earlier signature. `number` is the sequence number to store in the database. Throws
+   *  `SigningRefused` if a rule forbids a request. Throws `StorageError` if the record could not be written; signing
+   *  then stays disabled and the node must stop. */
   signAll(requests: readonly SigningRequest[]): Promise<{ signatures: Uint8Array[]; number: number }> {
     return this.#inTurn(() => this.#signAll(requests))
   }
 
-  /** Whether another process, or another copy of the record, made this signature of the key. Always false for
-   *  signatures of this record, and while it has a gap. */
+  /** Whether another process, or another copy of the record, made this signature with the key. Always false for this
+   *  record's own signatures, and while it has a gap. */
   lacks(signed: SigningRequest): boolean {
     return this.#content.gap === undefined && this.#content.state.lacks(signed)
   }
 
-  /** Whether evidence of this height shows another process: one record never signs a contradiction, even if it has
-   *  forgotten the height. */
+  /** Whether evidence at this height implies another process: a single record never double-signs, even at a height that
+   *  it has pruned. */
   answersFor(height: Height): boolean {
     const { from, lateTo } = this.#content.state
     return this.#content.gap === undefined && height >= from && height > lateTo
@@ -168,15 +168,15 @@ export class SigningRecord {
     return this.#content.state.judge(request).kind === 'new'
   }
 
-  /** Signs nothing from now on; durable when it resolves. `startRecovery` and `importRecord` end this. */
+  /** Disables signing until `startRecovery` or `importRecord`. Durable when it resolves. */
   halt(reason: SigningHalt): Promise<void> {
     this.#halted = reason
     return this.#inTurn(() => this.#replace({ ...this.#content, halted: reason }))
   }
 
-  /** Call when an operator declares that no other process signs with this key any more, and that this record may lack
+  /** Call when an operator confirms that no other process still uses this key, and that this record may lack
    *  signatures.
-   *  @param databaseNumber the database's number, if there is one. */
+   *  @param databaseNumber the database's signing number, if any. */
   startRecovery(databaseNumber = 0, decision = undecided): Promise<void> {
     return this.#inTurn(async () => {
       const { state, number } = this.#content
@@ -186,14 +186,14 @@ export class SigningRecord {
     })
   }
 
-  /** Call with the number of each database that this record meets. The operator who opened a gap may not have had that
-   *  database at hand, and need not say again that the record lacks its signatures. */
+  /** Call with the signing number of each database that is used with this record. That database may not have been
+   *  available when the operator opened the gap, and this saves a second confirmation. */
   async coverInRecovery(databaseNumber: number): Promise<void> {
     const { gap, number } = this.#content
     if (gap !== undefined && databaseNumber > number) await this.startRecovery(databaseNumber, gap)
   }
 
-  /** Signs again. Durable when it resolves. Returns false, and changes nothing, if the gap is another one. */
+  /** Resumes signing. Durable when it resolves. Returns false and changes nothing if the gap does not match. */
   finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<boolean> {
     return this.#inTurn(async () => {
       const { gap, halted } = this.#content
@@ -217,8 +217,8 @@ export class SigningRecord {
     })
   }
 
-  /** Forgets the pool commitment with this signature, because nobody has its batches. Another one can be signed then,
-   *  and stays if a second node of the validator asks for the same. */
+  /** Discards the pool commitment with this signature, because no node has its batches. A replacement can then be
+   *  signed, and is kept if another node of the validator repeats the call. */
   strike(signature: Uint8Array): Promise<void> {
     return this.#inTurn(async () => {
       const { subject } = this.entries().find((each) => Buffer.compare(each.signature, signature) === 0) ?? {}
@@ -234,8 +234,8 @@ export class SigningRecord {
     return exportText(this.#options, this.#content)
   }
 
-  /** Takes in a record that was exported elsewhere, and signs on. If one of both may lack signatures, there is a gap.
-   *  @param databaseNumber the database's number, if there is one.
+  /** Imports an exported record and resumes signing. Opens a gap if either record may lack signatures.
+   *  @param databaseNumber the database's signing number, if any.
    *  Throws `StorageError`: `record-unreadable`, `record-of-another`, `format-too-new`, `write-failed`. */
   importRecord(text: string, databaseNumber = 0): Promise<void> {
     return this.#inTurn(async () => {
@@ -251,8 +251,7 @@ export class SigningRecord {
     })
   }
 
-  /** Ends all signing. Resolves when the writes that were asked for have ended, so that another process may have the
-   *  record's lock. */
+  /** Stops signing. Resolves when pending writes have finished, so that the record's lock can be released. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#last
@@ -274,8 +273,7 @@ export class SigningRecord {
         continue
       }
       number += 1
-      // A copy, because recorded bytes must not change with the caller's buffer (`slice` of a Buffer shares its
-      // memory).
+      // Copy, so that the recorded bytes do not alias the caller's buffer (a Buffer's `slice` shares memory).
       const bytes = new Uint8Array(request.bytes)
       const signature = await this.#options.sign(request.kind, bytes)
       const entry = { number, subject: verdict.subject, bytes, signature }
@@ -284,7 +282,7 @@ export class SigningRecord {
       signatures.push(signature)
     }
     if (fresh.length > 0) await this.#record({ ...this.#content, state, number }, fresh)
-    // The record was halted during the write, so its signatures still must not leave the node.
+    // If the record was halted during the write, the signatures must not leave the node.
     this.#refuseIfHalted()
     return { signatures, number }
   }
@@ -293,7 +291,7 @@ export class SigningRecord {
     if (this.#halted !== undefined) throw new SigningRefused({ kind: 'refused', code: 'halted' })
   }
 
-  /** Appends new lines, or rewrites the kept ones if the file has grown too long. */
+  /** Appends the new lines, or compacts the file if it has grown too long. */
   async #record(content: RecordContent, fresh: readonly RecordedSignature[]): Promise<void> {
     const lines = encodeEntries(fresh)
     if (this.#isMissing || this.#sizeBytes + lines.length > this.#compactAboveBytes) {
@@ -305,7 +303,7 @@ export class SigningRecord {
     this.#sizeBytes += lines.length
   }
 
-  /** Signs again after an operator's decision. */
+  /** Clears the halt after an operator's decision. */
   async #goOn(content: Omit<RecordContent, 'halted'>): Promise<void> {
     await this.#replace({ ...content, halted: undefined })
     this.#halted = undefined
@@ -338,7 +336,7 @@ export class SigningRecord {
       }
       return action()
     })
-    // The next call waits for this one in any case. Only this call's own caller gets the error.
+    // The next call waits for this one even if it fails. Only this call's caller sees the error.
     this.#last = turn.catch(() => undefined)
     return turn
   }
@@ -348,8 +346,8 @@ function newGap({ isDecided, unsignedFrom }: RecoveryDecision): Gap {
   return { name: randomBytes(8).toString('hex'), isDecided, unsignedFrom }
 }
 
-/** Reads the content of a record's file without opening it for writing, so that nothing changes on disk. Throws
- *  `StorageError`: `record-corrupted`, `record-of-another`, `format-too-new`. */
+/** Decodes a record's file without modifying anything on disk. Throws `StorageError`: `record-corrupted`,
+ *  `record-of-another`, `format-too-new`. */
 export function readRecord(
   owner: RecordOwner,
   file: Uint8Array,
@@ -358,9 +356,9 @@ export function readRecord(
   return { number, lines }
 }
 
-/** Reason why this record must not be used, with a text that says what to do; undefined if it is as new as the
- *  database. Called once, at the start.
- *  @param recordNumber of the record; undefined if it is missing.
+/** Detects a missing or stale record at startup. Returns the reason and what to do, or undefined if the record is at
+ *  least as recent as the database.
+ *  @param recordNumber the record's number; undefined if it is missing.
  *  @param databaseNumber `ChainStore.signingNumber`: 0 if nothing signed was saved. */
 export function checkAgainstDatabase({
   recordNumber,

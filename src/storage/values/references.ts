@@ -1,10 +1,11 @@
-// What the database stores about values that are in files (value-files.ts): a reference under the value's own key, and for
-// each append a list of its keys, which tells whether anything still refers to the file.
+// The database's metadata for values stored in files (value-files.ts): a reference under the value's own key, and a
+// key list per append, used to determine whether a file is still referenced.
 import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, seal } from '../checksummed.ts'
 import type { WriteOperation } from '../key-value.ts'
 import { kinds } from '../keys.ts'
 
-/** Values of one lane share files. They are written once and deleted in about the same order, so whole files fall free. */
+/** Values in one lane share files. They are written once and deleted in roughly the same order, so whole files can be
+ *  reclaimed. */
 export type Lane = number
 
 export interface Reference {
@@ -29,9 +30,9 @@ export function laneOf([kind = 0, level = 0]: Uint8Array): Lane | undefined {
   return laneKinds.has(kind) ? kind * 0x100 : undefined
 }
 
-/** file u32 · offset u32 · length u32 · checksum. No value of a lane has this size. */
+/** file u32 · offset u32 · length u32 · checksum. No value in a lane has this size. */
 const referenceBytes = 16
-/** Differs from that of values, so that neither passes for the other. */
+/** Differs from the checksum of values, so that a reference and a value cannot be confused. */
 const referenceChecksum: Checksum = (key, value) => ~checksumOf(key, value) >>> 0
 
 export function encodeReference(key: Uint8Array, { file, offset, length }: Reference): Uint8Array {
@@ -40,7 +41,8 @@ export function encodeReference(key: Uint8Array, { file, offset, length }: Refer
   return seal(key, bytes, referenceChecksum)
 }
 
-/** Undefined if the stored bytes are the value itself. A damaged reference counts as one, and fails its checksum. */
+/** Undefined if the stored bytes are an inline value. A corrupt reference is treated as a value and fails its
+ *  checksum. */
 export function decodeReference(key: Uint8Array, stored: Uint8Array | undefined): Reference | undefined {
   if (stored?.length !== referenceBytes || laneOf(key) === undefined) return undefined
   if (checksumFault(key, stored, referenceChecksum) !== undefined) return undefined
@@ -48,7 +50,7 @@ export function decodeReference(key: Uint8Array, stored: Uint8Array | undefined)
   return { file: view.getUint32(0), offset: view.getUint32(4), length: view.getUint32(8) }
 }
 
-/** Keys from here on are those of the lists, and hidden from the store's users. */
+/** Start of the key range reserved for lists, which is hidden from the store's users. */
 export const firstListKey = Uint8Array.of(0xff, 0xff)
 
 /** 0xff 0xff · file u32 · offset u32 of the append. */
@@ -64,7 +66,7 @@ export function putList(key: Uint8Array, keys: readonly Uint8Array[]): WriteOper
   return putSealed(key, Buffer.concat(keys.flatMap((each) => [Uint8Array.of(each.length), each])))
 }
 
-/** Undefined if the list is damaged. */
+/** Undefined if the list is corrupt. */
 export function decodeList(key: Uint8Array, stored: Uint8Array): Uint8Array[] | undefined {
   if (checksumFault(key, stored) !== undefined) return undefined
   const keys: Uint8Array[] = []

@@ -1,9 +1,9 @@
-// Keeps large values in files beside LevelDB, which would copy them again with every compaction. A file is only the values,
-// one after another; their checksums are part of them (checked-store.ts). Three rules make a crash harmless:
+// Key-value separation: keeps large values in files outside LevelDB, which would rewrite them at every compaction. A
+// file is just concatenated values, which include their checksums (checked-store.ts). Three rules make it crash-safe:
 //
-// - A value is durable in its file before the database gets the reference to it.
-// - A process appends only to files that it has created, so a torn end is never continued or read.
-// - A file is deleted only after a synced write, when no key refers to it.
+// - A value is durable in its file before the reference is written to the database.
+// - A process appends only to files that it created, so a torn tail is never extended or read.
+// - A file is deleted only after an fsynced write, when no key refers to it.
 import { closeSync, openSync, readSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -21,24 +21,25 @@ import {
   type Reference,
 } from './references.ts'
 
-/** A file of this size gets no further values. */
+/** A new file is started once the current one reaches this size. */
 const defaultFileBytesMax = 32 * 1024 * 1024
-/** Least bytes of one lane in one write for which a file pays: it costs another sync, which small blocks would feel. */
+/** Minimum bytes per lane and write that justify using a file: it costs an extra fsync, which would slow small
+ *  blocks. */
 const appendBytesMin = 32 * 1024
 /** Smaller values cost the database little more than their references would. */
 const valueBytesMin = 256
-/** One batch that lingers in the pool would keep a whole file. So when the pool has begun this many later files, what is
- *  left of one moves into the database. */
+/** One batch that lingers in the mempool would pin a whole file. Once this many newer mempool files exist, a file's
+ *  remaining values move into the database. */
 const laterPoolFilesMax = 8
 
 type Put = Extract<WriteOperation, { readonly type: 'put' }>
 
-/** The database as it is, with references and lists. */
+/** Raw access to the database, including references and lists. */
 export interface ReferenceStore {
   get(key: Uint8Array): Uint8Array | undefined
-  /** Several entries at a time. */
+  /** Yields entries in chunks. */
   iterate(range: KeyRange): AsyncIterable<readonly KeyValueEntry[]>
-  /** A synced write. No other comes between the call of `make` and its end. */
+  /** An exclusive, fsynced write: no other write runs between the call to `make` and its completion. */
   writeAlone(make: () => WriteOperation[]): Promise<void>
   /** Resolves when all writes so far have succeeded. */
   written(): Promise<unknown>
@@ -49,7 +50,7 @@ interface OpenFile {
   readonly number: number
   sizeBytes: number
   handle?: FileHandle
-  /** Appends follow one another, because only one of two concurrent syncs would learn of a failure. */
+  /** Serializes appends, because only one of two concurrent fsyncs would report a failure. */
   appended: Promise<void>
 }
 
@@ -59,9 +60,9 @@ export class ValueFiles {
   /** Lane of each file, by its number. */
   readonly #lanes: Map<number, Lane>
   readonly #open = new Map<Lane, OpenFile>()
-  /** Lanes whose files may have fallen free since the last sweep. */
+  /** Lanes whose files may have become unreferenced since the last sweep. */
   readonly #unswept: Set<Lane>
-  /** Numbers of the pool's latest files, also of deleted ones. */
+  /** Numbers of the latest mempool files, including deleted ones. */
   #latestPoolFiles: number[] = []
   #nextNumber: number
 
@@ -73,7 +74,7 @@ export class ValueFiles {
     this.#nextNumber = [...lanes.keys()].reduce((highest, number) => Math.max(highest, number), 0) + 1
   }
 
-  /** Opens the files in `directory`, which is made if necessary. The database's lock keeps other processes out. */
+  /** Opens the files in `directory`, creating it if necessary. The database lock excludes other processes. */
   static async open(directory: string, fileBytesMax = defaultFileBytesMax): Promise<ValueFiles> {
     if ((await mkdir(directory, { recursive: true })) !== undefined) await syncDirectory(dirname(directory))
     const lanes = new Map<number, Lane>()
@@ -84,9 +85,9 @@ export class ValueFiles {
     return new ValueFiles(directory, lanes, fileBytesMax)
   }
 
-  /** Starts to append the large values of a write.
-   *  @returns the operations for the database, which must wait for `appended` if that is given; and whether a file was
-   *  begun, after which a sweep is due. */
+  /** Starts appending a write's large values to files.
+   *  @returns the database operations, which must wait for `appended` if it is set, and whether a new file was created,
+   *  in which case a sweep is due. */
   divert(operations: readonly WriteOperation[]): {
     readonly operations: readonly WriteOperation[]
     readonly appended?: Promise<unknown>
@@ -128,23 +129,23 @@ export class ValueFiles {
     }
   }
 
-  /** The value that a reference names; undefined if its file is missing or too short. @throws the system's other errors. */
+  /** Reads a referenced value; undefined if its file is missing or truncated. @throws other system errors. */
   read(key: Uint8Array, reference: Reference): Uint8Array | undefined {
     const lane = laneOf(key) ?? 0
     const value = readAt(this.#pathOf(lane, reference.file), reference)
     const file = this.#open.get(lane)
-    // The repaired value must not go to a file that somebody has deleted.
+    // Mark the file as full, so that the repaired value is not appended to a deleted file.
     if (value === undefined && file?.number === reference.file) file.sizeBytes = this.#fileBytesMax
     return value
   }
 
-  /** Deletes the files to which no key refers. Sweeps must not overlap. @yields after each file. */
+  /** Garbage collection: deletes unreferenced files. Sweeps must not overlap. @yields after each file. */
   async *sweep(store: ReferenceStore): AsyncGenerator<void, void> {
     const closed = [...this.#lanes].filter(
       ([number, lane]) => this.#unswept.has(lane) && this.#open.get(lane)?.number !== number,
     )
     this.#unswept.clear()
-    // The last references to these files, and the deletions that were noted, may be on their way.
+    // The last references to these files, and the recorded deletions, may still be in flight.
     await store.written()
     for (const [number, lane] of closed) {
       const isOverdue = lane === poolLane && number < (this.#latestPoolFiles.at(-laterPoolFilesMax) ?? 0)
@@ -159,7 +160,7 @@ export class ValueFiles {
     }
   }
 
-  /** Moves the values that are still in a file into the database. */
+  /** Moves a file's live values into the database. */
   async #evacuate(store: ReferenceStore, file: number): Promise<void> {
     const keys: Uint8Array[] = []
     for await (const entries of store.iterate(listsOf(file)))
@@ -173,10 +174,10 @@ export class ValueFiles {
     )
   }
 
-  /** Waits for running appends and closes the files. */
+  /** Waits for appends in progress and closes the files. */
   async close(): Promise<void> {
     for (const file of this.#open.values()) {
-      // The writer got the error.
+      // The error was already reported to the writer.
       await file.appended.catch(() => undefined)
       await file.handle?.close()
     }
@@ -204,7 +205,7 @@ export class ValueFiles {
     const values = puts.map(({ value }) => value)
     file.handle ??= await open(this.#pathOf(lane, file.number), 'wx', 0o600)
     const { bytesWritten } = await file.handle.writev(values, start)
-    // A disk that fills up takes a part, and names the cause at the next write.
+    // A full disk causes a short write, and reports the error only on the next one.
     if (bytesWritten < sizeOf(puts))
       await writeAll(file.handle, Buffer.concat(values).subarray(bytesWritten), start + bytesWritten)
     await file.handle.datasync()
@@ -217,7 +218,7 @@ export class ValueFiles {
   }
 }
 
-/** Newest first, because their keys are the likeliest to be in use. */
+/** Newest first, because those keys are the most likely to be live. */
 function listsOf(file: number): KeyRange {
   return { gte: listKey(file, 0), lt: listKey(file + 1, 0), reverse: true }
 }
@@ -235,7 +236,7 @@ async function listsIfUnused(store: ReferenceStore, file: number): Promise<Uint8
   return lists
 }
 
-/** Opening takes a few microseconds, and spares a cache of descriptors for thousands of files. */
+/** Opening takes a few microseconds and avoids a descriptor cache for thousands of files. */
 function readAt(path: string, { offset, length }: Reference): Uint8Array | undefined {
   let descriptor: number
   try {
