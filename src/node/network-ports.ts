@@ -5,7 +5,7 @@ import type { Log, Transport } from '../replica/ports.ts'
 import type { ChainStore, PeerFile } from '../storage/index.ts'
 import type { PeerId } from '../types/index.ts'
 import type { ClockWatch } from './clock-watch.ts'
-import type { Presence } from './views/presence.ts'
+import type { Presence } from './status/presence.ts'
 
 /** Creates the handler for network events.
  *  @param options.replica returns undefined until the replica exists: the network is created before it and started

@@ -15,7 +15,7 @@ import { type NodeOptions, type OpenHome, openHome } from './open-home.ts'
 import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
-import { viewsOf } from './views/node-views.ts'
+import { viewsOf } from './status/node-views.ts'
 
 /** If aborted during startup, the node gets this long to finish starting, so that it can shut down cleanly. */
 const startGraceMs = 2_000

@@ -18,9 +18,9 @@ import { ClockWatch } from './clock-watch.ts'
 import { networkHandlerOf, transportOf } from './network-ports.ts'
 import type { OpenHome } from './open-home.ts'
 import { NodeSynchrony } from './synchronous/warnings.ts'
-import { Attendance } from './views/attendance.ts'
-import { HeightLog } from './views/height-log.ts'
-import { Presence } from './views/presence.ts'
+import { Attendance } from './status/attendance.ts'
+import { HeightLog } from './status/height-log.ts'
+import { Presence } from './status/presence.ts'
 
 export interface OpenChain {
   readonly network: Network

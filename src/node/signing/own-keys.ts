@@ -15,7 +15,7 @@ import {
   SigningRecord,
 } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
-import type { ReceiptSigner } from '../views/proof-maker.ts'
+import type { ReceiptSigner } from '../status/proof-maker.ts'
 import { attestingKeyOf } from './attesting-key.ts'
 import { type OpeningKey, openingKeyOf } from './opening-key.ts'
 

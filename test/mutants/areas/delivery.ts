@@ -84,7 +84,7 @@ export default [
   },
   {
     name: 'relayed-validators-not-heard',
-    patch: { file: 'node/views/readiness.ts', from: ', ...presence.relayed()]', to: ']' },
+    patch: { file: 'node/status/readiness.ts', from: ', ...presence.relayed()]', to: ']' },
     killedBy: 'validators that are heard through peers count',
   },
 ] satisfies Mutant[]

@@ -106,7 +106,7 @@ export default [
   {
     name: 'namespace-index-behind-claimed-the-end',
     patch: {
-      file: 'node/views/namespace-view.ts',
+      file: 'node/status/namespace-view.ts',
       from: 'following === undefined && isComplete',
       to: 'following === undefined',
     },

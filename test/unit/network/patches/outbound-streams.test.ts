@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Connection, PeerId } from '@libp2p/interface'
-import { openSideBySide } from '../../../../src/network/gossip/outbound-streams.ts'
+import { openSideBySide } from '../../../../src/network/patches/outbound-streams.ts'
 
 const peer = (name: string) => ({ toString: () => name }) as PeerId
 const connection = (id: string) => ({ id }) as Connection

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { permissionWarnings, withAllowlistHint } from '../../../../src/node/views/permissions-view.ts'
+import { permissionWarnings, withAllowlistHint } from '../../../../src/node/status/permissions-view.ts'
 import { ValidatorSets } from '../../../../src/replica/index.ts'
 import { aChain } from '../../network/signed-frames.ts'
 

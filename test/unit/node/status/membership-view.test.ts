@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type MembershipSources, membershipOf } from '../../../../src/node/views/membership-view.ts'
+import { type MembershipSources, membershipOf } from '../../../../src/node/status/membership-view.ts'
 import { aValidator } from '../../../support/set-changes.ts'
 
 const votingKey = aValidator(1).votingKey

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HeightLog } from '../../../../src/node/views/height-log.ts'
+import { HeightLog } from '../../../../src/node/status/height-log.ts'
 
 const aFinal = (height) => ({
   block: {

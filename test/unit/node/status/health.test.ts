@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type HealthFacts, healthOf } from '../../../../src/node/views/health.ts'
+import { type HealthFacts, healthOf } from '../../../../src/node/status/health.ts'
 
 const here = (names: string, changes: Record<string, object> = {}): HealthFacts['validators'] =>
   [...names].map((name) => ({ name, power: 1, ...changes[name] }))

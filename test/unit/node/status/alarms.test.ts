@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { alarmsOf, remedies } from '../../../../src/node/views/alarms.ts'
-import { Disk, Disks } from '../../../../src/node/views/disk-forecast.ts'
+import { alarmsOf, remedies } from '../../../../src/node/status/alarms.ts'
+import { Disk, Disks } from '../../../../src/node/status/disk-forecast.ts'
 
 const well = {
   readiness: { isReady: true },

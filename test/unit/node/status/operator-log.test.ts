@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type NodeGlance, OperatorLog } from '../../../../src/node/views/operator-log.ts'
+import { type NodeGlance, OperatorLog } from '../../../../src/node/status/operator-log.ts'
 
 const notReady = { isReady: false, reason: 'no peers' } as const
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Attendance, attendanceBlocksMax } from '../../../../src/node/views/attendance.ts'
-import type { Contact } from '../../../../src/node/views/presence.ts'
-import { ownSigning, type SigningSources, signingOf } from '../../../../src/node/views/signing-view.ts'
+import { Attendance, attendanceBlocksMax } from '../../../../src/node/status/attendance.ts'
+import type { Contact } from '../../../../src/node/status/presence.ts'
+import { ownSigning, type SigningSources, signingOf } from '../../../../src/node/status/signing-view.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
 import type { Block, Finalization } from '../../../../src/types/index.ts'
 

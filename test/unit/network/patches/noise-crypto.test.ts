@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { pureJsCrypto } from '@chainsafe/libp2p-noise'
-import { noiseCrypto } from '../../../../src/network/transport/noise-crypto.ts'
+import { noiseCrypto } from '../../../../src/network/patches/noise-crypto.ts'
 
 const key = new Uint8Array(randomBytes(32))
 const nonce = new Uint8Array(12).fill(3)

@@ -1,7 +1,7 @@
 // The API's searches in the latest state, when that state is missing or corrupted.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { reportingDamage, triePorts } from '../../../../src/node/views/trie-view.ts'
+import { reportingDamage, triePorts } from '../../../../src/node/status/trie-view.ts'
 import { openStateTrie } from '../../../../src/replica/index.ts'
 import { emptyCheckpoint, encodeCheckpoint } from '../../../../src/trie/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'

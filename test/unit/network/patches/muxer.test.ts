@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, mock, test } from 'node:test'
-import { heldBytesMax, holdMs, holdWindowUpdates } from '../../../../src/network/transport/muxer.ts'
+import { heldBytesMax, holdMs, holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 
 /** Packets of a muxer as text: kind, stream and length of each frame. */
 function aMuxer() {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TinyPieces, tinyBytes } from '../../../../src/network/transport/tiny-pieces.ts'
+import { TinyPieces, tinyBytes } from '../../../../src/network/patches/tiny-pieces.ts'
 import { fc } from '../../../support/fast-check.ts'
 
 const [data, windowUpdate] = [0, 1]

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Presence } from '../../../../src/node/views/presence.ts'
+import { Presence } from '../../../../src/node/status/presence.ts'
 
 function aPresence({ isValidator = true } = {}) {
   const state = { now: 1_000, height: 0, connected: new Set([1, 2]) }

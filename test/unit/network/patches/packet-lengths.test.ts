@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { packetLength } from '../../../../src/network/transport/packet-lengths.ts'
+import { packetLength } from '../../../../src/network/patches/packet-lengths.ts'
 import { withTwoNodes } from '../two-nodes.ts'
 
 function buffered(...bytes: number[]) {

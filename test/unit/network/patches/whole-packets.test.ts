@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Socket } from 'node:net'
 import { mock, test } from 'node:test'
-import { sendingWhole, wholeBytesMax } from '../../../../src/network/transport/whole-packets.ts'
+import { sendingWhole, wholeBytesMax } from '../../../../src/network/patches/whole-packets.ts'
 import { withTwoNodes } from '../two-nodes.ts'
 
 /** Like the library's list of bytes. */

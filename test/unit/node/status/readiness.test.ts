@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rulesOfSet, setOfGenesis } from '../../../../src/codec/index.ts'
-import { LagWatch } from '../../../../src/node/views/lag-watch.ts'
-import { readinessOf } from '../../../../src/node/views/readiness.ts'
+import { LagWatch } from '../../../../src/node/status/lag-watch.ts'
+import { readinessOf } from '../../../../src/node/status/readiness.ts'
 import { genesisOf } from '../../../support/set-changes.ts'
 
 const rules = rulesOfSet(setOfGenesis(genesisOf([1, 1, 1, 1])), 'byzantine')
