@@ -3,7 +3,7 @@
 import type { Duplex } from 'node:stream'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
 import type { Hash, SignedPayload } from '../types/index.ts'
-import type { Answer, Ask, Asked, Introduction, Question, SignerAnswer } from './questions.ts'
+import type { Answer, MethodName, MethodParams, Introduction, MethodCall, SignerAnswer } from './methods.ts'
 import { readLines, readReply, type SignerState, signerProtocol, writeLine } from './wire.ts'
 
 export interface SignerClientOptions {
@@ -20,7 +20,7 @@ export interface SignerClientOptions {
 }
 
 interface Waiting {
-  readonly question: Question
+  readonly question: MethodCall
   /** The request is not retried once this height is final. */
   readonly height: number
   readonly resolve: (answer: unknown) => void
@@ -97,7 +97,7 @@ export class SignerClient {
     await this.ask('close-gap', end)
   }
 
-  async strike(signature: Uint8Array): Promise<void> {
+  async discardCommitment(signature: Uint8Array): Promise<void> {
     await this.ask('strike', { signature })
   }
 
@@ -190,8 +190,8 @@ export class SignerClient {
 
   /** Calls a method from methods.ts, retrying after each reconnect.
    *  @param height stop retrying once this height is final. */
-  ask<Q extends Ask>(ask: Q, fields: Asked<Q>, height = 0): Promise<Answer<Q>> {
-    const question = { ask, ...fields } as Question
+  ask<Q extends MethodName>(ask: Q, fields: MethodParams<Q>, height = 0): Promise<Answer<Q>> {
+    const question = { ask, ...fields } as MethodCall
     if (this.#isClosed) return Promise.reject(new Error('the connection to the signer is closed'))
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId
@@ -216,7 +216,7 @@ export class SignerClient {
     reject(new Error('the signer is of an earlier release: upgrade it'))
   }
 
-  #send(id: number, question: Question): void {
+  #send(id: number, question: MethodCall): void {
     if (this.#stream !== undefined) writeLine(this.#stream, { id, ...question })
   }
 }

@@ -1,8 +1,8 @@
 // The remote signer, which holds a validator's keys in a separate process: its server and the node's client.
 export { SignerClient, type SignerClientOptions } from './client.ts'
-export { type Client, SignerDesk } from './desk.ts'
-export type { Introduction, SignerAnswer } from './questions.ts'
+export { type Client, SignerService } from './service.ts'
+export type { Introduction, SignerAnswer } from './methods.ts'
 export { SignerServer, type SignerServerOptions } from './server.ts'
 export { connectTls, serveTls, type TlsIdentity, tlsIdentityOf } from './tls.ts'
-export { Turns } from './turns.ts'
+export { Failover } from './failover.ts'
 export { type SignerState, signerProtocol } from './wire.ts'

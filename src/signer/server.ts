@@ -1,10 +1,10 @@
 // The remote signer's server: handles the connections from one validator's nodes and dispatches to service.ts.
 import type { Duplex } from 'node:stream'
 import { SigningRefused, StorageError } from '../storage/index.ts'
-import { type Client, SignerDesk, type SignerDeskOptions } from './desk.ts'
-import { readLines, readQuestion, writeLine } from './wire.ts'
+import { type Client, SignerService, type SignerServiceOptions } from './service.ts'
+import { readLines, readMethodCall, writeLine } from './wire.ts'
 
-export interface SignerServerOptions extends SignerDeskOptions {
+export interface SignerServerOptions extends SignerServiceOptions {
   /** Called when a write to the record fails. The process must stop. */
   readonly onFatal: (error: unknown) => void
 }
@@ -16,11 +16,11 @@ const silentLooksMax = 5
 
 export class SignerServer {
   readonly #options: SignerServerOptions
-  readonly #desk: SignerDesk
+  readonly #service: SignerService
 
   constructor(options: SignerServerOptions) {
     this.#options = options
-    this.#desk = new SignerDesk(options)
+    this.#service = new SignerService(options)
   }
 
   /** Serves a node until the stream ends.
@@ -38,17 +38,17 @@ export class SignerServer {
     })
     stream.on('close', () => {
       clearInterval(looks)
-      this.#desk.leave(client)
+      this.#service.leave(client)
       if (client.isKnown) log.info({ node: name, reason }, 'node disconnected')
     })
     readLines(stream, (value) => {
       silentLooks = 0
-      const { id, question } = readQuestion(value)
+      const { id, question } = readMethodCall(value)
       if (!client.isKnown && question.ask !== 'hello') throw new Error('it did not send a hello')
-      this.#desk.answer(question, client).then(
+      this.#service.answer(question, client).then(
         (answer) => {
-          if (question.ask === 'hello') this.#desk.arrive(client)
-          writeLine(stream, { id, state: this.#desk.stateFor(client), answer })
+          if (question.ask === 'hello') this.#service.arrive(client)
+          writeLine(stream, { id, state: this.#service.stateFor(client), answer })
         },
         (error: unknown) => {
           if (isOfDisk(error)) {

@@ -2,7 +2,7 @@
 // a malformed line means that the wrong program is at the other end, and the connection is closed.
 import type { Duplex } from 'node:stream'
 import type { Gap, SigningHalt } from '../storage/index.ts'
-import { type Ask, type Question, questions } from './questions.ts'
+import { type MethodName, type MethodCall, methods } from './methods.ts'
 
 export const signerProtocol = 2
 
@@ -57,14 +57,14 @@ export function readLines(stream: Duplex, onValue: (value: unknown) => void): vo
 
 /** Parses a node's request.
  *  @throws TypeError if it is malformed. */
-export function readQuestion(value: unknown): { readonly id: number; readonly question: Question } {
+export function readMethodCall(value: unknown): { readonly id: number; readonly question: MethodCall } {
   const fields = value as Record<string, unknown> | null
   if (typeof fields !== 'object' || fields === null || !Number.isSafeInteger(fields.id))
     throw wrong('a question')
   const { ask } = fields
-  if (typeof ask !== 'string' || !Object.hasOwn(questions, ask) || !questions[ask as Ask].isValid(fields))
+  if (typeof ask !== 'string' || !Object.hasOwn(methods, ask) || !methods[ask as MethodName].isValid(fields))
     throw wrong('a question')
-  return { id: Number(fields.id), question: fields as unknown as Question }
+  return { id: Number(fields.id), question: fields as unknown as MethodCall }
 }
 
 /** Parses a signer's reply.

@@ -59,7 +59,7 @@ export interface ProcessEvents {
   /** The node starts with a database that begins at an era, and ends at this height. */
   readonly onJoined: (height: number) => void
   /** The validator has given up its pool commitment of this height. */
-  readonly onStruck: (height: number) => void
+  readonly onDiscarded: (height: number) => void
   readonly onLog: (level: string, text: string, fields: object) => void
 }
 
@@ -177,7 +177,7 @@ export class SimulatedProcess {
     const verifier = createVerifier({ genesis, sets, schemes, good })
     const old = await machine.history.openDamaged(store, genesis)
     const signing = await this.#openSigning(store, sets, log)
-    if (signing !== undefined) this.#reportStrikes(signing)
+    if (signing !== undefined) this.#reportDiscards(signing)
     this.#signing = signing
     const inbound = this.#inboundOf({ sets, verifier, store, log })
     const transport = this.#wire(sets, inbound)
@@ -291,13 +291,13 @@ export class SimulatedProcess {
     return new (machine.heedsItsKey ? Signing : HeedlessSigning)({ record, votingKey, sets, log })
   }
 
-  #reportStrikes(signing: AnySigning): void {
-    const strike = signing.strike.bind(signing)
-    signing.strike = async (signature) => {
+  #reportDiscards(signing: AnySigning): void {
+    const discardCommitment = signing.discardCommitment.bind(signing)
+    signing.discardCommitment = async (signature) => {
       // Only the commitment of the present height may be given up (protocol D11).
       const height = this.#replica?.core.context.height
-      await strike(signature)
-      if (height !== undefined) this.#options.events.onStruck(height)
+      await discardCommitment(signature)
+      if (height !== undefined) this.#options.events.onDiscarded(height)
     }
   }
 

@@ -269,7 +269,7 @@ class Run {
             this.#checks.onStarted(number, { height, blockId, wasPutBack: this.#faults.wasPutBack(node) })
         },
         onJoined: (height) => this.#checks.onJoined(number, height),
-        onStruck: (height) => this.#checks.onStruck(standby?.validator ?? validator, height),
+        onDiscarded: (height) => this.#checks.onDiscarded(standby?.validator ?? validator, height),
         onFatal: (error) => {
           if (!node.isByzantine && !this.#faults.isTainted(node))
             this.#violate(

@@ -43,7 +43,7 @@ export interface SharedSigner {
   >
   tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void
   finishRecovery(end: RecoveryEnd): Promise<void>
-  strike(signature: Uint8Array): Promise<void>
+  discardCommitment(signature: Uint8Array): Promise<void>
   settle(height: Height): void
 }
 
@@ -134,10 +134,10 @@ export class SharedSigning implements AnySigning {
   }
 
   /** A restarted signer refuses until its own minute has passed. The commitment then stays, and D11 starts over. */
-  async strike(signature: Uint8Array): Promise<void> {
+  async discardCommitment(signature: Uint8Array): Promise<void> {
     const { signer, log } = this.#options
     try {
-      await signer.strike(signature)
+      await signer.discardCommitment(signature)
       this.#entries = this.#entries.filter((each) => Buffer.compare(each.signature, signature) !== 0)
     } catch (error) {
       log.warn({ error }, 'the signer did not withdraw a pool commitment')

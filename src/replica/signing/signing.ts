@@ -41,7 +41,7 @@ export interface AnySigning
     | 'notice'
     | 'noticeFinal'
     | 'finishRecovery'
-    | 'strike'
+    | 'discardCommitment'
     | 'entries'
     | 'earlier'
     | 'signAll'
@@ -148,8 +148,8 @@ export class Signing {
   }
 
   /** Discards the pool commitment with this signature, so that another can be signed. */
-  strike(signature: Uint8Array): Promise<void> {
-    return this.#record.strike(signature)
+  discardCommitment(signature: Uint8Array): Promise<void> {
+    return this.#record.discardCommitment(signature)
   }
 
   /** All signatures of the current heights. */

@@ -18,7 +18,7 @@ export interface LostCommitmentsOptions {
   readonly isWanted: (height: Height) => boolean
   /** Whether enough validators are online to form a quorum with this one and report what they hold. */
   readonly areOthersThere: () => boolean
-  readonly signing: { strike(signature: Uint8Array): Promise<void> }
+  readonly signing: { discardCommitment(signature: Uint8Array): Promise<void> }
   /** Called when the height must be restarted. */
   readonly onChange: () => void
   readonly onFatal: (error: unknown) => void
@@ -111,7 +111,7 @@ export class LostCommitments {
         lost.sinceMs = clock.elapsedMs()
       } else if (clock.elapsedMs() - sinceMs > quietMs) {
         this.#lost.delete(height)
-        signing.strike(commitment.signature).then(onChange, onFatal)
+        signing.discardCommitment(commitment.signature).then(onChange, onFatal)
       }
     }
     if (this.#isWatching) clock.schedule(lookEveryMs, () => this.#watch())

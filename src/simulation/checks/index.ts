@@ -79,8 +79,8 @@ export class Checks {
   }
 
   /** Call when a validator gives up its pool commitment of a height. */
-  onStruck(validator: ValidatorIndex, height: Height): void {
-    this.#signatures.onStruck(validator, height)
+  onDiscarded(validator: ValidatorIndex, height: Height): void {
+    this.#signatures.onDiscarded(validator, height)
   }
 
   onFinal(node: number, event: FinalEvent, moment: Moment): void {

@@ -23,7 +23,7 @@ interface Signed {
 }
 
 /** The wait of rule D11, written here again so that a change there is noticed. */
-const strikeAfterMs = 60_000
+const discardAfterMs = 60_000
 
 export class SignatureCheck {
   readonly #context: CheckContext
@@ -63,11 +63,11 @@ export class SignatureCheck {
 
   /** Call when a validator gives up its pool commitment of a height, because nobody has it. It must not do so within a minute
    *  of sending it. Another one then contradicts it only if somebody shows the first one again. */
-  onStruck(validator: ValidatorIndex, height: Height): void {
+  onDiscarded(validator: ValidatorIndex, height: Height): void {
     const key = `pool-commitment//${validator}`
     const ageMs =
       this.#context.nowMs() - (this.#signed.get(height)?.get(key)?.firstMs ?? Number.NEGATIVE_INFINITY)
-    if (ageMs < strikeAfterMs)
+    if (ageMs < discardAfterMs)
       this.#context.report(
         'double signing',
         `validator ${validator} gave up its pool commitment of height ${height} only ${Math.round(ageMs)} ms after sending it`,

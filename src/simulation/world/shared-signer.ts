@@ -1,6 +1,6 @@
 // A signer of its own on the simulated network: it holds the record of one validator for several nodes. It answers as the
-// real one does (signer/desk.ts); only its sockets are imagined (signer-link.ts).
-import { SignerDesk, Turns } from '../../signer/index.ts'
+// real one does (signer/service.ts); only its sockets are imagined (signer-link.ts).
+import { SignerService, Failover } from '../../signer/index.ts'
 import { SigningRecord } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
 import type { Identity } from '../schemes.ts'
@@ -21,7 +21,7 @@ export class SimulatedSigner {
   readonly record: SimulatedRecordFile
   readonly #options: SimulatedSignerOptions
   /** Undefined while the signer is down. */
-  #desk: SignerDesk | undefined
+  #service: SignerService | undefined
 
   constructor(options: SimulatedSignerOptions) {
     const { scheduler, random } = options
@@ -33,12 +33,12 @@ export class SimulatedSigner {
 
   /** Connects a process. Close the line when it ends. */
   connect(node: { readonly databaseNumber: () => number; readonly isCut: () => boolean }): SignerLink {
-    const desk = () => (node.isCut() ? undefined : this.#desk)
-    return new SignerLink({ ...this.#options, databaseNumber: node.databaseNumber, desk })
+    const service = () => (node.isCut() ? undefined : this.#service)
+    return new SignerLink({ ...this.#options, databaseNumber: node.databaseNumber, service })
   }
 
   stop(): void {
-    this.#desk = undefined
+    this.#service = undefined
     this.record.crash()
   }
 
@@ -60,7 +60,7 @@ export class SimulatedSigner {
     const { genesis, identity, scheduler, sign } = this.#options
     const { votingKey, vrfKey } = identity
     const silent = () => undefined
-    this.#desk = new SignerDesk({
+    this.#service = new SignerService({
       record,
       ...{ genesisHash: genesis.hash, votingKey, vrfKey },
       prove: (alpha) => alpha,
@@ -68,7 +68,7 @@ export class SimulatedSigner {
       isOwn: ({ kind, bytes, signature }) => Buffer.compare(sign(kind, bytes), signature) === 0,
       log: { info: silent, warn: silent, error: silent },
       elapsedMs: () => scheduler.nowMs,
-      turns: new Turns({ schedule: (delayMs, action) => scheduler.after(delayMs, action) }),
+      failover: new Failover({ schedule: (delayMs, action) => scheduler.after(delayMs, action) }),
     })
   }
 }

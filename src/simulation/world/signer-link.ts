@@ -2,7 +2,7 @@
 // was not answered, and learns the signer's state from time to time.
 import { assert } from '../../util/assert.ts'
 import type { SharedSigner } from '../../replica/index.ts'
-import { type Client, type SignerDesk, signerProtocol } from '../../signer/index.ts'
+import { type Client, type SignerService, signerProtocol } from '../../signer/index.ts'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
 import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
 import type { Random } from './random.ts'
@@ -14,11 +14,11 @@ interface SignerLinkOptions {
   readonly random: Random
   readonly databaseNumber: () => number
   /** Undefined while the signer cannot be reached. */
-  readonly desk: () => SignerDesk | undefined
+  readonly service: () => SignerService | undefined
 }
 
 interface Connection {
-  readonly desk: SignerDesk
+  readonly service: SignerService
   readonly client: Client
 }
 
@@ -55,26 +55,26 @@ export class SignerLink implements SharedSigner {
 
   sign(requests: readonly SigningRequest[]): ReturnType<SharedSigner['sign']> {
     const isOver = () => requests.every((request) => (subjectOf(request)?.height ?? 0) <= this.#final)
-    return this.#ask(async ({ desk, client }) =>
-      isOver() ? [] : desk.answer({ ask: 'sign', requests }, client),
+    return this.#ask(async ({ service, client }) =>
+      isOver() ? [] : service.answer({ ask: 'sign', requests }, client),
     )
   }
 
   tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     const first = this.#connection
-    void this.#ask(async ({ desk, client }) => {
+    void this.#ask(async ({ service, client }) => {
       // Lost with its connection.
-      if (client === first?.client) await desk.answer({ ask: 'seen', signed, isEvidence }, client)
+      if (client === first?.client) await service.answer({ ask: 'seen', signed, isEvidence }, client)
     })
   }
 
   async finishRecovery(end: RecoveryEnd): Promise<void> {
-    await this.#ask(({ desk, client }) => desk.answer({ ask: 'close-gap', ...end }, client))
+    await this.#ask(({ service, client }) => service.answer({ ask: 'close-gap', ...end }, client))
   }
 
-  async strike(signature: Uint8Array): Promise<void> {
-    const refusal = await this.#ask(({ desk, client }) =>
-      desk.answer({ ask: 'strike', signature }, client).catch((error: unknown) => error),
+  async discardCommitment(signature: Uint8Array): Promise<void> {
+    const refusal = await this.#ask(({ service, client }) =>
+      service.answer({ ask: 'strike', signature }, client).catch((error: unknown) => error),
     )
     if (refusal !== null) throw refusal
   }
@@ -92,21 +92,21 @@ export class SignerLink implements SharedSigner {
     if (this.#isClosed) return
     this.#options.scheduler.after(beatMs, () => this.#beat())
     const connection = this.#connection
-    if (this.#isOpen(connection)) this.#state = connection.desk.stateFor(connection.client)
+    if (this.#isOpen(connection)) this.#state = connection.service.stateFor(connection.client)
     else void this.#connect()
   }
 
   async #connect(): Promise<void> {
     const { genesis, databaseNumber } = this.#options
     this.#leave()
-    const desk = this.#options.desk()
-    if (desk === undefined) return
+    const service = this.#options.service()
+    if (service === undefined) return
     const client: Client = { name: 'a node', isKnown: false }
     const hello = { protocol: signerProtocol, genesis: genesis.hash, databaseNumber: databaseNumber() }
-    const { entries } = await desk.answer({ ask: 'hello', ...hello }, client)
+    const { entries } = await service.answer({ ask: 'hello', ...hello }, client)
     if (this.#isClosed) return
-    this.#connection = { desk, client }
-    this.#state = desk.stateFor(client)
+    this.#connection = { service, client }
+    this.#state = service.stateFor(client)
     this.#met.resolve(entries)
     for (const send of this.#unanswered) void send()
   }
@@ -120,7 +120,7 @@ export class SignerLink implements SharedSigner {
       const answer = await question(connection)
       await this.#travel()
       if (!this.#isOpen(connection)) return
-      this.#state = connection.desk.stateFor(connection.client)
+      this.#state = connection.service.stateFor(connection.client)
       this.#unanswered.delete(send)
       resolve(answer)
     }
@@ -131,12 +131,12 @@ export class SignerLink implements SharedSigner {
 
   /** A connection that was seen to be broken stays so. */
   #isOpen(connection: Connection | undefined): connection is Connection {
-    if (this.#connection?.desk !== this.#options.desk()) this.#leave()
+    if (this.#connection?.service !== this.#options.service()) this.#leave()
     return connection !== undefined && connection === this.#connection
   }
 
   #leave(): void {
-    this.#connection?.desk.leave(this.#connection.client)
+    this.#connection?.service.leave(this.#connection.client)
     this.#connection = undefined
   }
 

@@ -206,7 +206,7 @@ export class SignedState {
   }
 
   /** Discards this height's pool commitment, whose batches are lost, so that another can be signed. */
-  strike(height: Height): void {
+  discardCommitment(height: Height): void {
     // This may remove the highest height's only entry. Heights pruned because of it stay closed.
     this.#from = this.first
     this.#entries.delete(keyOf({ kind: 'pool-commitment', height }))

@@ -219,12 +219,12 @@ export class SigningRecord {
 
   /** Discards the pool commitment with this signature, because no node has its batches. A replacement can then be
    *  signed, and is kept if another node of the validator repeats the call. */
-  strike(signature: Uint8Array): Promise<void> {
+  discardCommitment(signature: Uint8Array): Promise<void> {
     return this.#inTurn(async () => {
       const { subject } = this.entries().find((each) => Buffer.compare(each.signature, signature) === 0) ?? {}
       if (subject?.kind !== 'pool-commitment') return
       const state = this.#content.state.clone()
-      state.strike(subject.height)
+      state.discardCommitment(subject.height)
       await this.#replace({ ...this.#content, state })
     })
   }

@@ -75,7 +75,11 @@ export default [
   },
   {
     name: 'signer-strikes-at-once',
-    patch: { file: 'signer/desk.ts', from: 'const strikeAfterMs = 60_000', to: 'const strikeAfterMs = 0' },
+    patch: {
+      file: 'signer/service.ts',
+      from: 'const discardAfterMs = 60_000',
+      to: 'const discardAfterMs = 0',
+    },
     killedBy: 'withdraws a pool commitment only after a minute',
   },
   {

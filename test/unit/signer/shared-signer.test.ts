@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type Duplex, duplexPair } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { SignerClient, SignerServer, type SignerServerOptions } from '../../../src/signer/index.ts'
-import { Turns } from '../../../src/signer/turns.ts'
+import { Failover } from '../../../src/signer/failover.ts'
 import { readLines, writeLine } from '../../../src/signer/wire.ts'
 import { type RecordFile, StorageError } from '../../../src/storage/index.ts'
 import type { Hash, PublicKey } from '../../../src/types/index.ts'
@@ -78,7 +78,7 @@ const notarize = aVote('notarize', 5, 0, blockX)
 const signed = ({ kind, bytes }: typeof notarize) => ({ signature: signatureOf(kind, bytes) })
 
 test('two nodes that ask for the same bytes get one signature; who asks for others gets the earlier one with the refusal', async (t) => {
-  const { server, record } = await aSigner(undefined, { turns: new Turns({ patienceMs: 1 }) })
+  const { server, record } = await aSigner(undefined, { failover: new Failover({ patienceMs: 1 }) })
   const nodes = [aNode(() => server), aNode(() => server)]
   end(t, nodes)
   const [first, second] = nodes.map(({ client }) => client) as [SignerClient, SignerClient]
@@ -97,7 +97,7 @@ test('two nodes that ask for the same bytes get one signature; who asks for othe
 })
 
 test('a node that stands by is served when the first one is gone', async (t) => {
-  const { server } = await aSigner(undefined, { turns: new Turns({ patienceMs: 1e6 }) })
+  const { server } = await aSigner(undefined, { failover: new Failover({ patienceMs: 1e6 }) })
   const [first, second] = [aNode(() => server), aNode(() => server)]
   end(t, [first, second])
   await Promise.all([first.client.met, second.client.met])
@@ -114,7 +114,7 @@ test('a node that stands by is served when the first one is gone', async (t) => 
 })
 
 test('a node that stands by takes the place of one that is connected and asks for nothing', async (t) => {
-  const { server } = await aSigner(undefined, { turns: new Turns({ patienceMs: 1 }) })
+  const { server } = await aSigner(undefined, { failover: new Failover({ patienceMs: 1 }) })
   const [first, second] = [aNode(() => server), aNode(() => server)]
   end(t, [first, second])
   await first.client.met
@@ -274,17 +274,24 @@ test('withdraws a pool commitment only after a minute on its own clock, and logs
   nowMs = 100_000
   await client.sign([first])
   nowMs += 59_999
-  await assert.rejects(client.strike(signature), /only a minute after/)
+  await assert.rejects(client.discardCommitment(signature), /only a minute after/)
   assert.equal(await signsSecond(), false)
 
   nowMs += 1
   client = await start()
-  await assert.rejects(client.strike(signature), /only a minute after/, 'a restart begins the minute again')
+  await assert.rejects(
+    client.discardCommitment(signature),
+    /only a minute after/,
+    'a restart begins the minute again',
+  )
   nowMs += 60_000
   await client.sign([first])
-  await client.strike(signature)
+  await client.discardCommitment(signature)
   assert.equal(await signsSecond(), true)
-  await assert.rejects(client.strike(signatureOf(second.kind, second.bytes)), /only a minute after/)
+  await assert.rejects(
+    client.discardCommitment(signatureOf(second.kind, second.bytes)),
+    /only a minute after/,
+  )
   assert.deepEqual(
     warnings.map((text) => text.split(' ')[0]),
     ['refused', 'refused', 'withdrawing', 'refused'],

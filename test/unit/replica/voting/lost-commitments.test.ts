@@ -20,7 +20,7 @@ function aValidator() {
     isWanted: () => at.isWanted,
     areOthersThere: () => at.areOthersThere,
     head: { state: at },
-    signing: { strike: async (signature) => void told.push(`strike ${signature}`) },
+    signing: { discardCommitment: async (signature) => void told.push(`strike ${signature}`) },
     onChange: () => told.push('begin again'),
     onFatal: (error) => assert.fail(String(error)),
   })

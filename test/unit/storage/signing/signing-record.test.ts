@@ -189,11 +189,11 @@ describe('SigningRecord: what may be signed', () => {
     const file = new MemoryRecordFile()
     const record = await openRecord(file)
     const [lost] = (await record.signAll([aPoolCommitment(4)])).signatures as [Uint8Array]
-    await record.strike(lost)
+    await record.discardCommitment(lost)
     await nowAndAfterRestart(file, record, async (opened) => {
       assert.equal((await signatures(opened, aPoolCommitment(4, 6))).length, 1)
       assert.equal(opened.lacks(aPoolCommitment(4)), false, 'the first one was its own too')
-      await opened.strike(lost)
+      await opened.discardCommitment(lost)
       assert.equal(opened.isOpen(aPoolCommitment(4, 7)), false, 'a second node strikes only the first one')
     })
   })

@@ -30,18 +30,18 @@ export interface Introduction {
 
 type Fields = Readonly<Record<string, unknown>>
 
-interface Row<Asked, Answer> {
+interface Row<MethodParams, Answer> {
   /** Validates the fields of an incoming request. */
   readonly isValid: (fields: Fields) => boolean
   /** Type-level only; never set at runtime. */
-  readonly types?: { readonly asked: Asked; readonly answer: Answer }
+  readonly types?: { readonly asked: MethodParams; readonly answer: Answer }
 }
 
-function row<Asked, Answer>(isValid: (fields: Fields) => boolean): Row<Asked, Answer> {
+function row<MethodParams, Answer>(isValid: (fields: Fields) => boolean): Row<MethodParams, Answer> {
   return { isValid }
 }
 
-export const questions = {
+export const methods = {
   hello: row<
     { readonly protocol: number; readonly genesis: Hash; readonly databaseNumber: number },
     Introduction
@@ -89,11 +89,13 @@ export const questions = {
   state: row<object, null>(() => true),
 } as const
 
-export type Ask = keyof typeof questions
-type Types<Q extends Ask> = NonNullable<(typeof questions)[Q]['types']>
-export type Asked<Q extends Ask> = Types<Q>['asked']
-export type Answer<Q extends Ask> = Types<Q>['answer']
-export type Question<Q extends Ask = Ask> = { [Each in Q]: { readonly ask: Each } & Asked<Each> }[Q]
+export type MethodName = keyof typeof methods
+type Types<Q extends MethodName> = NonNullable<(typeof methods)[Q]['types']>
+export type MethodParams<Q extends MethodName> = Types<Q>['asked']
+export type Answer<Q extends MethodName> = Types<Q>['answer']
+export type MethodCall<Q extends MethodName = MethodName> = {
+  [Each in Q]: { readonly ask: Each } & MethodParams<Each>
+}[Q]
 
 const statementKinds = ['block', 'batch', 'attesters'] as const
 const signedKinds: readonly SignedKind[] = ['pool-commitment', 'proposal', 'notarize', 'nullify', 'finalize']

@@ -7,7 +7,7 @@
  *  height's first view; otherwise a standby would abandon views that a busy active node is about to finish. */
 export const patienceMs = 3_000
 
-export class Turns<Node extends object> {
+export class Failover<Node extends object> {
   readonly #patienceMs: number
   readonly #schedule: (delayMs: number, action: () => void) => () => void
   #first: Node | undefined

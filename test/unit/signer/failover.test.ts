@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Turns } from '../../../src/signer/turns.ts'
+import { Failover } from '../../../src/signer/failover.ts'
 
 test('a node that went while it waited takes nobody’s turn', async () => {
   const timers: (() => void)[] = []
@@ -8,23 +8,23 @@ test('a node that went while it waited takes nobody’s turn', async () => {
     timers.push(action)
     return () => undefined
   }
-  const turns = new Turns({ schedule })
+  const failover = new Failover({ schedule })
   const [first, second] = [{}, {}]
   const isOpen = () => true
-  assert.equal(await turns.turnOf(first, isOpen), true)
-  const waiting = turns.turnOf(second, isOpen)
-  turns.leave(second)
+  assert.equal(await failover.turnOf(first, isOpen), true)
+  const waiting = failover.turnOf(second, isOpen)
+  failover.leave(second)
   for (const end of timers) end()
   assert.equal(await waiting, false)
-  assert.ok(turns.isFirst(first))
+  assert.ok(failover.isFirst(first))
 })
 
 test('all nodes but one stand by, although nobody asks for a signature', () => {
-  const turns = new Turns()
+  const failover = new Failover()
   const [first, second, third] = [{}, {}, {}]
-  const standBy = (...nodes: object[]) => nodes.map((node) => turns.isBehindAnother(node))
-  for (const node of [first, second, third]) turns.arrive(node)
+  const standBy = (...nodes: object[]) => nodes.map((node) => failover.isBehindAnother(node))
+  for (const node of [first, second, third]) failover.arrive(node)
   assert.deepEqual(standBy(first, second, third), [false, true, true])
-  turns.leave(first)
+  failover.leave(first)
   assert.deepEqual(standBy(second, third), [false, true])
 })

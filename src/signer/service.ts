@@ -11,8 +11,16 @@ import {
   subjectOf,
 } from '../storage/index.ts'
 import type { Hash, PeerId, SignedPayload } from '../types/index.ts'
-import type { Answer, Ask, Asked, Introduction, Question, SignedVoucher, SignerAnswer } from './questions.ts'
-import { Turns } from './turns.ts'
+import type {
+  Answer,
+  MethodName,
+  MethodParams,
+  Introduction,
+  MethodCall,
+  SignedVoucher,
+  SignerAnswer,
+} from './methods.ts'
+import { Failover } from './failover.ts'
 import { type SignerState, signerProtocol } from './wire.ts'
 
 export interface SignerLog {
@@ -21,27 +29,27 @@ export interface SignerLog {
   error(fields: object, text: string): void
 }
 
-export interface SignerDeskOptions extends Omit<Introduction, 'entries' | 'canOpen'> {
+export interface SignerServiceOptions extends Omit<Introduction, 'entries' | 'canOpen'> {
   readonly record: SigningRecord
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
   readonly vouch: (peer: PeerId) => SignedVoucher
   /** The validator's key for Ethereum contracts. Without it, attestation requests are refused. */
   readonly attestingKey?: Answer<'card'> & {
-    readonly sign: (kind: Asked<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>
+    readonly sign: (kind: MethodParams<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>
   }
   /** Decrypts the validator's shares of sealed messages. */
-  readonly open?: (requests: Asked<'open'>['requests']) => Promise<Answer<'open'>>
+  readonly open?: (requests: MethodParams<'open'>['requests']) => Promise<Answer<'open'>>
   /** Whether the validator's voting key made this signature. */
   readonly isOwn: (signed: SignedPayload) => boolean
   readonly log: SignerLog
-  readonly turns?: Turns<object>
+  readonly failover?: Failover<object>
   /** A monotonic clock in milliseconds; defaults to the process's own. */
   readonly elapsedMs?: () => number
 }
 
 /** The one-minute wait of protocol D11. The signer enforces it itself, because a node may be faulty. */
-const strikeAfterMs = 60_000
+const discardAfterMs = 60_000
 
 /** A connected node. */
 export interface Client {
@@ -49,41 +57,43 @@ export interface Client {
   isKnown: boolean
 }
 
-export class SignerDesk {
-  readonly #options: SignerDeskOptions
-  readonly #turns: Turns<object>
+export class SignerService {
+  readonly #options: SignerServiceOptions
+  readonly #failover: Failover<object>
   readonly #elapsedMs: () => number
   /** When this process first saw each pool commitment in the record, keyed by signature number. */
   #knownSinceMs = new Map<number, number>()
   #isRecordOld = false
   #lastServed = ''
 
-  constructor(options: SignerDeskOptions) {
+  constructor(options: SignerServiceOptions) {
     this.#options = options
-    this.#turns = options.turns ?? new Turns()
+    this.#failover = options.failover ?? new Failover()
     this.#elapsedMs = options.elapsedMs ?? (() => performance.now())
     this.#noteCommitments()
   }
 
   /** Call when a node has completed the handshake. */
   arrive(client: Client): void {
-    this.#turns.arrive(client)
+    this.#failover.arrive(client)
   }
 
   /** Call when a node disconnects. */
   leave(client: Client): void {
-    this.#turns.leave(client)
+    this.#failover.leave(client)
   }
 
   /** @throws StorageError if a write to the record fails: the process must stop. Other errors are returned to the
    *  node. */
-  answer<Q extends Ask>(question: Question<Q>, client: Client): Promise<Answer<Q>> {
-    const answer = this.#answers[question.ask] as (asked: Question<Q>, client: Client) => Promise<Answer<Q>>
+  answer<Q extends MethodName>(question: MethodCall<Q>, client: Client): Promise<Answer<Q>> {
+    const answer = this.#answers[question.ask] as (asked: MethodCall<Q>, client: Client) => Promise<Answer<Q>>
     return answer(question, client)
   }
 
   /** One handler for each method in methods.ts. */
-  readonly #answers: { readonly [Q in Ask]: (asked: Asked<Q>, client: Client) => Promise<Answer<Q>> } = {
+  readonly #answers: {
+    readonly [Q in MethodName]: (asked: MethodParams<Q>, client: Client) => Promise<Answer<Q>>
+  } = {
     hello: (asked, client) => this.#greet(asked, client),
     sign: ({ requests }, client) => this.#sign(requests, client),
     prove: async ({ alpha }) => this.#options.prove(alpha),
@@ -96,7 +106,7 @@ export class SignerDesk {
       return null
     },
     strike: async ({ signature }, client) => {
-      await this.#strike(signature, client)
+      await this.#discardCommitment(signature, client)
       return null
     },
     vouch: async ({ peer }) => this.#options.vouch(peer),
@@ -106,13 +116,13 @@ export class SignerDesk {
     state: async () => null,
   }
 
-  get #attestingKey(): NonNullable<SignerDeskOptions['attestingKey']> {
+  get #attestingKey(): NonNullable<SignerServiceOptions['attestingKey']> {
     const { attestingKey } = this.#options
     if (attestingKey === undefined) throw new Error('the signer is running without --attest')
     return attestingKey
   }
 
-  async #greet(hello: Asked<'hello'>, client: Client): Promise<Introduction> {
+  async #greet(hello: MethodParams<'hello'>, client: Client): Promise<Introduction> {
     const { record, genesisHash, votingKey, vrfKey, log } = this.#options
     if (hello.protocol !== signerProtocol)
       throw new Error(
@@ -142,13 +152,13 @@ export class SignerDesk {
   }
 
   /** D11: the only way to obtain a second signature for the same subject. */
-  async #strike(signature: Uint8Array, client: Client): Promise<void> {
+  async #discardCommitment(signature: Uint8Array, client: Client): Promise<void> {
     const { record, log } = this.#options
     const entry = record.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
     if (entry?.subject.kind !== 'pool-commitment') return
     const about = { node: client.name, height: entry.subject.height }
     const nowMs = this.#elapsedMs()
-    if (nowMs - (this.#knownSinceMs.get(entry.number) ?? nowMs) < strikeAfterMs) {
+    if (nowMs - (this.#knownSinceMs.get(entry.number) ?? nowMs) < discardAfterMs) {
       log.warn(about, 'refused to withdraw a pool commitment within a minute of signing it or of starting')
       throw new Error(
         'the signer withdraws a pool commitment only a minute after signing it and after its own start',
@@ -158,7 +168,7 @@ export class SignerDesk {
       about,
       'withdrawing a pool commitment whose batches are lost; another may be signed at this height',
     )
-    await record.strike(signature)
+    await record.discardCommitment(signature)
   }
 
   #noteCommitments(): void {
@@ -174,15 +184,17 @@ export class SignerDesk {
   async #sign(requests: readonly SigningRequest[], client: Client): Promise<SignerAnswer[]> {
     const { record, log } = this.#options
     if (this.#isRecordOld) return requests.map(() => ({ refused: 'record-older' }))
-    const isThere = await this.#turns.turnOf(client, () => requests.some((request) => record.isOpen(request)))
+    const isThere = await this.#failover.turnOf(client, () =>
+      requests.some((request) => record.isOpen(request)),
+    )
     if (!isThere) return []
-    if (this.#turns.isFirst(client) && this.#lastServed !== client.name) {
+    if (this.#failover.isFirst(client) && this.#lastServed !== client.name) {
       log.info({ node: client.name }, 'active node changed')
       this.#lastServed = client.name
     }
     const answers = await this.#signEach(requests)
     this.#noteCommitments()
-    this.#turns.settle()
+    this.#failover.settle()
     return answers
   }
 
@@ -205,7 +217,7 @@ export class SignerDesk {
   }
 
   /** D4, across all nodes: a signature that is not in the record was made by another process. */
-  async #judgeSeen({ signed, isEvidence }: Asked<'seen'>): Promise<void> {
+  async #judgeSeen({ signed, isEvidence }: MethodParams<'seen'>): Promise<void> {
     const { record, isOwn, log } = this.#options
     if (record.halted !== undefined) return
     const isContradiction = () => signed.every((each) => record.answersFor(subjectOf(each)?.height ?? -1))
@@ -220,7 +232,7 @@ export class SignerDesk {
 
   stateFor(client: Client): SignerState {
     const { number, gap, halted, first: firstHeight, votedHeight } = this.#options.record
-    const isBehindAnother = this.#turns.isBehindAnother(client)
+    const isBehindAnother = this.#failover.isBehindAnother(client)
     const isRecordOld = this.#isRecordOld
     return { number, gap, halted, firstHeight, votedHeight, isBehindAnother, isRecordOld }
   }
