@@ -3,7 +3,7 @@
 // may throw because of a client's input: it returns a reason.
 import type {
   Attestation,
-  CardsAndLists,
+  BindingsAndLists,
   NamespaceBlocks,
   NamespaceRange,
   SignedList,
@@ -388,7 +388,7 @@ export interface AttestationPort {
   rangeAttestations(
     blocks: NamespaceBlocks,
   ): Promise<(Attested & { readonly range: NamespaceRange }) | NotAttested>
-  attesters(): Promise<(CardsAndLists & { readonly newest: SignedList | undefined }) | 'no-validator'>
+  attesters(): Promise<(BindingsAndLists & { readonly newest: SignedList | undefined }) | 'no-validator'>
 }
 
 export interface ApiPorts

@@ -3,7 +3,7 @@
 import type { Height, ValidatorIndex } from '../types/index.ts'
 import {
   type Attestation,
-  type Card,
+  type AddressBinding,
   ethereumAddressBytes,
   type NamespaceBlocks,
   readNamespaceBlocks,
@@ -24,7 +24,7 @@ export type AttestRequest =
    *  loop. */
   | (AttestSubject & { readonly isForAll: boolean })
   /** The responder adopts the address bindings, then signs its own list. */
-  | { readonly kind: 'attesters'; readonly height: Height; readonly cards: readonly Card[] }
+  | { readonly kind: 'attesters'; readonly height: Height; readonly cards: readonly AddressBinding[] }
 
 /** Both lists are ascending by validator. */
 export interface AttestReply {
@@ -37,12 +37,12 @@ export interface AttestReply {
 export interface KeptListsRequest {
   readonly from: Height
   readonly skip: number
-  readonly cards: readonly Card[]
+  readonly cards: readonly AddressBinding[]
 }
 
-export interface CardsAndLists {
+export interface BindingsAndLists {
   /** Ascending by validator and address, at most two per validator. */
-  readonly cards: readonly Card[]
+  readonly cards: readonly AddressBinding[]
   /** Oldest first. */
   readonly lists: readonly SignedList[]
 }
@@ -59,7 +59,7 @@ const tags = { block: 1, batch: 2, attesters: 3 } as const
 
 export function encodeAttestRequest(request: AttestRequest): Uint8Array {
   const writer = new ByteWriter().u8(tags[request.kind])
-  if (request.kind === 'attesters') return writeCards(writer.u64(request.height), request.cards).finish()
+  if (request.kind === 'attesters') return writeBindings(writer.u64(request.height), request.cards).finish()
   if (request.kind === 'block') writer.u64(request.height)
   else writer.text(request.namespace).u64(request.from).u64(request.to)
   return writer.u8(request.isForAll ? 1 : 0).finish()
@@ -73,7 +73,7 @@ export function decodeAttestRequest(bytes: Uint8Array): Decoded<AttestRequest> {
       case tags.batch:
         return { kind: 'batch', ...readNamespaceBlocks(reader), isForAll: readFlag(reader) }
       case tags.attesters:
-        return { kind: 'attesters', height: readHeight(reader), cards: readCards(reader) }
+        return { kind: 'attesters', height: readHeight(reader), cards: readBindings(reader) }
       default:
         throw new DecodeError('unknown kind of statement')
     }
@@ -94,31 +94,38 @@ export function decodeAttestReply(bytes: Uint8Array): Decoded<AttestReply> {
 }
 
 export function encodeKeptListsRequest({ from, skip, cards }: KeptListsRequest): Uint8Array {
-  return writeCards(new ByteWriter().u64(from).u32(skip), cards).finish()
+  return writeBindings(new ByteWriter().u64(from).u32(skip), cards).finish()
 }
 
 export function decodeKeptListsRequest(bytes: Uint8Array): Decoded<KeptListsRequest> {
-  return decodeAll(bytes, (reader) => ({ from: reader.u64(), skip: reader.u32(), cards: readCards(reader) }))
+  return decodeAll(bytes, (reader) => ({
+    from: reader.u64(),
+    skip: reader.u32(),
+    cards: readBindings(reader),
+  }))
 }
 
-export function encodeCardsAndLists({ cards, lists }: CardsAndLists): Uint8Array {
-  const writer = writeCards(new ByteWriter(), cards).u32(lists.length)
+export function encodeBindingsAndLists({ cards, lists }: BindingsAndLists): Uint8Array {
+  const writer = writeBindings(new ByteWriter(), cards).u32(lists.length)
   for (const { height, threshold, attesters, attestations } of lists) {
     writer.u64(height).u64(threshold).u16(attesters.length)
-    for (const each of attesters) writeCard(writer, each).u64(each.power)
+    for (const each of attesters) writeBinding(writer, each).u64(each.power)
     writeAttestations(writer, attestations)
   }
   return writer.finish()
 }
 
-export function decodeCardsAndLists(bytes: Uint8Array, maxCount = listsPerReply): Decoded<CardsAndLists> {
+export function decodeBindingsAndLists(
+  bytes: Uint8Array,
+  maxCount = listsPerReply,
+): Decoded<BindingsAndLists> {
   return decodeAll(bytes, (reader) => ({
-    cards: readCards(reader),
+    cards: readBindings(reader),
     lists: reader.list({ count: reader.u32(), maxCount, itemBytes: 20 }, () => ({
       height: readHeight(reader),
       threshold: reader.u64(),
       attesters: readByValidator(reader, maxValidators, (validator) => ({
-        ...readCard(reader, validator),
+        ...readBinding(reader, validator),
         power: reader.u64(),
       })),
       attestations: readAttestations(reader),
@@ -126,17 +133,17 @@ export function decodeCardsAndLists(bytes: Uint8Array, maxCount = listsPerReply)
   }))
 }
 
-function writeCard(writer: ByteWriter, { validator, address, card }: Card): ByteWriter {
+function writeBinding(writer: ByteWriter, { validator, address, card }: AddressBinding): ByteWriter {
   return writer.u16(validator).raw(address).raw(card)
 }
 
-function writeCards(writer: ByteWriter, cards: readonly Card[]): ByteWriter {
-  return cards.reduce(writeCard, writer.u16(cards.length))
+function writeBindings(writer: ByteWriter, cards: readonly AddressBinding[]): ByteWriter {
+  return cards.reduce(writeBinding, writer.u16(cards.length))
 }
 
 function writeAttestations(writer: ByteWriter, attestations: readonly Attestation[]): ByteWriter {
   writer.u16(attestations.length)
-  for (const each of attestations) writeCard(writer, each).raw(each.signature)
+  for (const each of attestations) writeBinding(writer, each).raw(each.signature)
   return writer
 }
 
@@ -145,16 +152,16 @@ function readCopy(reader: ByteReader, sizeBytes: number): Uint8Array {
   return new Uint8Array(reader.raw(sizeBytes))
 }
 
-function readCard(reader: ByteReader, validator: ValidatorIndex): Card {
+function readBinding(reader: ByteReader, validator: ValidatorIndex): AddressBinding {
   const address = readCopy(reader, ethereumAddressBytes)
   // Contracts reject a list that contains the zero address, so one such binding would block all changes.
   if (address.every((byte) => byte === 0)) throw new DecodeError('the zero address is not allowed')
   return { validator, address, card: readCopy(reader, signatureBytes) }
 }
 
-function readCards(reader: ByteReader): Card[] {
+function readBindings(reader: ByteReader): AddressBinding[] {
   const size = { count: reader.u16(), maxCount: 2 * maxRegistrySize, itemBytes: cardBytes }
-  const cards = reader.list(size, () => readCard(reader, reader.u16()))
+  const cards = reader.list(size, () => readBinding(reader, reader.u16()))
   for (const [at, { validator, address }] of cards.entries()) {
     const before = cards[at - 1]
     if (before === undefined || before.validator < validator) continue
@@ -167,7 +174,7 @@ function readCards(reader: ByteReader): Card[] {
 
 function readAttestations(reader: ByteReader): Attestation[] {
   return readByValidator(reader, maxRegistrySize, (validator) => ({
-    ...readCard(reader, validator),
+    ...readBinding(reader, validator),
     signature: readCopy(reader, signatureBytes),
   }))
 }

@@ -13,7 +13,7 @@ const entryBytes = ethereumAddressBytes + 8
 export const maxRangeBlocks = 1_000
 
 /** An address binding: a validator's signed statement that an Ethereum address acts on its behalf. */
-export interface Card {
+export interface AddressBinding {
   readonly validator: ValidatorIndex
   readonly address: Uint8Array
   /** The voting key's signature over the address (kind `ethereum-address`). */
@@ -21,7 +21,7 @@ export interface Card {
 }
 
 /** A validator's signature over a statement. */
-export interface Attestation extends Card {
+export interface Attestation extends AddressBinding {
   /** Signed with the address's key, in the format that contracts accept. */
   readonly signature: Uint8Array
 }
@@ -32,7 +32,7 @@ export interface Attester {
 }
 
 /** The validators at `height` + 2 that have an address binding. */
-export interface AttesterList<Entry = Card & Attester> {
+export interface AttesterList<Entry = AddressBinding & Attester> {
   readonly height: Height
   readonly threshold: number
   readonly attesters: readonly Entry[]
@@ -64,7 +64,7 @@ export function attestingThreshold({ thresholds }: Pick<NetworkRules, 'threshold
 export function attesterListOf(
   height: Height,
   rules: Pick<NetworkRules, 'powers' | 'thresholds'>,
-  cards: readonly Card[],
+  cards: readonly AddressBinding[],
 ): AttesterList {
   const firsts = new Map([...cards].reverse().map((card) => [card.validator, card]))
   const attesters = rules.powers.flatMap((power, validator) => {

@@ -4,14 +4,14 @@
 import type { BatchId, Genesis, PeerId } from '../types/index.ts'
 import {
   type AttestReply,
-  type CardsAndLists,
+  type BindingsAndLists,
   decodeAttestReply,
   decodeAttestRequest,
-  decodeCardsAndLists,
+  decodeBindingsAndLists,
   decodeKeptListsRequest,
   encodeAttestReply,
   encodeAttestRequest,
-  encodeCardsAndLists,
+  encodeBindingsAndLists,
   encodeKeptListsRequest,
   maxAttestReplyBytes,
   maxAttestRequestBytes,
@@ -197,8 +197,8 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       inboundMax: 32,
       encode: encodeKeptListsRequest,
       decode: decodeKeptListsRequest,
-      records: (kept: CardsAndLists) => [encodeCardsAndLists(kept)],
-      read: (record: Uint8Array) => decodeCardsAndLists(record),
+      records: (kept: BindingsAndLists) => [encodeBindingsAndLists(kept)],
+      read: (record: Uint8Array) => decodeBindingsAndLists(record),
     },
     /** Headers and ids of consecutive blocks, descending from a height; fewer if the peer runs out. The requester
      *  verifies them. */

@@ -13,7 +13,7 @@ import {
   type AttesterList,
   attesterListOf,
   bytesToHex,
-  type Card,
+  type AddressBinding,
   contentOfList,
   decodeAttesters,
   hexToBytes,
@@ -112,7 +112,7 @@ function attestersOf(
 ): AttesterList['attesters'] | undefined {
   const content = contentOfList(list)
   const addresses = new Set(list.attesters.map(({ address }) => bytesToHex(address)))
-  const holds = ({ validator, address: bytes, card: signature }: Card) => {
+  const holds = ({ validator, address: bytes, card: signature }: AddressBinding) => {
     const message = signingInput({ kind: 'ethereum-address', genesisHash: trust.genesis.hash, bytes })
     const publicKey = set.set.validators[validator]?.votingKey
     return publicKey !== undefined && trust.verifySignature({ publicKey, message, signature })

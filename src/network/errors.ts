@@ -1,5 +1,5 @@
 // Failures that callers of this room may have to handle. Bad bytes of a peer are never errors: they are counted, and
-// the peer is punished (peer-conduct.ts).
+// the peer is punished (peer-scores.ts).
 import type { PeerId } from '../types/index.ts'
 
 export type NetworkFailure =

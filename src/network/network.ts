@@ -5,11 +5,11 @@ import type { Connection, MultiaddrConnection } from '@libp2p/interface'
 import {
   type Answers,
   type Ask,
-  encodeVoucher,
-  encodeVoucherBody,
+  encodeDelegation,
+  encodeDelegationBody,
   type Frame,
   maxValidators,
-  type NodeVoucher,
+  type NodeDelegation,
   peerIdOf,
   requestKinds,
 } from '../codec/index.ts'
@@ -37,7 +37,7 @@ import { AddressBook } from './peers/address-book.ts'
 import { BootstrapLog } from './peers/bootstrap-log.ts'
 import type { DialFailure } from './peers/dialler.ts'
 import { gateOf } from './peers/gate.ts'
-import { PeerConduct } from './peers/peer-conduct.ts'
+import { PeerConduct } from './peers/peer-scores.ts'
 import { Peers } from './peers/peers.ts'
 import { Refusals } from './peers/refusals.ts'
 import { TimeBudget } from './peers/time-budget.ts'
@@ -80,7 +80,7 @@ function cpuMs(): number {
 }
 const after = (delayMs: number, action: () => void) => void setTimeout(action, delayMs).unref()
 /** Vouchers are made for a day. */
-const voucherMaxMs = 2 * 86_400_000
+const delegationMaxMs = 2 * 86_400_000
 
 export class Network {
   /** This node's own peer id. */
@@ -247,8 +247,8 @@ export class Network {
   }
 
   /** Shows all peers that this node works for a validator, from now on. */
-  present(voucher: NodeVoucher): void {
-    this.#started().peers.present(encodeVoucher(voucher))
+  present(delegation: NodeDelegation): void {
+    this.#started().peers.present(encodeDelegation(delegation))
   }
 
   /** Sends this many bytes and resolves when the peer has taken them in and said so. Only peers of a network of the
@@ -388,7 +388,7 @@ export class Network {
     const protocols: Protocols = new Protocols({
       genesis,
       requests,
-      onVoucher: (peer, voucher) => this.#takeVoucher(peer, voucher),
+      onDelegation: (peer, delegation) => this.#takeDelegation(peer, delegation),
       knownPeers: (asker) => peers.knownFor(asker),
     })
     const peers: Peers = new Peers({
@@ -453,12 +453,12 @@ export class Network {
     return isQuorum(newest.thresholds, powerOf(newest.powers, reached))
   }
 
-  #takeVoucher(peer: PeerId, { validator, until, signature }: NodeVoucher): boolean {
+  #takeDelegation(peer: PeerId, { validator, until, signature }: NodeDelegation): boolean {
     const { genesis, sets } = this.#options
     const publicKey = sets.newest.set.validators[validator]?.votingKey
     // This node may not know the validator yet, and clocks differ.
-    if (publicKey === undefined || until <= Date.now() || until > Date.now() + voucherMaxMs) return true
-    const bytes = encodeVoucherBody({ peer, until })
+    if (publicKey === undefined || until <= Date.now() || until > Date.now() + delegationMaxMs) return true
+    const bytes = encodeDelegationBody({ peer, until })
     const message = signingInput({ kind: 'validator-node', genesisHash: genesis.hash, bytes })
     if (!verifySignature({ publicKey, message, signature })) return false
     sets.vouch(peer, { validator, until })

@@ -95,7 +95,7 @@ export interface NetworkSets extends KnownSets {
   /** Whether a peer always finds room: a validator, or one that was a little while ago. */
   isWelcome(peer: PeerId): boolean
   /** Counts a peer as a node of this validator, whose voucher was checked. */
-  vouch(peer: PeerId, voucher: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void
+  vouch(peer: PeerId, delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void
   /** Call when a peer has gone. It counts as a validator's node again when it comes back and shows its voucher. */
   noteGone(peer: PeerId): void
 }

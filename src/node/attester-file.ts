@@ -1,7 +1,7 @@
 // Persists the attesters' address bindings and signed lists (docs/attesting.md). They are stored outside the database,
 // which repair and state sync replace. Peers have the same data, so a missing or corrupted file is not fatal.
 import { readFile } from 'node:fs/promises'
-import { type CardsAndLists, decodeCardsAndLists, encodeCardsAndLists } from '../codec/index.ts'
+import { type BindingsAndLists, decodeBindingsAndLists, encodeBindingsAndLists } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { AttesterStore, Log } from '../replica/ports.ts'
 import { replaceFile } from '../storage/whole-file.ts'
@@ -12,13 +12,13 @@ export async function openAttesterFile(
   genesisHash: Hash,
   log: Pick<Log, 'warn'>,
 ): Promise<AttesterStore> {
-  let known: CardsAndLists = { cards: [], lists: [] }
+  let known: BindingsAndLists = { cards: [], lists: [] }
   try {
     const stored = JSON.parse(await readFile(path, 'utf8')) as Record<string, unknown>
     const bytes = Buffer.from(String(stored.content), 'base64')
     if (stored.genesisHash !== genesisHash) throw new Error('it belongs to another chain')
     if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is corrupted')
-    const decoded = decodeCardsAndLists(bytes, Number.POSITIVE_INFINITY)
+    const decoded = decodeBindingsAndLists(bytes, Number.POSITIVE_INFINITY)
     if (!decoded.ok) throw new Error(decoded.reason)
     known = decoded.value
   } catch (error) {
@@ -29,7 +29,7 @@ export async function openAttesterFile(
   return {
     known,
     save: (kept) => {
-      const bytes = encodeCardsAndLists(kept)
+      const bytes = encodeBindingsAndLists(kept)
       const stored = { genesisHash, sha256: sha256Hex(bytes), content: Buffer.from(bytes).toString('base64') }
       return replaceFile(path, Buffer.from(`${JSON.stringify(stored)}\n`))
     },

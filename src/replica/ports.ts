@@ -1,7 +1,7 @@
 // The replica's ports: interfaces for the clock, the network and keys. A node implements them in node/clock.ts,
 // node/network-ports.ts, node/signing/own-keys.ts and network/frames/verify.ts; the simulator has its own. Storage is
 // passed as a ChainStore and a SigningRecord, which have small ports of their own.
-import type { Ask, CardsAndLists, FinalBlock, Frame, RequestName, SetRules } from '../codec/index.ts'
+import type { Ask, BindingsAndLists, FinalBlock, Frame, RequestName, SetRules } from '../codec/index.ts'
 import type { Input } from '../consensus/index.ts'
 import type { StatementKind } from '../crypto/domain.ts'
 import type {
@@ -81,8 +81,8 @@ export interface AttestingKey {
 /** Persists address bindings and signed attester lists. */
 export interface AttesterStore {
   /** Content at startup. */
-  readonly known: CardsAndLists
-  save(kept: CardsAndLists): Promise<void>
+  readonly known: BindingsAndLists
+  save(kept: BindingsAndLists): Promise<void>
 }
 
 export interface Keys {

@@ -181,22 +181,22 @@ export class ValidatorSets {
 
   /** Registers a peer as a validator's node, once its delegation is verified. Evicts the validator's oldest delegation
    *  if it has too many, and drops expired ones. */
-  vouch(peer: PeerId, voucher: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void {
+  vouch(peer: PeerId, delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void {
     this.#vouched.delete(peer)
-    const others = [...this.#vouched].filter(([, { validator }]) => validator === voucher.validator)
+    const others = [...this.#vouched].filter(([, { validator }]) => validator === delegation.validator)
     const [oldest] = others
     if (others.length >= vouchedMax && oldest !== undefined) this.#vouched.delete(oldest[0])
     for (const [each, { until }] of this.#vouched) if (until <= Date.now()) this.#vouched.delete(each)
-    this.#vouched.set(peer, voucher)
+    this.#vouched.set(peer, delegation)
     this.#notePeers()
   }
 
   /** Stops counting a delegated peer as a member, but still accepts its connections. Otherwise a standby that was shut
    *  down would be considered missing for a day. */
   noteGone(peer: PeerId): void {
-    const voucher = this.#vouched.get(peer)
-    if (voucher === undefined || voucher.isGone) return
-    this.#vouched.set(peer, { ...voucher, isGone: true })
+    const delegation = this.#vouched.get(peer)
+    if (delegation === undefined || delegation.isGone) return
+    this.#vouched.set(peer, { ...delegation, isGone: true })
     this.#notePeers()
   }
 

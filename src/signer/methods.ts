@@ -14,7 +14,7 @@ export type SignerAnswer =
     }
 
 /** A delegation to a node (protocol §4), without the validator's index. */
-export interface SignedVoucher {
+export interface SignedDelegation {
   readonly until: TimeMs
   readonly signature: Uint8Array
 }
@@ -65,7 +65,7 @@ export const methods = {
    *  signing it. */
   strike: row<{ readonly signature: Uint8Array }, null>(({ signature }) => signature instanceof Uint8Array),
   /** Requests a delegation for this peer id, with which other validators recognize the node as this validator's. */
-  vouch: row<{ readonly peer: PeerId }, SignedVoucher>(
+  vouch: row<{ readonly peer: PeerId }, SignedDelegation>(
     ({ peer }) => typeof peer === 'string' && peer.length < 256,
   ),
   /** The validator's address on Ethereum, and the voting key's signature of it. */

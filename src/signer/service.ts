@@ -17,7 +17,7 @@ import type {
   MethodParams,
   Introduction,
   MethodCall,
-  SignedVoucher,
+  SignedDelegation,
   SignerAnswer,
 } from './methods.ts'
 import { Failover } from './failover.ts'
@@ -33,7 +33,7 @@ export interface SignerServiceOptions extends Omit<Introduction, 'entries' | 'ca
   readonly record: SigningRecord
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
-  readonly vouch: (peer: PeerId) => SignedVoucher
+  readonly vouch: (peer: PeerId) => SignedDelegation
   /** The validator's key for Ethereum contracts. Without it, attestation requests are refused. */
   readonly attestingKey?: Answer<'card'> & {
     readonly sign: (kind: MethodParams<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>

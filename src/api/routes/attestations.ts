@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify'
 import {
   type Attestation,
   bytesToHex,
-  type Card,
+  type AddressBinding,
   encodeAttesters,
   encodeRange,
   maxRangeBlocks,
@@ -192,7 +192,7 @@ function demandAnswer<T extends object>(found: T | NotAttested, height: number):
   throw new ApiError(found, sentences[found], { retryAfterSeconds: 1 })
 }
 
-function cardJson({ validator, address, card }: Card) {
+function cardJson({ validator, address, card }: AddressBinding) {
   return { validator, address: bytesToHex(address), card: bytesToHex(card) }
 }
 

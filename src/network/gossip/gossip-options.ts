@@ -2,12 +2,12 @@
 // ids by content, and peer scores that count only invalid frames.
 import type { GossipsubOpts } from '@libp2p/gossipsub'
 import { gossipChannels, topicOf } from '../frames/topics.ts'
-import { pointsMax } from '../peers/peer-conduct.ts'
+import { pointsMax } from '../peers/peer-scores.ts'
 
 export interface GossipScores {
   readonly chainId: string
   readonly sha256: (bytes: Uint8Array) => Uint8Array
-  /** Points of a peer for its conduct outside gossip (peer-conduct.ts). */
+  /** Points of a peer for its conduct outside gossip (peer-scores.ts). */
   readonly pointsOf: (peer: string) => number
   /** Whether a peer is beyond its share of this node's time (time-budget.ts). */
   readonly isThrottled?: (peer: string) => boolean
@@ -21,7 +21,7 @@ const unsentMaxBytes = 32 * 1024 * 1024
 /** Time for which ids are remembered to drop duplicates. About 200 bytes each; the rates of all peers bound their
  *  number. */
 const seenMs = 60_000
-/** Multiplied by the square of the number of invalid frames. The tenth disconnects the peer, as in peer-conduct.ts. */
+/** Multiplied by the square of the number of invalid frames. The tenth disconnects the peer, as in peer-scores.ts. */
 const invalidWeight = -10
 const utf8 = new TextEncoder()
 
@@ -78,7 +78,7 @@ export function gossipOptions({
       behaviourPenaltyDecay: 0.9,
       decayInterval: 1_000,
       decayToZero: 0.01,
-      // peer-conduct.ts remembers a peer's conduct. Here a validator starts over after its ban.
+      // peer-scores.ts remembers a peer's conduct. Here a validator starts over after its ban.
       retainScore: 5_000,
     },
     scoreThresholds: {
@@ -110,6 +110,6 @@ const topicScore = {
   meshFailurePenaltyWeight: 0,
   meshFailurePenaltyDecay: 0.5,
   invalidMessageDeliveriesWeight: invalidWeight,
-  // Halves in about a minute, as in peer-conduct.ts.
+  // Halves in about a minute, as in peer-scores.ts.
   invalidMessageDeliveriesDecay: 0.988,
 }

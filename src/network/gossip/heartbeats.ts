@@ -12,7 +12,7 @@ import { signingInput, verifySignature } from '../../crypto/native/index.ts'
 import type { Genesis, PeerId, PublicKey, TimeMs, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { topicOf } from '../frames/topics.ts'
-import type { PeerConduct } from '../peers/peer-conduct.ts'
+import type { PeerConduct } from '../peers/peer-scores.ts'
 import type { NetworkHandler, NetworkSets } from '../ports.ts'
 
 export interface HeartbeatsOptions {

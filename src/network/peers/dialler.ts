@@ -12,7 +12,7 @@ import type { AddressBook, DialTarget } from './address-book.ts'
 import { type BootstrapLog, dialFailure } from './bootstrap-log.ts'
 import { resolveDnsaddr } from './dnsaddr.ts'
 import type { AddressOrigin } from './known-addresses.ts'
-import type { PeerConduct } from './peer-conduct.ts'
+import type { PeerConduct } from './peer-scores.ts'
 
 export interface DiallerOptions {
   readonly node: Pick<Libp2pNode, 'dial'>

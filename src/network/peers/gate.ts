@@ -5,7 +5,7 @@ import { setReading } from '../transport/metering.ts'
 import type { PeerAccess } from './access.ts'
 import type { BudgetClock } from './fair-budget.ts'
 import { HandshakeQueue } from './handshakes.ts'
-import type { PeerConduct } from './peer-conduct.ts'
+import type { PeerConduct } from './peer-scores.ts'
 
 interface GateOptions extends BudgetClock {
   readonly conduct: Pick<PeerConduct, 'isBanned'>

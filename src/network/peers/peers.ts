@@ -84,7 +84,7 @@ export class Peers {
   readonly #options: PeersOptions
   readonly #dialler: Dialler
   readonly #sessions = new Map<PeerId, Session>()
-  #voucher: Uint8Array | undefined
+  #delegation: Uint8Array | undefined
   #timer: NodeJS.Timeout | undefined
   #ticks = 0
   #fullLoggedAt = Number.NEGATIVE_INFINITY
@@ -173,8 +173,8 @@ export class Peers {
   }
 
   /** Shows peers this node's voucher, now and when they connect. */
-  present(voucher: Uint8Array): void {
-    this.#voucher = voucher
+  present(delegation: Uint8Array): void {
+    this.#delegation = delegation
     for (const peer of this.greeted()) this.#show(peer)
   }
 
@@ -387,10 +387,10 @@ export class Peers {
   }
 
   #show(peer: PeerId): void {
-    if (this.#voucher === undefined) return
+    if (this.#delegation === undefined) return
     const { protocols, handler } = this.#options
     protocols()
-      .sendVoucher(peer, this.#voucher)
+      .sendDelegation(peer, this.#delegation)
       .catch((error: unknown) => handler.log.debug({ peer, error: messageOf(error) }, 'voucher not accepted'))
   }
 

@@ -1,6 +1,11 @@
 // Requests that only the network itself needs (protocol §4): for addresses, vouchers and delays. All others are rows of
 // codec/request-kinds.ts.
-import { decodeVoucher, type NodeVoucher, smallFrameMaxBytes, voucherBytes } from '../../codec/index.ts'
+import {
+  decodeDelegation,
+  type NodeDelegation,
+  smallFrameMaxBytes,
+  delegationBytes,
+} from '../../codec/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { NetworkError } from '../errors.ts'
 import { decodePeerList, encodePeerList, peerListMaxBytes } from '../peers/peer-list.ts'
@@ -11,7 +16,7 @@ export interface ProtocolsOptions {
   readonly genesis: Pick<Genesis, 'deltaMs'>
   readonly requests: Requests
   /** Called with a peer's voucher. Returns whether its signature holds, as far as this node can tell. */
-  readonly onVoucher: (peer: PeerId, voucher: NodeVoucher) => boolean
+  readonly onDelegation: (peer: PeerId, delegation: NodeDelegation) => boolean
   /** Peers to tell a peer that asks for others. */
   readonly knownPeers: (asker: PeerId) => readonly KnownPeer[]
 }
@@ -24,9 +29,9 @@ const peersProtocol: RequestProtocol = {
   inboundPerPeer: 2,
   inboundMax: 64,
 }
-const voucherProtocol: RequestProtocol = {
+const delegationProtocol: RequestProtocol = {
   name: 'voucher',
-  requestMaxBytes: voucherBytes,
+  requestMaxBytes: delegationBytes,
   recordMaxBytes: 0,
   timeoutMs: 5_000,
   inboundPerPeer: 1,
@@ -54,7 +59,7 @@ export class Protocols {
   async serve(): Promise<void> {
     const { requests, knownPeers, genesis } = this.#options
     await requests.serve(peersProtocol, (_, from) => [encodePeerList(knownPeers(from))])
-    await requests.serve(voucherProtocol, (bytes, from) => this.#answerVoucher(bytes, from))
+    await requests.serve(delegationProtocol, (bytes, from) => this.#answerDelegation(bytes, from))
     // Only the synchronous model needs to know delays.
     if (genesis.deltaMs !== undefined) await requests.serve(this.#echo, () => answerEcho())
   }
@@ -65,8 +70,8 @@ export class Protocols {
   }
 
   /** Shows a peer this node's voucher. Nodes of earlier releases do not know the protocol. @throws NetworkError */
-  async sendVoucher(peer: PeerId, voucher: Uint8Array): Promise<void> {
-    await this.#askOnce(voucherProtocol, peer, voucher)
+  async sendDelegation(peer: PeerId, delegation: Uint8Array): Promise<void> {
+    await this.#askOnce(delegationProtocol, peer, delegation)
   }
 
   /** Returns peers that a peer knows. These are claims of a stranger. @throws NetworkError */
@@ -88,9 +93,9 @@ export class Protocols {
     return reply
   }
 
-  #answerVoucher(bytes: Uint8Array, from: PeerId): Uint8Array[] | undefined {
-    const decoded = decodeVoucher(bytes)
-    if (!decoded.ok || !this.#options.onVoucher(from, decoded.value)) return undefined
+  #answerDelegation(bytes: Uint8Array, from: PeerId): Uint8Array[] | undefined {
+    const decoded = decodeDelegation(bytes)
+    if (!decoded.ok || !this.#options.onDelegation(from, decoded.value)) return undefined
     return [new Uint8Array(0)]
   }
 }

@@ -12,7 +12,7 @@ import { attestingKeyAt } from './attesting-key.ts'
 import { type NodeBasis, nodeKeysOf, type Role } from './own-keys.ts'
 
 /** Renewal interval. Far shorter than a delegation's lifetime, so the signer can be offline for hours. */
-const voucherEveryMs = 3_600_000
+const delegationEveryMs = 3_600_000
 /** Polling interval until a node with a fresh database has synced the block in which its validator joined. */
 const placeEveryMs = 1_000
 
@@ -70,7 +70,7 @@ export async function reachSigner(options: {
       }
       let timer: NodeJS.Timeout | undefined
       const renew = () => {
-        timer = setTimeout(renew, sets.indexOf(votingKey) === undefined ? placeEveryMs : voucherEveryMs)
+        timer = setTimeout(renew, sets.indexOf(votingKey) === undefined ? placeEveryMs : delegationEveryMs)
         present().catch((error: unknown) => log.debug({ error }, 'could not obtain a voucher'))
       }
       renew()

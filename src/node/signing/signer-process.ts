@@ -4,7 +4,7 @@ import { hkdfSync } from 'node:crypto'
 import { existsSync, lstatSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { dirname } from 'node:path'
-import { encodeVoucherBody } from '../../codec/index.ts'
+import { encodeDelegationBody } from '../../codec/index.ts'
 import {
   createSigner,
   createVrfProver,
@@ -33,7 +33,7 @@ import { openingKeyOf } from './opening-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
 
 /** Lifetime of a delegation. Nodes renew it well before expiry (remote-signer.ts). */
-const voucherMs = 86_400_000
+const delegationMs = 86_400_000
 /** Maximum number of rejected nodes to log. Each is logged once, because they retry four times per second. */
 const strangersMax = 100
 /** Block time may be this far ahead of the signer's clock without delaying sealed messages. */
@@ -120,8 +120,8 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       open: openingKeyOf(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
-        const until = Date.now() + voucherMs
-        const bytes = encodeVoucherBody({ peer, until })
+        const until = Date.now() + delegationMs
+        const bytes = encodeDelegationBody({ peer, until })
         return { until, signature: signer.sign(signingInput({ kind: 'validator-node', genesisHash, bytes })) }
       },
       isOwn: ({ kind, bytes, signature }: SignedPayload) =>

@@ -6,7 +6,7 @@ import {
   type AttesterList,
   attesterListOf,
   attestingThreshold,
-  type CardsAndLists,
+  type BindingsAndLists,
   type KeptListsRequest,
   listsPerReply,
   powerOfAttesters,
@@ -16,7 +16,7 @@ import {
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { storedRules } from '../validator-sets.ts'
 import { askToAttest, type RegistryPeer, registryPeers } from './asking.ts'
-import { Cards } from './cards.ts'
+import { AddressBindings } from './address-bindings.ts'
 import { Handover } from './handover.ts'
 import { KeptLists } from './kept-lists.ts'
 import type { AttestingOptions } from './options.ts'
@@ -27,7 +27,7 @@ import { pause, within } from './waiting.ts'
 /** Lists are signed only for this many recent final blocks. */
 const signedHeights = 64
 /** Grace period for incoming validators to connect and receive the block that adds them, before a list omits them. */
-const cardsAwaitedMs = 5_000
+const bindingsAwaitedMs = 5_000
 /** Number of validators asked for all their lists in each round, round-robin. */
 const historiesPerRound = 3
 /** Time limit per round for paging through one peer's lists. */
@@ -39,7 +39,7 @@ const roundAwaitedMs = 4_000
 const roundSharedMs = 1_000
 
 export class ListKeeper {
-  readonly cards: Cards
+  readonly cards: AddressBindings
   readonly #options: AttestingOptions
   readonly #signatures: Signatures
   readonly #kept: KeptLists
@@ -59,7 +59,7 @@ export class ListKeeper {
     this.#options = options
     this.#signatures = signatures
     this.#rounds = new Rounds(options, () => this.#round())
-    this.cards = new Cards(options, () => {
+    this.cards = new AddressBindings(options, () => {
       this.#isSaved = false
       this.#rounds.soon()
     })
@@ -94,7 +94,7 @@ export class ListKeeper {
     return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutCard() }
   }
 
-  answer({ from, skip, cards }: KeptListsRequest, peer: PeerId): CardsAndLists {
+  answer({ from, skip, cards }: KeptListsRequest, peer: PeerId): BindingsAndLists {
     this.cards.learn(cards, peer)
     const lists = this.#kept.all.filter(({ height }) => height >= from).slice(skip, skip + listsPerReply)
     return { cards: this.cards.all(), lists }
@@ -102,7 +102,7 @@ export class ListKeeper {
 
   /** Returns all stored bindings and lists for a client. `newest` is undefined until a list has the newest
    *  validators. */
-  async current(): Promise<CardsAndLists & { readonly newest: SignedList | undefined }> {
+  async current(): Promise<BindingsAndLists & { readonly newest: SignedList | undefined }> {
     const { attestingKey, clock, head } = this.#options
     const { height, endMs } = this.#lastRound
     const isFresh = height === head.state.height && clock.elapsedMs() - endMs < roundSharedMs
@@ -174,7 +174,7 @@ export class ListKeeper {
 
   async #gossipRepair(): Promise<void> {
     const set = this.#set
-    const isLateEnough = this.#options.clock.elapsedMs() - set.sinceMs >= cardsAwaitedMs
+    const isLateEnough = this.#options.clock.elapsedMs() - set.sinceMs >= bindingsAwaitedMs
     const peers = registryPeers(this.#options)
     const isDone = this.#isDone()
     const open = [...this.#kept.ends(), this.#handover.awaited].flatMap((list) => list?.height ?? [])

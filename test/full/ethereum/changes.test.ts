@@ -2,7 +2,7 @@
 // DISEQ_SEEDS=100 runs more of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Card, encodeAttesters, hexToBytes } from '../../../src/codec/index.ts'
+import { type AddressBinding, encodeAttesters, hexToBytes } from '../../../src/codec/index.ts'
 import { attestedBlock, attesterChanges, attesterList } from '../../../src/ethereum/index.ts'
 import { inOrder, wordOf } from '../../support/ethereum/attesters.ts'
 import { AttestingWorld } from '../../support/ethereum/attesting-world.ts'
@@ -31,7 +31,7 @@ async function betray(
   world: AttestingWorld,
   contract: Contract,
   members: readonly number[],
-  cards: () => Card[],
+  cards: () => AddressBinding[],
 ) {
   const words = []
   for (const at of places.filter((each) => each !== liar && world.answering.has(each)))

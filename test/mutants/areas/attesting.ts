@@ -5,7 +5,7 @@ export default [
   {
     name: 'keeps-first-card',
     patch: {
-      file: 'replica/attesting/cards.ts',
+      file: 'replica/attesting/address-bindings.ts',
       from: 'this.isCancelled(validator) || this.#hasAddress(shown)',
       to: 'this.#known.has(validator)',
     },

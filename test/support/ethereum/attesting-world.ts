@@ -8,8 +8,8 @@ import {
   type AttestReply,
   type AttestRequest,
   attesterListOf,
-  type Card,
-  type CardsAndLists,
+  type AddressBinding,
+  type BindingsAndLists,
   type KeptListsRequest,
   requestKinds,
   rulesOfSet,
@@ -34,7 +34,7 @@ import { type ProvenChain, provenChain, there } from '../proven-chain.ts'
 /** The answers of a node. A missing function stands for a release that does not know the request. */
 interface Answering {
   readonly attest?: (request: AttestRequest, from: PeerId) => AttestReply | Promise<AttestReply>
-  readonly attesters?: (request: KeptListsRequest, from: PeerId) => CardsAndLists
+  readonly attesters?: (request: KeptListsRequest, from: PeerId) => BindingsAndLists
 }
 
 /** Place of a node that no set names. */
@@ -45,7 +45,7 @@ export class AttestingWorld {
   readonly scheduler = new Scheduler()
   /** Everybody who can be reached. Tests put liars here. */
   readonly answering = new Map<number, Answering>()
-  readonly disks = new Map<number, CardsAndLists>()
+  readonly disks = new Map<number, BindingsAndLists>()
   readonly asked: { from: number; to: number; name: string; atMs: number }[] = []
   readonly reports: string[] = []
   readonly warnings: string[] = []
@@ -83,7 +83,7 @@ export class AttestingWorld {
   }
 
   /** @param other from 1 on: another key, which the validator has signed too. */
-  keyOf(validator: number, other = 0): AttestingKey & Card {
+  keyOf(validator: number, other = 0): AttestingKey & AddressBinding {
     const { builder } = this.chain
     const name = `${validator} ${other}`
     const seed = other === 0 ? there(builder.keys[validator]).votingSeed : Buffer.alloc(32, name)
@@ -93,7 +93,7 @@ export class AttestingWorld {
   }
 
   /** Both cards of a validator that lies. */
-  twoCardsOf(validator: number): Card[] {
+  twoCardsOf(validator: number): AddressBinding[] {
     return [0, 1]
       .map((other) => this.keyOf(validator, other))
       .sort((a, b) => Buffer.compare(a.address, b.address))

@@ -5,13 +5,13 @@ import {
   decodeAttesters,
   decodeAttestReply,
   decodeAttestRequest,
-  decodeCardsAndLists,
+  decodeBindingsAndLists,
   decodeKeptListsRequest,
   decodeRange,
   encodeAttesters,
   encodeAttestReply,
   encodeAttestRequest,
-  encodeCardsAndLists,
+  encodeBindingsAndLists,
   encodeKeptListsRequest,
   encodeRange,
   maxAttestReplyBytes,
@@ -50,8 +50,8 @@ test('the largest values fit their limits, come back as they were, and have no o
     ],
     [
       { cards, lists: Array(8).fill(listOf(256, 1_024)) },
-      encodeCardsAndLists,
-      decodeCardsAndLists,
+      encodeBindingsAndLists,
+      decodeBindingsAndLists,
       maxKeptListsBytes,
     ],
     [
@@ -87,7 +87,7 @@ test('three cards of a validator, unsorted ones, the address 0, a list of 257 an
     { lists: [listOf(257)] },
     { lists: Array(9).fill(listOf(1)) },
   ])
-    assert.equal(decodeCardsAndLists(encodeCardsAndLists({ cards: [], lists: [], ...wrong })).ok, false)
+    assert.equal(decodeBindingsAndLists(encodeBindingsAndLists({ cards: [], lists: [], ...wrong })).ok, false)
 })
 
 test('a request names blocks from 1 on, and at most 1,000', () => {

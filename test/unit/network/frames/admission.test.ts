@@ -4,7 +4,7 @@ import { encodeFrame, type Frame, heightOf, highestLimits } from '../../../../sr
 import { encodeBundle } from '../../../../src/network/frames/bundles.ts'
 import { channelOf } from '../../../../src/network/frames/topics.ts'
 import { aBlockId, flipped } from '../signed-frames.ts'
-import { aDoor, chain, peer, voteOf } from './door.ts'
+import { aDoor, chain, peer, voteOf } from './admission-fixture.ts'
 
 test('hands on each frame once, whatever roads it comes by, and verifies it once', async () => {
   const { admit, frames, verifier } = aDoor()

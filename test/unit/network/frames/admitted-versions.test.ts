@@ -5,7 +5,7 @@ import { encodeFrame, type Frame } from '../../../../src/codec/index.ts'
 import { Statements } from '../../../../src/network/frames/forwarding-limits.ts'
 import type { BlockId, PeerId } from '../../../../src/types/index.ts'
 import { aBlockId } from '../signed-frames.ts'
-import { aDoor, chain, peer, voteOf } from './door.ts'
+import { aDoor, chain, peer, voteOf } from './admission-fixture.ts'
 
 const otherBlock = (digit: string) => digit.repeat(64) as BlockId
 

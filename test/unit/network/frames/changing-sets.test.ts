@@ -6,7 +6,7 @@ import { encodeFrame, type Frame, rulesOfSet, setOfGenesis } from '../../../../s
 import { Counters } from '../../../../src/network/counters.ts'
 import { Admission } from '../../../../src/network/frames/admission.ts'
 import { encodeBundle } from '../../../../src/network/frames/bundles.ts'
-import { PeerConduct } from '../../../../src/network/peers/peer-conduct.ts'
+import { PeerConduct } from '../../../../src/network/peers/peer-scores.ts'
 import type { Hash, PeerId } from '../../../../src/types/index.ts'
 import { aBlockId, aChain } from '../signed-frames.ts'
 

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { encodeFrame, highestLimits, peerIdOf } from '../../../../src/codec/index.ts'
 import { createSigner, sha256 } from '../../../../src/crypto/native/index.ts'
 import type { Batch, PeerId } from '../../../../src/types/index.ts'
-import { aDoor, chain, listedPeer, peer, voteOf } from './door.ts'
+import { aDoor, chain, listedPeer, peer, voteOf } from './admission-fixture.ts'
 
 type Door = ReturnType<typeof aDoor>
 const validator = chain.genesis.validators[1]?.peerId ?? assert.fail()

@@ -4,7 +4,7 @@ import { encodeFrame } from '../../../../src/codec/index.ts'
 import { windowOf } from '../../../../src/replica/peers/height-view.ts'
 import { aCoreWithContext, blockIdOf, only } from '../../../support/consensus.ts'
 import { flipped } from '../signed-frames.ts'
-import { aDoor, chain, peer } from './door.ts'
+import { aDoor, chain, peer } from './admission-fixture.ts'
 
 const late = 3
 const lateNode = chain.genesis.validators[late].peerId

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeFrame, encodePoolCommitmentBody, type Frame } from '../../../../src/codec/index.ts'
 import type { BatchId, PoolCommitment } from '../../../../src/types/index.ts'
-import { aDoor, chain, peer } from './door.ts'
+import { aDoor, chain, peer } from './admission-fixture.ts'
 
 /** A commitment of validator 0. @param isSound without it the last entry comes before the others. */
 function commitmentOf(entryCount: number, { isSigned = true, isSound = true } = {}): PoolCommitment {

@@ -1,7 +1,7 @@
 // One test for each rule without which a contract could not follow the validators (docs/attesting.md).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Card, SignedList } from '../../../../src/codec/index.ts'
+import type { AddressBinding, SignedList } from '../../../../src/codec/index.ts'
 import { AttestingWorld, follower } from '../../../support/ethereum/attesting-world.ts'
 import { there } from '../../../support/proven-chain.ts'
 
@@ -16,7 +16,7 @@ async function settled(running: readonly number[], powers?: readonly number[]) {
 async function signatureOf(
   world: AttestingWorld,
   at: number,
-  { height = world.height, cards = [] as Card[] } = {},
+  { height = world.height, cards = [] as AddressBinding[] } = {},
 ) {
   return (await world.answerOf(at, { kind: 'attesters', height, cards })).attestations
 }

@@ -1,14 +1,14 @@
 // Address bindings (the cards of EA2): the Ethereum addresses that validators have announced. Two conflicting bindings
 // of one validator cancel each other, so all nodes converge on the same list regardless of arrival order.
-import type { Card } from '../../codec/index.ts'
+import type { AddressBinding } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
 
-export class Cards {
+export class AddressBindings {
   readonly #options: AttestingOptions
   readonly #onNew: () => void
   /** At most two per registry index, sorted by address. */
-  readonly #known = new Map<ValidatorIndex, readonly Card[]>()
+  readonly #known = new Map<ValidatorIndex, readonly AddressBinding[]>()
 
   constructor(options: AttestingOptions, onNew: () => void) {
     this.#options = options
@@ -17,7 +17,7 @@ export class Cards {
   }
 
   /** Sorted by validator and address; includes this node's own. */
-  all(): Card[] {
+  all(): AddressBinding[] {
     const { attestingKey: key, sets, keys } = this.#options
     const validator = sets.indexOf(keys.votingKey)
     if (key !== undefined && validator !== undefined) this.#add({ ...key, validator })
@@ -29,7 +29,7 @@ export class Cards {
   }
 
   /** Imports a peer's bindings. Stops at the first invalid one and penalizes the peer. */
-  learn(cards: readonly Card[], from: PeerId): void {
+  learn(cards: readonly AddressBinding[], from: PeerId): void {
     // More bindings of a cancelled validator change nothing, and each would cost a signature check.
     const open = cards.filter(({ validator }) => !this.isCancelled(validator))
     this.genuine(
@@ -39,7 +39,7 @@ export class Cards {
   }
 
   /** Imports and returns the bindings with a valid voting-key signature, up to the first invalid one. */
-  genuine<T extends Card>(cards: readonly T[], from: PeerId): T[] {
+  genuine<T extends AddressBinding>(cards: readonly T[], from: PeerId): T[] {
     const { sets, verifySigned, transport } = this.#options
     const genuine: T[] = []
     for (const each of cards) {
@@ -60,11 +60,11 @@ export class Cards {
     return genuine
   }
 
-  #hasAddress({ validator, address }: Card): boolean {
+  #hasAddress({ validator, address }: AddressBinding): boolean {
     return this.#known.get(validator)?.some((known) => isSame(known.address, address)) === true
   }
 
-  #add(shown: Card): boolean {
+  #add(shown: AddressBinding): boolean {
     const { validator, address, card } = shown
     if (this.isCancelled(validator) || this.#hasAddress(shown)) return false
     const cards = [...(this.#known.get(validator) ?? []), { validator, address, card }]

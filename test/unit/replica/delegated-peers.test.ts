@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decodeVoucher, encodeVoucher } from '../../../src/codec/index.ts'
+import { decodeDelegation, encodeDelegation } from '../../../src/codec/index.ts'
 import { PeerHeights } from '../../../src/replica/peers/peer-heights.ts'
 import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import type { PeerId } from '../../../src/types/index.ts'
@@ -58,9 +58,9 @@ test('several nodes of one validator have one say about heights, the highest of 
 })
 
 test('a voucher has one encoding', () => {
-  const voucher = { validator: 258, until: 5, signature: new Uint8Array(64).fill(9) }
-  const bytes = encodeVoucher(voucher)
+  const delegation = { validator: 258, until: 5, signature: new Uint8Array(64).fill(9) }
+  const bytes = encodeDelegation(delegation)
   assert.equal(Buffer.from(bytes).toString('hex'), `01020000000000000005${'09'.repeat(64)}`)
-  assert.deepEqual(decodeVoucher(bytes), { ok: true, value: voucher })
-  assert.equal(decodeVoucher(bytes.subarray(1)).ok, false)
+  assert.deepEqual(decodeDelegation(bytes), { ok: true, value: delegation })
+  assert.equal(decodeDelegation(bytes.subarray(1)).ok, false)
 })

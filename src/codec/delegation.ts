@@ -4,25 +4,25 @@ import type { PeerId, TimeMs, ValidatorIndex } from '../types/index.ts'
 import { type Decoded, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
-export interface NodeVoucher {
+export interface NodeDelegation {
   readonly validator: ValidatorIndex
   /** Expiry time, exclusive. */
   readonly until: TimeMs
   readonly signature: Uint8Array
 }
 
-export const voucherBytes = 2 + 8 + 64
+export const delegationBytes = 2 + 8 + 64
 
 /** The signed bytes, without the prefix of their kind `validator-node`. */
-export function encodeVoucherBody({ peer, until }: { peer: PeerId; until: TimeMs }): Uint8Array {
+export function encodeDelegationBody({ peer, until }: { peer: PeerId; until: TimeMs }): Uint8Array {
   return new ByteWriter().text(peer).u64(until).finish()
 }
 
-export function encodeVoucher({ validator, until, signature }: NodeVoucher): Uint8Array {
+export function encodeDelegation({ validator, until, signature }: NodeDelegation): Uint8Array {
   return new ByteWriter().u16(validator).u64(until).raw(signature).finish()
 }
 
-export function decodeVoucher(bytes: Uint8Array): Decoded<NodeVoucher> {
+export function decodeDelegation(bytes: Uint8Array): Decoded<NodeDelegation> {
   return decodeAll(bytes, (reader) => ({
     validator: reader.u16(),
     until: reader.u64(),

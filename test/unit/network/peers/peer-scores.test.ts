@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { PeerConduct } from '../../../../src/network/peers/peer-conduct.ts'
+import { PeerConduct } from '../../../../src/network/peers/peer-scores.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 
 const stranger = 'stranger' as PeerId
