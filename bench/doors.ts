@@ -21,7 +21,7 @@ import { createSigner, publicKeyOf, sha256, sha256Hex, signingInput } from '../s
 import { Counters } from '../src/network/counters.ts'
 import { Admission, type Channel } from '../src/network/frames/admission.ts'
 import { encodeBundle } from '../src/network/frames/bundles.ts'
-import { PeerConduct } from '../src/network/peers/peer-scores.ts'
+import { PeerScores } from '../src/network/peers/peer-scores.ts'
 import { defaultSettings } from '../src/network/ports.ts'
 import { checkReservedMessage, messageOfEvidence, messageOfSetChange } from '../src/sequencing/index.ts'
 import type { BatchId, Evidence, Message, PeerId, PoolCommitment, VrfPublicKey } from '../src/types/index.ts'
@@ -77,7 +77,7 @@ function admissionOf({
     genesis,
     sets: fixedSets(genesis),
     verifier: verifier(),
-    conduct: new PeerConduct({ rules, isTrusted: () => false, now, onCutOff: () => undefined }),
+    peerScores: new PeerScores({ rules, isTrusted: () => false, now, onCutOff: () => undefined }),
     counters: new Counters(),
     crypto: { sha256Hex },
     untrustedMessagesPerSecond: defaultSettings.untrustedMessagesPerSecond,

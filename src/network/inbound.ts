@@ -2,6 +2,6 @@
 export { Counters } from './counters.ts'
 export { Admission } from './frames/admission.ts'
 export { channelOf } from './frames/topics.ts'
-export { PeerConduct, type PeerConductOptions } from './peers/peer-scores.ts'
+export { PeerScores, type PeerScoresOptions } from './peers/peer-scores.ts'
 export { defaultSettings, type NetworkHandler } from './ports.ts'
 export { RequestSlots } from './requests/slots.ts'

@@ -37,7 +37,7 @@ import { AddressBook } from './peers/address-book.ts'
 import { BootstrapLog } from './peers/bootstrap-log.ts'
 import type { DialFailure } from './peers/dialler.ts'
 import { gateOf } from './peers/gate.ts'
-import { PeerConduct } from './peers/peer-scores.ts'
+import { PeerScores } from './peers/peer-scores.ts'
 import { Peers } from './peers/peers.ts'
 import { Refusals } from './peers/refusals.ts'
 import { TimeBudget } from './peers/time-budget.ts'
@@ -96,7 +96,7 @@ export class Network {
   readonly #counters = new Counters()
   readonly #access: PeerAccess
   readonly #refusals: Refusals
-  readonly #conduct: PeerConduct
+  readonly #peerScores: PeerScores
   readonly #time: TimeBudget
   readonly #book: AddressBook
   readonly #admission: Admission
@@ -120,7 +120,7 @@ export class Network {
     const access = new PeerAccess(options, sets, Date.now)
     this.#access = access
     this.#refusals = new Refusals(handler.log)
-    this.#conduct = new PeerConduct({
+    this.#peerScores = new PeerScores({
       rules: settings,
       isTrusted: (peer) => access.isTrusted(peer),
       now,
@@ -148,7 +148,7 @@ export class Network {
       genesis,
       sets,
       verifier: this.verifier,
-      conduct: this.#conduct,
+      peerScores: this.#peerScores,
       counters: this.#counters,
       crypto: { sha256Hex },
       handler,
@@ -163,7 +163,7 @@ export class Network {
     this.#heartbeats = new Heartbeats({
       ...options,
       signer,
-      conduct: this.#conduct,
+      peerScores: this.#peerScores,
       counters: this.#counters,
       nowMs: () => Date.now(),
     })
@@ -294,7 +294,7 @@ export class Network {
    *  within a minute disconnect the peer. */
   reportPeer(peer: PeerId, reason: string): void {
     this.#counters.add('peers_reported')
-    this.#conduct.punish(peer, reason)
+    this.#peerScores.punish(peer, reason)
   }
 
   /** Numbers for metrics since the start of the process. */
@@ -314,6 +314,7 @@ export class Network {
     const settings = this.#settings
     const isValidator = (peer: PeerId) => sets.members.has(peer)
     const otherValidators = () => sets.members.size - (isValidator(this.peerId) ? 1 : 0)
+    const peerScores = this.#peerScores
     const listening = new Listening()
     const node = await createNode({
       identitySeed,
@@ -328,11 +329,11 @@ export class Network {
       gossip: gossipOptions({
         chainId,
         sha256,
-        pointsOf: (peer) => this.#conduct.pointsOf(peer as PeerId),
+        pointsOf: (peer) => this.#peerScores.pointsOf(peer as PeerId),
         isThrottled: (peer) => this.#time.isThrottled(peer as PeerId),
       }),
       gater: gateOf({
-        conduct: this.#conduct,
+        peerScores,
         access,
         onRefused: (peer, host) => {
           this.#counters.add('connections_not_allowed')
@@ -349,7 +350,7 @@ export class Network {
       onTinyPieces: () => this.#counters.add('connections_cut_tiny_pieces'),
       ...(this.#options.metrics === undefined ? {} : { metrics: this.#options.metrics }),
     })
-    const shared = { node, conduct: this.#conduct, counters: this.#counters, log: handler.log, chainId, now }
+    const shared = { node, peerScores, counters: this.#counters, log: handler.log, chainId, now }
     const admission = this.#admission
     const connections = () => node.getConnections()
     const gossip = new Gossip({
@@ -484,7 +485,7 @@ export class Network {
       direction: connections[0]?.direction ?? 'inbound',
       ...(latencyMs === undefined ? {} : { latencyMs }),
       score: scoreOf(node, peer),
-      invalidCount: this.#conduct.invalidCountOf(peer),
+      invalidCount: this.#peerScores.invalidCountOf(peer),
       greeted: peers.isGreeted(peer),
       isSilent: this.#activity.isSilent(peer),
     }

@@ -149,7 +149,7 @@ export function partsOf(
   const heights = new PeerHeights(sets)
   const forks = {
     isLeft: (height: Height, id: BlockId) => synchrony?.isLeft(height, id) === true,
-    onStranger: () => synchrony?.onStranger(),
+    onForeignBlock: () => synchrony?.onForeignBlock(),
   }
   const sync = openSync({ ...shared, work, forks })
   const awaited = new AwaitedBlocks({ ...shared, blocksMax: signsAbove(genesis) })

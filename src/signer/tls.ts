@@ -67,9 +67,9 @@ export function serveTls(options: {
   readonly allowed: ReadonlySet<string>
   readonly onNode: (socket: TLSSocket, key: string) => void
   /** Called with the stream and key of any other client. It must end the stream. */
-  readonly onStranger: (socket: TLSSocket, key: string | undefined) => void
+  readonly onUntrustedPeer: (socket: TLSSocket, key: string | undefined) => void
 }): Server {
-  const { identity, allowed, onNode, onStranger } = options
+  const { identity, allowed, onNode, onUntrustedPeer } = options
   const { key, cert } = identity
   return createServer(
     {
@@ -84,7 +84,7 @@ export function serveTls(options: {
       socket.setNoDelay()
       const found = keyOfPeer(socket)
       if (found !== undefined && allowed.has(found)) onNode(socket, found)
-      else onStranger(socket, found)
+      else onUntrustedPeer(socket, found)
     },
   )
 }

@@ -343,15 +343,15 @@ export class SimulatedProcess {
 
   #wire(sets: ValidatorSets, inbound: Inbound): Transport {
     const { events } = this.#options
-    const { conduct, rules } = inbound
+    const { peerScores, rules } = inbound
     return createWire({
       rules,
       carry: events.carry,
-      punish: (peer, reason) => conduct.punish(peer, reason),
+      punish: (peer, reason) => peerScores.punish(peer, reason),
       peers: () =>
         events
           .peers()
-          .filter(({ peerId }) => !conduct.isBanned(peerId))
+          .filter(({ peerId }) => !peerScores.isBanned(peerId))
           .map(({ peerId }) => ({ peerId, validator: sets.members.get(peerId) ?? null })),
       isAlive: () => this.#isAlive,
       broadcast: (frame) => {

@@ -18,7 +18,7 @@ import { isSmallOrder } from '../../crypto/portable/index.ts'
 import type { Batch, Genesis, PeerId, Vote } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import type { BudgetClock } from '../peers/fair-budget.ts'
-import type { PeerConduct, RateClass } from '../peers/peer-scores.ts'
+import type { PeerScores, RateClass } from '../peers/peer-scores.ts'
 import type { HeightWindow, NetworkHandler, NetworkSets } from '../ports.ts'
 import { BatchBudget, type HashedBatch } from './batch-budget.ts'
 import { decodeBundle } from './bundles.ts'
@@ -38,7 +38,7 @@ interface AdmissionOptions extends BudgetClock {
   readonly genesis: Genesis
   readonly sets: Pick<NetworkSets, 'members' | 'newest'>
   readonly verifier: FrameVerifier
-  readonly conduct: PeerConduct
+  readonly peerScores: PeerScores
   readonly counters: Counters
   readonly crypto: Pick<VerifierCrypto, 'sha256Hex'>
   readonly handler: Pick<NetworkHandler, 'onFrame' | 'onAhead' | 'heightWindow' | 'log'>
@@ -151,7 +151,7 @@ export class Admission {
   }
 
   #check(arrival: Arrival): VerifiedFrame | Stop {
-    const { conduct, counters, crypto, verifier, handler, isOverrunning } = this.#options
+    const { peerScores, counters, crypto, verifier, handler, isOverrunning } = this.#options
     const { bytes, from, channel } = arrival
     const kind = frameKindOf(bytes)
 
@@ -160,9 +160,9 @@ export class Admission {
     if (arrival.isPaid !== true) counters.add('bytes_in', bytes.length)
     if (bytes.length > this.#maxBytes[channel])
       return this.#reject(from, 'too-large', `${bytes.length} bytes`)
-    if (conduct.isBanned(from)) return this.#drop('banned')
+    if (peerScores.isBanned(from)) return this.#drop('banned')
     if (isOverrunning?.(from) === true) return this.#drop('rate')
-    if (isMetered(arrival) && !conduct.allowFrame(from, bytes.length, rateClassOf(kind)))
+    if (isMetered(arrival) && !peerScores.allowFrame(from, bytes.length, rateClassOf(kind)))
       return this.#drop('rate')
     if (kind !== undefined && !mayCarry(arrival, kind)) return this.#reject(from, 'wrong-channel', kind)
 
@@ -231,10 +231,10 @@ export class Admission {
 
   /** Only batches cost far more than their bytes, and only they need no validator's signature. */
   #checkBatch(arrival: Arrival, batch: HashedBatch): Stop | undefined {
-    const { conduct, sets, isListed } = this.#options
+    const { peerScores, sets, isListed } = this.#options
     const { bytes, from, channel } = arrival
     const count = messageCountOf(bytes)
-    if (isMetered(arrival) && (!conduct.allowMessages(from, count) || hasOddNonce(bytes)))
+    if (isMetered(arrival) && (!peerScores.allowMessages(from, count) || hasOddNonce(bytes)))
       return this.#drop('rate')
     // Only a later set can allow it, and decoding it could cost ten times as much as a batch within the limits.
     const { maxBatchBytes, maxBatchMessages } = sets.newest.set.limits
@@ -342,12 +342,12 @@ export class Admission {
   }
 
   #reject(from: PeerId, reason: string, detail: string): 'reject' | 'unchecked' {
-    const { conduct, counters, handler, sets } = this.#options
+    const { peerScores, counters, handler, sets } = this.#options
     // Frames of newer rules may look wrong to this release (protocol U4).
     if (sets.newest.set.protocol > protocolNumber) return this.#drop('newer-protocol')
     counters.add(`rejected_${reason}`)
     handler.log.debug({ peer: from, reason, detail }, 'frame rejected')
-    conduct.punish(from, `${reason}: ${detail}`)
+    peerScores.punish(from, `${reason}: ${detail}`)
     return 'reject'
   }
 }

@@ -8,7 +8,7 @@ import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { messageOf } from '../errors.ts'
 import type { Admission } from '../frames/admission.ts'
-import type { PeerConduct } from '../peers/peer-scores.ts'
+import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkLogger } from '../ports.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
 import { isRecordTooLong, onRecords, sendRecords } from '../transport/streams.ts'
@@ -21,7 +21,7 @@ export interface DirectOptions {
   readonly accepts?: (peer: PeerId) => boolean
   readonly node: Libp2pNode
   readonly admission: Admission
-  readonly conduct: PeerConduct
+  readonly peerScores: PeerScores
   readonly counters: Counters
   readonly log: NetworkLogger
   /** Milliseconds of a monotonic clock. */
@@ -220,7 +220,7 @@ export class DirectStreams {
   }
 
   #receive(stream: Stream, connection: Connection): void {
-    const { admission, conduct, counters, log } = this.#options
+    const { admission, peerScores, counters, log } = this.#options
     const from = connection.remotePeer.toString() as PeerId
     if (this.#options.accepts?.(from) === false) {
       stream.abort(new Error('not a validator'))
@@ -232,7 +232,7 @@ export class DirectStreams {
       onEnd: (failure) => {
         if (isRecordTooLong(failure)) {
           counters.add('rejected_too-large')
-          conduct.punish(from, 'a record over the limit')
+          peerScores.punish(from, 'a record over the limit')
         }
         if (failure === undefined) return this.#closeGently(stream)
         log.debug({ peer: from, error: messageOf(failure) }, 'direct stream ended')

@@ -12,14 +12,14 @@ import { signingInput, verifySignature } from '../../crypto/native/index.ts'
 import type { Genesis, PeerId, PublicKey, TimeMs, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { topicOf } from '../frames/topics.ts'
-import type { PeerConduct } from '../peers/peer-scores.ts'
+import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkHandler, NetworkSets } from '../ports.ts'
 
 export interface HeartbeatsOptions {
   readonly genesis: Pick<Genesis, 'hash' | 'chainId'>
   readonly sets: Pick<NetworkSets, 'members'>
   readonly signer: { readonly publicKey: PublicKey; sign(message: Uint8Array): Uint8Array }
-  readonly conduct: Pick<PeerConduct, 'allowFrame' | 'punish'>
+  readonly peerScores: Pick<PeerScores, 'allowFrame' | 'punish'>
   readonly counters: Pick<Counters, 'add'>
   readonly handler: Pick<NetworkHandler, 'heightWindow' | 'onHeartbeat'>
   /** Wall time. */
@@ -78,8 +78,8 @@ export class Heartbeats {
 
   /** Passes a new, valid heartbeat to the node, and decides whether gossip forwards it. */
   admit(bytes: Uint8Array, from: PeerId): TopicValidatorResult {
-    const { sets, conduct, counters, handler, nowMs } = this.#options
-    if (!conduct.allowFrame(from, bytes.length, 'votes')) return TopicValidatorResult.Ignore
+    const { sets, peerScores, counters, handler, nowMs } = this.#options
+    if (!peerScores.allowFrame(from, bytes.length, 'votes')) return TopicValidatorResult.Ignore
     const decoded = decodeHeartbeat(bytes)
     if (!decoded.ok) return this.#reject(from, decoded.reason)
     const { nodeKey, time, finalHeight, signature } = decoded.value
@@ -109,7 +109,7 @@ export class Heartbeats {
   }
 
   #reject(from: PeerId, reason: string): TopicValidatorResult {
-    this.#options.conduct.punish(from, `a heartbeat: ${reason}`)
+    this.#options.peerScores.punish(from, `a heartbeat: ${reason}`)
     return TopicValidatorResult.Reject
   }
 }

@@ -34,7 +34,7 @@ const entriesMax = 1_000
  *  validators must not delay a live one. */
 export const dialsMax = 100
 /** A stranger is forgotten after this many failures. */
-const strangerFailuresMax = 8
+const untrustedFailuresMax = 8
 /** When two validators lose each other, the one with the smaller id dials at once and the other waits this much longer,
  *  so that they do not open two connections. */
 const politeWaitMs = 700
@@ -91,12 +91,12 @@ export class AddressBook {
       .filter((entry) => !entry.isDialling && this.#dueAt(entry, connected.size) <= now)
       .filter(({ peer }) => peer === undefined || this.#isMissing(peer, connected))
       .sort((one, other) => one.failures - other.failures || one.notBefore - other.notBefore)
-    const strangersDialled = dialling.filter((entry) => !this.#isPermanent(entry)).length
-    const strangersMax = Math.max(0, this.#options.wantedPeers - connected.size - strangersDialled)
+    const untrustedDialled = dialling.filter((entry) => !this.#isPermanent(entry)).length
+    const untrustedMax = Math.max(0, this.#options.wantedPeers - connected.size - untrustedDialled)
     const permanent = due.filter((entry) => this.#isPermanent(entry))
-    const strangers = due.filter((entry) => !this.#isPermanent(entry)).slice(0, strangersMax)
+    const untrusted = due.filter((entry) => !this.#isPermanent(entry)).slice(0, untrustedMax)
     const targets: DialTarget[] = []
-    for (const entry of [...permanent, ...strangers]) {
+    for (const entry of [...permanent, ...untrusted]) {
       if (targets.length >= max || dialling.length + targets.length >= dialsMax) break
       const { key, peer, addresses } = entry
       const address = addresses.next()
@@ -213,7 +213,7 @@ export class AddressBook {
 
   #backOff(entry: Entry): void {
     entry.failures += 1
-    if (!this.#isPermanent(entry) && entry.failures >= strangerFailuresMax) this.#entries.delete(entry.key)
+    if (!this.#isPermanent(entry) && entry.failures >= untrustedFailuresMax) this.#entries.delete(entry.key)
     entry.notBefore = this.#options.now() + this.#waitMs(entry)
   }
 
@@ -280,5 +280,5 @@ export class AddressBook {
 }
 
 function badness({ addresses, failures }: Entry): number {
-  return failures + (addresses.sure().length === 0 ? strangerFailuresMax : 0)
+  return failures + (addresses.sure().length === 0 ? untrustedFailuresMax : 0)
 }

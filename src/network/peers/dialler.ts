@@ -12,12 +12,12 @@ import type { AddressBook, DialTarget } from './address-book.ts'
 import { type BootstrapLog, dialFailure } from './bootstrap-log.ts'
 import { resolveDnsaddr } from './dnsaddr.ts'
 import type { AddressOrigin } from './known-addresses.ts'
-import type { PeerConduct } from './peer-scores.ts'
+import type { PeerScores } from './peer-scores.ts'
 
 export interface DiallerOptions {
   readonly node: Pick<Libp2pNode, 'dial'>
   readonly book: AddressBook
-  readonly conduct: PeerConduct
+  readonly peerScores: PeerScores
   readonly counters: Counters
   readonly self: PeerId
   readonly access: Pick<PeerAccess, 'allows' | 'listed'>
@@ -126,14 +126,14 @@ export class Dialler {
 
   /** Dials due peers, and saves the book at intervals. Call it several times a second. */
   tick(connected: ReadonlySet<PeerId>): void {
-    const { book, conduct, now } = this.#options
+    const { book, peerScores, now } = this.#options
     this.#connected = connected
     if (connected.size > 0) this.#hadPeerAt = now()
     if (now() - this.#resolvedAt >= (connected.size > 0 ? resolveEveryMs : resolveAloneEveryMs))
       void this.#resolve()
     for (const { peer, reason } of this.#notAllowed()) this.#options.bootstrapLog.refused(peer, reason)
     for (const target of book.takeDue(connected, this.#dialsNow())) {
-      if (target.peer !== undefined && conduct.isBanned(target.peer)) book.dialled(target, 'skipped')
+      if (target.peer !== undefined && peerScores.isBanned(target.peer)) book.dialled(target, 'skipped')
       else void this.#dial(target)
     }
     if (this.#isBookChanged && now() - this.#savedAt >= saveEveryMs) this.#save()

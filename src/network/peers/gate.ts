@@ -5,10 +5,10 @@ import { setReading } from '../transport/metering.ts'
 import type { PeerAccess } from './access.ts'
 import type { BudgetClock } from './fair-budget.ts'
 import { HandshakeQueue } from './handshakes.ts'
-import type { PeerConduct } from './peer-scores.ts'
+import type { PeerScores } from './peer-scores.ts'
 
 interface GateOptions extends BudgetClock {
-  readonly conduct: Pick<PeerConduct, 'isBanned'>
+  readonly peerScores: Pick<PeerScores, 'isBanned'>
   readonly access: Pick<PeerAccess, 'allows' | 'isTrusted'>
   /** Called when a peer that is not allowed has dialled this node. */
   readonly onRefused: (peer: PeerId, host: string) => void
@@ -23,10 +23,11 @@ interface GateOptions extends BudgetClock {
 const connectionsOfPeerMax = 4
 
 export function gateOf(options: GateOptions): ConnectionGater {
-  const { conduct, access, maxConnections, connections, onConnection, onRefused } = options
+  const { peerScores, access, maxConnections, connections, onConnection, onRefused } = options
   const peerOf = (id: { toString(): string }) => id.toString() as PeerId
   const isTrusted = (peer: PeerId) => access.isTrusted(peer)
-  const isDenied = (id: { toString(): string }) => conduct.isBanned(peerOf(id)) || !access.allows(peerOf(id))
+  const isDenied = (id: { toString(): string }) =>
+    peerScores.isBanned(peerOf(id)) || !access.allows(peerOf(id))
   const queues = { validators: new HandshakeQueue(options), others: new HandshakeQueue(options) }
   /** Host of each trusted peer's latest connection. */
   const trustedHosts = new Map<PeerId, string>()

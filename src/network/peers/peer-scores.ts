@@ -2,15 +2,15 @@
 // caller does it (`onCutOff`). The constructor takes the clock.
 import type { PeerId } from '../../types/index.ts'
 
-export interface ConductRules {
+export interface PeerScoreRules {
   readonly framesPerSecond: number
   readonly bytesPerSecond: number
   readonly banMs: number
   readonly validatorBanMs: number
 }
 
-export interface PeerConductOptions {
-  readonly rules: ConductRules
+export interface PeerScoresOptions {
+  readonly rules: PeerScoreRules
   /** Whether a peer is a validator or listed. */
   readonly isTrusted: (peer: PeerId) => boolean
   /** Milliseconds of a monotonic clock. */
@@ -75,14 +75,14 @@ class TokenBucket {
   }
 }
 
-export class PeerConduct {
-  readonly #options: PeerConductOptions
+export class PeerScores {
+  readonly #options: PeerScoresOptions
   /** The peer that was silent for longest comes first. */
   readonly #records = new Map<PeerId, Record>()
   /** End of each ban. */
   readonly #bans = new Map<PeerId, number>()
 
-  constructor(options: PeerConductOptions) {
+  constructor(options: PeerScoresOptions) {
     this.#options = options
   }
 

@@ -71,7 +71,7 @@ const firstExchangesMs = [0, 1_000, 3_000]
 const gossipGraceMs = 8_000
 const downloadProtocol = /\/(blocks|ids|sets)\/1$/
 /** A peer of another chain, or one that is no node of ours, is left alone for this long. */
-const strangerRestMs = 60_000
+const foreignPeerBanMs = 60_000
 /** Lets a peer of another chain read the answer that explains the disconnection. */
 const farewellMs = 200
 /** A visitor has this long to read the peer list. */
@@ -148,9 +148,9 @@ export class Peers {
   /** Takes a peer's status, requested or sent by itself. @returns whether the peer belongs to this chain; otherwise it
    *  is disconnected. */
   takeStatus(peer: PeerId, status: PeerStatus): boolean {
-    const { genesisHash, conduct, handler, bootstrapLog, counters } = this.#options
+    const { genesisHash, peerScores, handler, bootstrapLog, counters } = this.#options
     if (status.genesisHash !== genesisHash) {
-      if (conduct.isBanned(peer)) return false
+      if (peerScores.isBanned(peer)) return false
       const reason = `it belongs to another network, with genesis ${status.genesisHash}`
       if (!bootstrapLog.refused(peer, reason))
         handler.log.warn(
@@ -158,7 +158,7 @@ export class Peers {
           'peer has a different genesis',
         )
       counters.add('disconnected_other_genesis')
-      conduct.ban(peer, strangerRestMs)
+      peerScores.ban(peer, foreignPeerBanMs)
       setTimeout(() => this.disconnect(peer, 'another genesis'), farewellMs).unref()
       return false
     }
@@ -207,7 +207,7 @@ export class Peers {
   }
 
   readonly #onDisconnect = (event: CustomEvent<Libp2pPeerId>) => {
-    const { node, book, conduct, direct, settings, handler, access } = this.#options
+    const { node, book, peerScores, direct, settings, handler, access } = this.#options
     const peer = event.detail.toString() as PeerId
     // libp2p would remember every invented identity. The address book has everything worth keeping.
     void node.peerStore.delete(event.detail).catch(() => {
@@ -219,7 +219,7 @@ export class Peers {
     direct.forget(peer)
     this.#options.onGone(peer)
     handler.log.debug({ peer }, 'peer disconnected')
-    if (conduct.isBanned(peer)) book.rest(peer, settings.validatorBanMs)
+    if (peerScores.isBanned(peer)) book.rest(peer, settings.validatorBanMs)
     else if (session !== undefined && this.#wasRefused(session))
       this.#dialler.refused(peer, session.isGreeted)
     else this.#dialler.lost(peer)
@@ -368,7 +368,7 @@ export class Peers {
       : "it does not support this chain's protocols; it may belong to another network"
     bootstrapLog.refused(peer, reason)
     this.disconnect(peer, reason)
-    book.rest(peer, isSilent ? settings.redialMaxMs : strangerRestMs)
+    book.rest(peer, isSilent ? settings.redialMaxMs : foreignPeerBanMs)
   }
 
   #greet(session: Session): void {
@@ -415,7 +415,7 @@ export class Peers {
 
   /** Ends a connection that may not stay. libp2p does not repair a connection without gossip, so it is closed and made again. */
   #checkHealth(peer: PeerId): void {
-    const { node, conduct, handler, scoreOf, now, counters, access } = this.#options
+    const { node, peerScores, handler, scoreOf, now, counters, access } = this.#options
     const session = this.#sessions.get(peer)
     if (session === undefined) return
     if (!access.allows(peer)) {
@@ -424,7 +424,7 @@ export class Peers {
       return
     }
     if (scoreOf(peer) <= graylistScore) {
-      conduct.punish(peer, 'gossip score', Number.MAX_SAFE_INTEGER)
+      peerScores.punish(peer, 'gossip score', Number.MAX_SAFE_INTEGER)
       return
     }
     if (hasGossip(node.services.pubsub, this.#connectionsOf(peer))) {

@@ -6,7 +6,7 @@ import type { RequestLimits } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { messageOf, NetworkError } from '../errors.ts'
-import type { PeerConduct } from '../peers/peer-scores.ts'
+import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkLogger } from '../ports.ts'
 import type { Activity } from '../transport/activity.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
@@ -34,7 +34,7 @@ export type Answer = (
 export interface RequestsOptions {
   readonly chainId: string
   readonly node: Libp2pNode
-  readonly conduct: PeerConduct
+  readonly peerScores: PeerScores
   readonly slots: RequestSlots
   readonly activity: Pick<Activity, 'receivedBytes'>
   readonly counters: Counters
@@ -126,14 +126,14 @@ export class Requests {
     readonly stream: Stream
     readonly connection: Connection
   }): Promise<void> {
-    const { conduct, slots, counters, log } = this.#options
+    const { peerScores, slots, counters, log } = this.#options
     const { name } = protocol
     const from = connection.remotePeer.toString() as PeerId
     const refuse = () => {
       counters.add(`requests_refused_${name}`)
       stream.abort(new Error('busy'))
     }
-    if (conduct.isBanned(from) || !conduct.allowRequest(from)) return refuse()
+    if (peerScores.isBanned(from) || !peerScores.allowRequest(from)) return refuse()
     let release: (() => void) | undefined
     try {
       const request = await this.#receive(protocol, stream, from)
@@ -200,13 +200,13 @@ export class Requests {
     { reason, points }: { readonly reason: string; readonly points: number },
   ): void {
     this.#options.counters.add(`requests_invalid_${name}`)
-    this.#options.conduct.punish(from, `a request for ${name}: ${reason}`, points)
+    this.#options.peerScores.punish(from, `a request for ${name}: ${reason}`, points)
   }
 
   /** Counts a reply that no honest peer sends, and returns the error for the caller. */
   badReply({ name }: RequestProtocol, peer: PeerId, reason: string, points = 1): NetworkError {
     this.#options.counters.add(`replies_invalid_${name}`)
-    this.#options.conduct.punish(peer, `a reply to ${name}: ${reason}`, points)
+    this.#options.peerScores.punish(peer, `a reply to ${name}: ${reason}`, points)
     return new NetworkError({ code: 'bad-reply', peer, reason })
   }
 

@@ -35,7 +35,7 @@ import { exportedElsewhere } from './own-keys.ts'
 /** Lifetime of a delegation. Nodes renew it well before expiry (remote-signer.ts). */
 const delegationMs = 86_400_000
 /** Maximum number of rejected nodes to log. Each is logged once, because they retry four times per second. */
-const strangersMax = 100
+const untrustedMax = 100
 /** Block time may be this far ahead of the signer's clock without delaying sealed messages. */
 const clockSkewMaxMs = 2_000
 
@@ -143,14 +143,14 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       const identity = tlsIdentityOf(
         new Uint8Array(hkdfSync('sha256', votingSeed, '', 'diseq/1/signer-tls', 32)),
       )
-      const strangers = new Set<string | undefined>()
+      const untrusted = new Set<string | undefined>()
       const remote = serveTls({
         identity,
         allowed: new Set(nodes),
         onNode: (stream, key) => server.serve(stream, `node ${key.slice(0, 16)} at ${stream.remoteAddress}`),
-        onStranger: (stream, key) => {
-          if (strangers.size < strangersMax && !strangers.has(key)) {
-            strangers.add(key)
+        onUntrustedPeer: (stream, key) => {
+          if (untrusted.size < untrustedMax && !untrusted.has(key)) {
+            untrusted.add(key)
             const about = { address: stream.remoteAddress, nodeKey: key }
             log.warn(about, 'rejected a node that is not listed in --node')
           }

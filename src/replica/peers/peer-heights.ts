@@ -6,7 +6,7 @@ import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
 /** Maximum number of non-validator peers whose status is kept. */
-const strangersMax = 1_000
+const untrustedMax = 1_000
 
 export class PeerHeights {
   readonly #sets: Pick<ValidatorSets, 'newest' | 'members' | 'provenFrom'>
@@ -26,7 +26,7 @@ export class PeerHeights {
     this.#peers.set(peer, status)
     this.#beats.delete(peer)
     const { members } = this.#sets
-    if (this.#peers.size <= strangersMax + members.size) return
+    if (this.#peers.size <= untrustedMax + members.size) return
     for (const oldest of this.#peers.keys()) {
       if (members.has(oldest)) continue
       this.#peers.delete(oldest)

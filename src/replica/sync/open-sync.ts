@@ -24,7 +24,7 @@ export interface OpenSyncOptions {
     /** Whether an operator chose another block of this height. */
     isLeft(height: Height, blockId: BlockId): boolean
     /** Called for a final block that does not extend the local tip. */
-    onStranger(): void
+    onForeignBlock(): void
   }
   readonly onFatal: (error: unknown) => void
 }
@@ -44,7 +44,7 @@ export function openSync(options: OpenSyncOptions): BlockSync {
         const { header, id } = received.block
         if (forks?.isLeft(header.height, id) === true) return { refused: 'the operator follows another one' }
         const { height, blockId } = head.state
-        if (header.height === height + 1 && header.previousBlockId !== blockId) forks?.onStranger()
+        if (header.height === height + 1 && header.previousBlockId !== blockId) forks?.onForeignBlock()
         return await work.applySynced(received)
       } catch (error) {
         onFatal(error)

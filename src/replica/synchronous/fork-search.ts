@@ -38,7 +38,7 @@ export class ForkSearch {
   }
 
   /** Call when a block with a valid finalization does not extend the local tip. */
-  onStranger(): void {
+  onForeignBlock(): void {
     const { height } = this.#options.head.state
     if (height > 0) for (const { peerId } of this.#options.transport.peers()) this.#begin(peerId, height)
   }

@@ -90,8 +90,8 @@ export class Synchrony {
     return this.#forks.isLeft(height, blockId)
   }
 
-  onStranger(): void {
-    this.#search.onStranger()
+  onForeignBlock(): void {
+    this.#search.onForeignBlock()
   }
 
   /** Whether a frame would finalize a block that the operator has rejected. */

@@ -17,8 +17,8 @@ import {
   channelOf,
   defaultSettings,
   type NetworkHandler,
-  PeerConduct,
-  type PeerConductOptions,
+  PeerScores,
+  type PeerScoresOptions,
   RequestSlots,
 } from '../../network/inbound.ts'
 import { type AskingRules, answeringWith } from '../../network/requests/asking.ts'
@@ -40,10 +40,10 @@ interface InboundOptions {
 }
 
 /** Tells the run of every blame, which no honest peer may get. */
-class ObservedConduct extends PeerConduct {
+class ObservedPeerScores extends PeerScores {
   readonly #onBlamed: InboundOptions['onBlamed']
 
-  constructor(options: PeerConductOptions, onBlamed: InboundOptions['onBlamed']) {
+  constructor(options: PeerScoresOptions, onBlamed: InboundOptions['onBlamed']) {
     super(options)
     this.#onBlamed = onBlamed
   }
@@ -55,7 +55,7 @@ class ObservedConduct extends PeerConduct {
 }
 
 export class Inbound {
-  readonly conduct: PeerConduct
+  readonly peerScores: PeerScores
   readonly rules: AskingRules
   readonly #options: InboundOptions
   readonly #admission: Admission
@@ -73,11 +73,11 @@ export class Inbound {
       handler.onFrame(frame, from)
     }
     this.#options = options
-    this.conduct = new ObservedConduct({ rules: defaultSettings, isTrusted, now, onCutOff }, onBlamed)
+    this.peerScores = new ObservedPeerScores({ rules: defaultSettings, isTrusted, now, onCutOff }, onBlamed)
     this.#slots = new RequestSlots(isTrusted)
     this.#admission = new Admission({
       ...options,
-      ...{ conduct: this.conduct, counters: new Counters(), crypto: { sha256Hex } },
+      ...{ peerScores: this.peerScores, counters: new Counters(), crypto: { sha256Hex } },
       handler: { ...handler, onFrame },
       untrustedMessagesPerSecond: defaultSettings.untrustedMessagesPerSecond,
     })
@@ -109,8 +109,8 @@ export class Inbound {
     { name, body, from }: { name: RequestName; body: Uint8Array; from: PeerId },
     answers: Answers,
   ): Promise<Uint8Array[] | undefined> {
-    const { conduct, rules } = this
-    if (conduct.isBanned(from) || !conduct.allowRequest(from)) return undefined
+    const { peerScores, rules } = this
+    if (peerScores.isBanned(from) || !peerScores.allowRequest(from)) return undefined
     const release = this.#slots.take({ ...rules.kinds[name], name }, from)
     if (release === undefined) return undefined
     const onPushed = (frames: readonly VerifiedFrame[]) => {
@@ -120,7 +120,7 @@ export class Inbound {
       // The links report a failure.
       const records = answeringWith({ ...rules, answers, onPushed, onFailed: () => {} })(name, body, from)
       if (records !== undefined) return await listOf(records)
-      conduct.punish(from, `a request for ${name}: malformed`)
+      peerScores.punish(from, `a request for ${name}: malformed`)
       return undefined
     } finally {
       release()

@@ -70,7 +70,7 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
 
   const address = options.node ?? addressOfHome(home, env)
   onProgress(`querying ${address}`)
-  const stranger = await strangerAt(address, home)
+  const stranger = await otherNodeAt(address, home)
   if (stranger !== undefined) missing.push(`${address}: ${stranger}`)
   // In parallel, so that a hung node costs only one timeout.
   const replies = await Promise.all(
@@ -125,7 +125,7 @@ function ownVariables(env: DumpOptions['env']): object {
 
 /** Why the address does not lead to this home's node; undefined if it does, or if the node may be partly hung. Another
  *  node may have taken the port of a stopped one. */
-async function strangerAt(address: string, home: string): Promise<string | undefined> {
+async function otherNodeAt(address: string, home: string): Promise<string | undefined> {
   const reply = await ask(`${address}/v1/status`)
   if (!('text' in reply))
     return /ECONNREFUSED/.test(reply.reason)

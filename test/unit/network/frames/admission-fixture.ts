@@ -4,7 +4,7 @@ import { sha256Hex } from '../../../../src/crypto/native/index.ts'
 import { Counters } from '../../../../src/network/counters.ts'
 import { Admission, type Channel } from '../../../../src/network/frames/admission.ts'
 import type { VerifiedFrame } from '../../../../src/network/frames/verify.ts'
-import { PeerConduct } from '../../../../src/network/peers/peer-scores.ts'
+import { PeerScores } from '../../../../src/network/peers/peer-scores.ts'
 import type { HeightWindow } from '../../../../src/network/ports.ts'
 import type { Height, PeerId } from '../../../../src/types/index.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
@@ -15,7 +15,7 @@ export const chain = aChain()
 export const listedPeer = 'sentry' as PeerId
 export const peer = 'someone' as PeerId
 
-export function aDoor({
+export function anAdmission({
   framesPerSecond = 1_000,
   bytesPerSecond = 1e9,
   untrustedMessagesPerSecond = 1e9,
@@ -34,12 +34,12 @@ export function aDoor({
   const verifier = chain.verifier()
   const rules = { framesPerSecond, bytesPerSecond, banMs: 1_000, validatorBanMs: 1_000 }
   const now = () => clock.ms
-  const conduct = new PeerConduct({ rules, isTrusted: () => false, now, onCutOff: () => {} })
+  const peerScores = new PeerScores({ rules, isTrusted: () => false, now, onCutOff: () => {} })
   const admission = new Admission({
     genesis: chain.genesis,
     sets: fixedSets(chain.genesis),
     verifier,
-    conduct,
+    peerScores,
     counters,
     crypto: { sha256Hex },
     untrustedMessagesPerSecond,
@@ -55,7 +55,7 @@ export function aDoor({
   })
   const admit = (frame: Frame, channel: Channel = 'direct', from = peer) =>
     admission.admit({ channel, bytes: encodeFrame(frame), from })
-  return { chainTip, admission, admit, frames, ahead, counters, verifier, conduct, clock }
+  return { chainTip, admission, admit, frames, ahead, counters, verifier, peerScores, clock }
 }
 
 export function voteOf(height: number): Frame {

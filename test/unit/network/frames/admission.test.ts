@@ -4,10 +4,10 @@ import { encodeFrame, type Frame, heightOf, highestLimits } from '../../../../sr
 import { encodeBundle } from '../../../../src/network/frames/bundles.ts'
 import { channelOf } from '../../../../src/network/frames/topics.ts'
 import { aBlockId, flipped } from '../signed-frames.ts'
-import { aDoor, chain, peer, voteOf } from './admission-fixture.ts'
+import { anAdmission, chain, peer, voteOf } from './admission-fixture.ts'
 
 test('hands on each frame once, whatever roads it comes by, and verifies it once', async () => {
-  const { admit, frames, verifier } = aDoor()
+  const { admit, frames, verifier } = anAdmission()
   const batch: Frame = { kind: 'batch', batch: chain.batch() }
   assert.equal(admit(batch, 'direct'), 'accept')
   assert.equal(admit(batch, 'messages'), 'accept', 'gossip forwards it all the same')
@@ -19,26 +19,26 @@ test('hands on each frame once, whatever roads it comes by, and verifies it once
 test('takes each kind on its own topic and on direct streams, and blames it on any other', () => {
   for (const frame of chain.everyFrame()) {
     for (const channel of ['messages', 'proposals', 'commitments', 'direct'] as const) {
-      const { admit, conduct } = aDoor()
+      const { admit, peerScores } = anAdmission()
       const isRight = frame.kind !== 'block' && (channel === 'direct' || channelOf[frame.kind] === channel)
       assert.equal(admit(frame, channel), isRight ? 'accept' : 'reject', `${frame.kind} on ${channel}`)
-      assert.equal(conduct.invalidCountOf(peer), isRight ? 0 : 1)
+      assert.equal(peerScores.invalidCountOf(peer), isRight ? 0 : 1)
     }
   }
 })
 
 test('takes the two heights above the final one; ignores without blame what is below or above', () => {
-  const { admit, conduct, counters } = aDoor({ final: 10 })
+  const { admit, peerScores, counters } = anAdmission({ final: 10 })
   const verdicts = [9, 10, 11, 12, 13].map((height) => admit(voteOf(height)))
   assert.deepEqual(verdicts, ['ignore', 'ignore', 'accept', 'accept', 'ignore'])
-  assert.equal(conduct.invalidCountOf(peer), 0)
+  assert.equal(peerScores.invalidCountOf(peer), 0)
   assert.equal(counters.of('ignored_old'), 2)
   assert.equal(counters.of('ignored_ahead'), 1)
 })
 
 test('keeps what a validator sent too early until the chain is there, and nothing of strangers', async () => {
   const validator = chain.genesis.validators[1]?.peerId
-  const { admit, frames, chainTip, clock } = aDoor({ final: 10 })
+  const { admit, frames, chainTip, clock } = anAdmission({ final: 10 })
   for (const height of [13, 14, 19]) admit(voteOf(height), 'direct', validator)
   admit({ kind: 'vote', vote: chain.vote({ kind: 'nullify', height: 13, view: 0 }) })
   const heights = async () => {
@@ -58,16 +58,16 @@ test('keeps what a validator sent too early until the chain is there, and nothin
 })
 
 test('takes evidence of past heights, for as long as it may be of use', () => {
-  const { admit } = aDoor({ final: 10 })
+  const { admit } = anAdmission({ final: 10 })
   assert.equal(admit({ kind: 'evidence', evidence: chain.evidence() }), 'accept')
 })
 
 test('reports a height far ahead once, and only on a good signature', async () => {
-  const { admission, admit, ahead, conduct, clock } = aDoor()
+  const { admission, admit, ahead, peerScores, clock } = anAdmission()
   const forged = encodeFrame(voteOf(900))
   const bytes = flipped(forged, forged.length - 1)
   assert.equal(admission.admit({ channel: 'commitments', bytes, from: peer }), 'reject')
-  assert.equal(conduct.invalidCountOf(peer), 1)
+  assert.equal(peerScores.invalidCountOf(peer), 1)
   for (const _ of [1, 2, 3]) admit(voteOf(40))
   await Promise.resolve()
   assert.deepEqual(ahead, [40])
@@ -79,7 +79,7 @@ test('reports a height far ahead once, and only on a good signature', async () =
 })
 
 test('rejects a frame over the size of its topic, before it is looked at', () => {
-  const { admission, counters } = aDoor()
+  const { admission, counters } = anAdmission()
   const sizes: Record<Channel, number> = {
     messages: highestLimits.maxBatchBytes + 200,
     commitments: 3 * 1024 * 1024,
@@ -94,7 +94,7 @@ test('rejects a frame over the size of its topic, before it is looked at', () =>
 })
 
 test('neither blames nor forwards for a batch over the limits that it knows: a later set may allow it', () => {
-  const { admission, admit, counters, conduct } = aDoor()
+  const { admission, admit, counters, peerScores } = anAdmission()
   const { maxBatchBytes, maxBatchMessages } = chain.genesis.limits
   const batchOf = (shape: Parameters<typeof chain.batch>[0]): Frame => ({
     kind: 'batch',
@@ -106,15 +106,15 @@ test('neither blames nor forwards for a batch over the limits that it knows: a l
   const bundle = encodeBundle([encodeFrame(batchOf({ sizeBytes: 9 })), encodeFrame(tooMany)])
   assert.equal(admission.admitMessage({ channel: 'messages', bytes: bundle, from: peer }), 'ignore')
   assert.equal(counters.of('ignored_unknown-set'), 2)
-  assert.equal(conduct.invalidCountOf(peer), 0)
+  assert.equal(peerScores.invalidCountOf(peer), 0)
 })
 
 test('ignores what is over a peer’s rate, and everything of a peer that was cut off', () => {
-  const { admit, admission, counters, conduct } = aDoor({ framesPerSecond: 1 })
+  const { admit, admission, counters, peerScores } = anAdmission({ framesPerSecond: 1 })
   for (const height of [1, 1, 1, 1]) assert.equal(admit(voteOf(height)), 'accept')
   assert.equal(admit(voteOf(2)), 'ignore')
   assert.equal(counters.of('ignored_rate'), 1)
-  conduct.ban(peer, 500)
+  peerScores.ban(peer, 500)
   const bytes = Uint8Array.of(1, 2, 3)
   assert.equal(admission.admit({ channel: 'direct', bytes, from: peer }), 'ignore')
   assert.equal(counters.of('ignored_banned'), 1)
@@ -125,7 +125,7 @@ test('a batch of tiny messages counts against its bringer’s rate as what it co
     kind: 'batch',
     batch: chain.batch({ text, messageCount: 1_000 }),
   })
-  const { admit, admission, counters, clock } = aDoor({ bytesPerSecond: 250_000 })
+  const { admit, admission, counters, clock } = anAdmission({ bytesPerSecond: 250_000 })
   const many = frameOf('a')
   assert.ok(encodeFrame(many).length < 40_000)
   assert.equal(admit(many), 'accept')
@@ -145,7 +145,7 @@ test('a batch of tiny messages counts against its bringer’s rate as what it co
 })
 
 test('leaves out of a reply what is not valid or not of its kinds, and blames the sender', () => {
-  const { admission, conduct } = aDoor()
+  const { admission, peerScores } = anAdmission()
   const vote = encodeFrame(voteOf(1))
   const batch = encodeFrame({ kind: 'batch', batch: chain.batch() })
   const frames = [vote, batch, flipped(vote, vote.length - 1), Uint8Array.of(0)]
@@ -154,11 +154,11 @@ test('leaves out of a reply what is not valid or not of its kinds, and blames th
     verified.map(({ kind }) => kind),
     ['vote'],
   )
-  assert.equal(conduct.invalidCountOf(peer), 3)
+  assert.equal(peerScores.invalidCountOf(peer), 3)
 })
 
 test('leaves out of a reply, without blame, what is of a height that is over or beyond the next', () => {
-  const { admission, conduct, counters } = aDoor({ final: 10 })
+  const { admission, peerScores, counters } = anAdmission({ final: 10 })
   const frames = [9, 10, 11, 12, 13, 2 ** 52].map((height) => encodeFrame(voteOf(height)))
   const evidence = encodeFrame({ kind: 'evidence', evidence: chain.evidence() })
   const taken = admission.verifyEach({
@@ -172,11 +172,11 @@ test('leaves out of a reply, without blame, what is of a height that is over or 
     [11, 12, 'evidence'],
   )
   assert.deepEqual([counters.of('ignored_old'), counters.of('ignored_ahead')], [2, 2])
-  assert.equal(conduct.invalidCountOf(peer), 0)
+  assert.equal(peerScores.invalidCountOf(peer), 0)
 })
 
 test('does not take its own frames from others', async () => {
-  const { admission, admit, frames } = aDoor()
+  const { admission, admit, frames } = anAdmission()
   const frame = voteOf(1)
   admission.remember(frame, encodeFrame(frame))
   assert.equal(admit(frame), 'accept')
@@ -185,7 +185,7 @@ test('does not take its own frames from others', async () => {
 })
 
 test('does not verify its own commitment when a proposal brings it back, but another signature in its place', () => {
-  const { admission, admit, verifier } = aDoor()
+  const { admission, admit, verifier } = anAdmission()
   const proposal = chain.proposal()
   const [own, ...others] = proposal.block.commitments
   const frame = { kind: 'pool-commitment', commitment: own }
@@ -203,11 +203,11 @@ test('a message of several frames is forwarded only where every one of them is g
     return flipped(bytes, bytes.length - 1)
   }
   const admitMessage = (final: number, bytes: Uint8Array, framesPerSecond = 1_000) => {
-    const { admission, conduct } = aDoor({ final, framesPerSecond })
+    const { admission, peerScores } = anAdmission({ final, framesPerSecond })
     // The peer just reported a height far ahead, so another such frame is useless here.
     admission.admit({ channel: 'direct', bytes: encodeFrame(voteOf(1_000)), from: peer })
     const verdict = admission.admitMessage({ channel: 'commitments', bytes, from: peer })
-    return { verdict, blamed: conduct.invalidCountOf(peer) }
+    return { verdict, blamed: peerScores.invalidCountOf(peer) }
   }
   const fresh = encodeFrame(voteOf(11))
   assert.deepEqual(admitMessage(10, bundleOf(fresh, encodeFrame(voteOf(9)))), {
@@ -232,19 +232,19 @@ function otherVoteOf(height: number): Frame {
 }
 
 test('a frame that is known is blamed all the same on a topic where it does not belong', () => {
-  const { admit, conduct } = aDoor({ final: 10 })
+  const { admit, peerScores } = anAdmission({ final: 10 })
   assert.equal(admit(voteOf(11)), 'accept')
   assert.equal(admit(voteOf(11), 'messages'), 'reject', 'those it would be forwarded to blame this node')
-  assert.equal(conduct.invalidCountOf(peer), 1)
+  assert.equal(peerScores.invalidCountOf(peer), 1)
 })
 
 test('does not verify a batch with a signature that no program makes, and blames nobody', () => {
-  const { admit, conduct, counters, verifier } = aDoor()
+  const { admit, peerScores, counters, verifier } = anAdmission()
   const batch = chain.batch()
   const signature = Uint8Array.from(batch.signature)
   signature.set([1, ...new Uint8Array(31)])
   assert.equal(admit({ kind: 'batch', batch: { ...batch, signature } }), 'ignore')
   assert.equal(counters.of('ignored_rate'), 1)
   assert.equal(verifier.verifications, 0)
-  assert.equal(conduct.invalidCountOf(peer), 0)
+  assert.equal(peerScores.invalidCountOf(peer), 0)
 })

@@ -5,12 +5,12 @@ import { encodeFrame, type Frame } from '../../../../src/codec/index.ts'
 import { Statements } from '../../../../src/network/frames/forwarding-limits.ts'
 import type { BlockId, PeerId } from '../../../../src/types/index.ts'
 import { aBlockId } from '../signed-frames.ts'
-import { aDoor, chain, peer, voteOf } from './admission-fixture.ts'
+import { anAdmission, chain, peer, voteOf } from './admission-fixture.ts'
 
 const otherBlock = (digit: string) => digit.repeat(64) as BlockId
 
 test('two versions of a validator’s statement are forwarded: the second convicts it, and more add nothing', async () => {
-  const { admission, frames, counters, conduct } = aDoor()
+  const { admission, frames, counters, peerScores } = anAdmission()
   const voteFor = (digit: string, view = 0): Frame => ({
     kind: 'vote',
     vote: chain.vote({ kind: 'notarize', height: 1, view, blockId: otherBlock(digit) }),
@@ -34,13 +34,13 @@ test('two versions of a validator’s statement are forwarded: the second convic
   )
   assert.deepEqual(evidence.slice(0, 2).map(admit), ['accept', 'accept'])
   assert.equal(counters.of('ignored_repeated'), 3)
-  assert.equal(conduct.invalidCountOf(peer), 0, 'whoever forwards it may have seen it first')
+  assert.equal(peerScores.invalidCountOf(peer), 0, 'whoever forwards it may have seen it first')
   await Promise.resolve()
   assert.equal(frames.length, 7)
 })
 
 test('a certificate is handed on once, with whatever signers it comes: anybody can write it down anew', async () => {
-  const { admit, frames, counters } = aDoor()
+  const { admit, frames, counters } = anAdmission()
   const ofSigners = (...signers: number[]): Frame => ({
     kind: 'certificate',
     certificate: chain.certificate({ kind: 'nullify', height: 1, view: 0 }, signers),
@@ -59,7 +59,7 @@ test('a certificate is handed on once, with whatever signers it comes: anybody c
 
 test('some versions of a proposal are forwarded, and any number is accepted from its leader’s own stream', () => {
   const leader = chain.genesis.validators[0]?.peerId ?? assert.fail()
-  const { admission } = aDoor()
+  const { admission } = anAdmission()
   const block = chain.block({ view: 1 })
   const signers = [
     [0, 1, 2],
@@ -81,7 +81,7 @@ test('some versions of a proposal are forwarded, and any number is accepted from
 })
 
 test('votes and proposals of views that the core does not look at yet are not handed on; certificates are', () => {
-  const { admit, counters } = aDoor({ viewMax: 8 })
+  const { admit, counters } = anAdmission({ viewMax: 8 })
   const voteAt = (height: number, view: number): Frame => ({
     kind: 'vote',
     vote: chain.vote({ kind: 'nullify', height, view }),
@@ -94,7 +94,7 @@ test('votes and proposals of views that the core does not look at yet are not ha
 })
 
 test('a proposal by another than the leader is not handed on, where it is known who leads', () => {
-  const { admit, counters, conduct } = aDoor({ viewMax: 8, leaderOf: (view) => (view + 1) % 4 })
+  const { admit, counters, peerScores } = anAdmission({ viewMax: 8, leaderOf: (view) => (view + 1) % 4 })
   const proposalBy = (leader: number, height = 1): Frame => ({
     kind: 'proposal',
     proposal: chain.proposal({ block: chain.block({ height, leader }) }),
@@ -105,7 +105,7 @@ test('a proposal by another than the leader is not handed on, where it is known 
   )
   assert.equal(admit(proposalBy(0, 2)), 'accept', 'of the next height nobody knows')
   assert.equal(counters.of('ignored_not-leader'), 2)
-  assert.equal(conduct.invalidCountOf(peer), 0)
+  assert.equal(peerScores.invalidCountOf(peer), 0)
 })
 
 test('statements about past heights are forgotten', () => {
@@ -141,7 +141,7 @@ test('where delays are known, certificates of a chain far ahead are forgotten as
 })
 
 test('batches, however many come, take none of the room for votes, nor do replies that were asked for', () => {
-  const { admit, admission, counters } = aDoor({ framesPerSecond: 10 })
+  const { admit, admission, counters } = anAdmission({ framesPerSecond: 10 })
   const batchOf = (text: string) => encodeFrame({ kind: 'batch', batch: chain.batch({ text }) })
   const flood = Array.from({ length: 60 }, (_, at) => batchOf(`flood ${at}`))
   const verdicts = flood.map((bytes) => admission.admit({ channel: 'messages', bytes, from: peer }))
@@ -155,7 +155,7 @@ test('batches, however many come, take none of the room for votes, nor do replie
 
 test('where delays are known, frames of later heights, strong certificates and a second block pass as well', () => {
   const timed = { heightsAhead: 64, viewMaxOf: () => 8, isStrong: ({ signatures }) => signatures.length > 3 }
-  const { admit } = aDoor({ timed })
+  const { admit } = anAdmission({ timed })
   assert.deepEqual([admit(voteOf(64)), admit(voteOf(65))], ['accept', 'ignore'])
   const notarize = { kind: 'notarize', height: 20, view: 0, blockId: aBlockId } as const
   const certificates = [

@@ -6,7 +6,7 @@ import { encodeFrame, type Frame, rulesOfSet, setOfGenesis } from '../../../../s
 import { Counters } from '../../../../src/network/counters.ts'
 import { Admission } from '../../../../src/network/frames/admission.ts'
 import { encodeBundle } from '../../../../src/network/frames/bundles.ts'
-import { PeerConduct } from '../../../../src/network/peers/peer-scores.ts'
+import { PeerScores } from '../../../../src/network/peers/peer-scores.ts'
 import type { Hash, PeerId } from '../../../../src/types/index.ts'
 import { aBlockId, aChain } from '../signed-frames.ts'
 
@@ -78,12 +78,12 @@ test('a bundle with such a frame is neither forwarded nor blamed on its bringer'
   const sha256Hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex') as Hash
   const now = () => 0
   const rules = { framesPerSecond: 100, bytesPerSecond: 1e6, banMs: 1, validatorBanMs: 1 }
-  const conduct = new PeerConduct({ rules, isTrusted: () => false, now, onCutOff: () => {} })
+  const peerScores = new PeerScores({ rules, isTrusted: () => false, now, onCutOff: () => {} })
   const admission = new Admission({
     genesis: chain.genesis,
     sets: { ...earlier, members: new Map() },
     verifier: chain.verifier({ sets: earlier }),
-    conduct,
+    peerScores,
     counters: new Counters(),
     crypto: { sha256Hex },
     untrustedMessagesPerSecond: 2_000,
@@ -104,5 +104,5 @@ test('a bundle with such a frame is neither forwarded nor blamed on its bringer'
     })
   assert.equal(verdictOf(voteOf(1, 9), voteOf(2, 9)), 'accept')
   assert.equal(verdictOf(voteOf(3, 9), voteOf(4, 11)), 'ignore')
-  assert.equal(conduct.invalidCountOf(peer), 0)
+  assert.equal(peerScores.invalidCountOf(peer), 0)
 })

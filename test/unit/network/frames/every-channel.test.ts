@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import { encodeFrame, highestLimits, peerIdOf } from '../../../../src/codec/index.ts'
 import { createSigner, sha256 } from '../../../../src/crypto/native/index.ts'
 import type { Batch, PeerId } from '../../../../src/types/index.ts'
-import { aDoor, chain, listedPeer, peer, voteOf } from './admission-fixture.ts'
+import { anAdmission, chain, listedPeer, peer, voteOf } from './admission-fixture.ts'
 
-type Door = ReturnType<typeof aDoor>
+type Door = ReturnType<typeof anAdmission>
 const validator = chain.genesis.validators[1]?.peerId ?? assert.fail()
 const outsider = createSigner(sha256(Buffer.from('outsider')))
 const batchOf = (text: string, messageCount = 1) => chain.batch({ text, messageCount, author: outsider })
@@ -33,7 +33,7 @@ async function received({ frames }: Door): Promise<string[]> {
 
 for (const channel of ['messages', 'direct', 'push'] as const) {
   test(`a batch with a small-order nonce is not verified (${channel})`, () => {
-    const door = aDoor()
+    const door = anAdmission()
     const batch = batchOf('odd')
     const signature = Uint8Array.of(1, ...new Uint8Array(31), ...batch.signature.subarray(32))
     send(door, channel, { ...batch, signature })
@@ -41,7 +41,7 @@ for (const channel of ['messages', 'direct', 'push'] as const) {
   })
 
   test(`batches of untrusted peers share one budget, and wait for it in order (${channel})`, async () => {
-    const door = aDoor({ untrustedMessagesPerSecond: 100 })
+    const door = anAdmission({ untrustedMessagesPerSecond: 100 })
     const batches = Array.from({ length: 6 }, (_, at) => batchOf(`large ${at}`, 6_000))
     for (const [at, batch] of batches.entries()) send(door, channel, batch, `peer ${at % 3}` as PeerId)
     assert.equal((await received(door)).length, 1)
@@ -58,20 +58,20 @@ for (const channel of ['messages', 'direct', 'push'] as const) {
     assert.equal(ids.length, 5)
     const positions = batches.map(({ id }) => ids.indexOf(id))
     assert.ok(positions.slice(0, 3).every((position, at) => position < (positions[at + 3] ?? 0)))
-    assert.equal(door.conduct.invalidCountOf('peer 1' as PeerId), 0)
+    assert.equal(door.peerScores.invalidCountOf('peer 1' as PeerId), 0)
   })
 }
 
 for (const channel of ['messages', 'direct', 'push', 'reply'] as const) {
   test(`a batch over the limits is not decoded (${channel})`, () => {
-    const door = aDoor()
+    const door = anAdmission()
     const batch = chain.batch({ messageCount: 10_001, limits: highestLimits })
     send(door, channel, { ...batch, bytes: batch.bytes.subarray(0, -1) })
     assert.equal(door.counters.of('ignored_unknown-set'), 1)
   })
 
   test(`a listed peer's batches do not wait behind those of untrusted peers (${channel})`, async () => {
-    const door = aDoor({ untrustedMessagesPerSecond: 100 })
+    const door = anAdmission({ untrustedMessagesPerSecond: 100 })
     for (let at = 0; at < 4; at++) send(door, 'push', batchOf(`flood ${at}`, 6_000), `peer ${at}` as PeerId)
     await received(door)
     const batch = batchOf('listed', 6_000)
@@ -80,7 +80,7 @@ for (const channel of ['messages', 'direct', 'push', 'reply'] as const) {
   })
 
   test(`a batch that a validator brings never waits, but uses up the budget (${channel})`, async () => {
-    const door = aDoor({ untrustedMessagesPerSecond: 100 })
+    const door = anAdmission({ untrustedMessagesPerSecond: 100 })
     for (const text of ['a', 'b', 'c']) send(door, channel, batchOf(text, 4_000), validator)
     assert.equal((await received(door)).length, 3)
     send(door, 'push', batchOf('d', 400))
@@ -89,7 +89,7 @@ for (const channel of ['messages', 'direct', 'push', 'reply'] as const) {
 }
 
 test('batches that validators made are free once, whoever brings them', async () => {
-  const door = aDoor({ untrustedMessagesPerSecond: 10 })
+  const door = anAdmission({ untrustedMessagesPerSecond: 10 })
   send(door, 'direct', batchOf('uses the burst', 10_000))
   send(door, 'direct', batchOf('waits', 10_000))
   await received(door)
@@ -104,7 +104,7 @@ test('untrusted peers add a fixed rate and as much as validators do, or ten time
   const flood = Array.from({ length: 90 }, (_, at) => batchOf(`${at}`, 485))
   /** Messages of the flood that get through in ten seconds, after the burst. */
   const admittedBeside = async (ownPerSecond: number) => {
-    const door = aDoor({ untrustedMessagesPerSecond: 100 })
+    const door = anAdmission({ untrustedMessagesPerSecond: 100 })
     for (const batch of flood) send(door, 'direct', batch)
     await received(door)
     for (let second = 0; second < 10; second++) {
@@ -121,13 +121,13 @@ test('untrusted peers add a fixed rate and as much as validators do, or ten time
 })
 
 test('a batch that is pushed again reaches the node again, because its pool may have refused it', async () => {
-  const door = aDoor()
+  const door = anAdmission()
   for (const channel of ['messages', 'push', 'push'] as const) send(door, channel, batchOf('again'))
   assert.equal((await received(door)).length, 3)
 })
 
 test('batches that wait are bounded for each peer, and are dropped when it leaves', async () => {
-  const door = aDoor({ untrustedMessagesPerSecond: 10 })
+  const door = anAdmission({ untrustedMessagesPerSecond: 10 })
   const large = (at: number) => chain.batch({ text: 'x'.repeat(at), sizeBytes: 250 * 1024, author: outsider })
   send(door, 'push', batchOf('uses the burst', 10_000))
   send(door, 'push', batchOf('and the rest', 850))
@@ -139,7 +139,7 @@ test('batches that wait are bounded for each peer, and are dropped when it leave
 })
 
 test('known statements are skipped when an untrusted peer pushes them, but not when a validator does', () => {
-  const { admit, admission } = aDoor()
+  const { admit, admission } = anAdmission()
   admit(voteOf(1))
   const push = (from: PeerId) =>
     admission.verifyEach({ frames: [encodeFrame(voteOf(1))], kinds: ['vote'], from, isAskedFor: false })
@@ -148,7 +148,7 @@ test('known statements are skipped when an untrusted peer pushes them, but not w
 })
 
 test('frames of other heights in a request or reply cost no signature check', () => {
-  const { admission, verifier } = aDoor({ final: 10 })
+  const { admission, verifier } = anAdmission({ final: 10 })
   const frames = [3, 4].map((height) => encodeFrame(voteOf(height)))
   for (const isAskedFor of [true, false])
     admission.verifyEach({ frames, kinds: ['vote'], from: peer, isAskedFor })
@@ -156,7 +156,7 @@ test('frames of other heights in a request or reply cost no signature check', ()
 })
 
 test('a follower’s own batch does not wait behind the flood that it relays', async () => {
-  const door = aDoor({ untrustedMessagesPerSecond: 100 })
+  const door = anAdmission({ untrustedMessagesPerSecond: 100 })
   const follower = createSigner(sha256(Buffer.from('follower')))
   const from = peerIdOf(follower.publicKey)
   for (let at = 0; at < 4; at++) send(door, 'messages', batchOf(`flood ${at}`, 6_000), from)

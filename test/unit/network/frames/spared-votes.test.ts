@@ -4,7 +4,7 @@ import { encodeFrame } from '../../../../src/codec/index.ts'
 import { windowOf } from '../../../../src/replica/peers/height-view.ts'
 import { aCoreWithContext, blockIdOf, only } from '../../../support/consensus.ts'
 import { flipped } from '../signed-frames.ts'
-import { aDoor, chain, peer } from './admission-fixture.ts'
+import { anAdmission, chain, peer } from './admission-fixture.ts'
 
 const late = 3
 const lateNode = chain.genesis.validators[late].peerId
@@ -22,7 +22,7 @@ function forged({ vote }) {
 function afterNotarization() {
   const core = aCoreWithContext({ self: 0 })
   core.getsVotesOf([0, 1, 2], { block: 'A' })
-  const door = aDoor(windowOf(core.state, 0))
+  const door = anAdmission(windowOf(core.state, 0))
   let count = 0
   const evidence = async () => {
     await Promise.resolve()
@@ -41,7 +41,7 @@ test('does not verify a surplus vote, unless gossip would forward it', async () 
 })
 
 test('a surplus vote of the next height is spared too', () => {
-  const { admit, chainTip, verifier } = aDoor({ isSurplus: () => true })
+  const { admit, chainTip, verifier } = anAdmission({ isSurplus: () => true })
   admit(notarize('A'), 'direct', lateNode)
   chainTip.final = 1
   admit(notarize('B', 2), 'direct', lateNode)
@@ -78,11 +78,11 @@ test('a spared vote makes evidence with one that a reply brings', async () => {
 })
 
 test('a forged surplus vote is no evidence, and does not keep out the true one', async () => {
-  const { send, evidence, conduct } = afterNotarization()
+  const { send, evidence, peerScores } = afterNotarization()
   send(forged(notarize('A')))
   send(notarize('B'))
   assert.equal(await evidence(), 0)
-  assert.equal(conduct.invalidCountOf(lateNode), 1)
+  assert.equal(peerScores.invalidCountOf(lateNode), 1)
   send(notarize('A'))
   assert.equal(await evidence(), 1)
 })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeFrame, encodePoolCommitmentBody, type Frame } from '../../../../src/codec/index.ts'
 import type { BatchId, PoolCommitment } from '../../../../src/types/index.ts'
-import { aDoor, chain, peer } from './admission-fixture.ts'
+import { anAdmission, chain, peer } from './admission-fixture.ts'
 
 /** A commitment of validator 0. @param isSound without it the last entry comes before the others. */
 function commitmentOf(entryCount: number, { isSigned = true, isSound = true } = {}): PoolCommitment {
@@ -36,7 +36,7 @@ const unsigned: readonly Frame[] = [
 
 for (const frame of unsigned)
   test(`a large ${frame.kind} is refused for its signature before it is decoded`, () => {
-    const { admit, admission, counters, verifier } = aDoor()
+    const { admit, admission, counters, verifier } = anAdmission()
     assert.equal(admit(frame), 'reject')
     assert.equal(counters.of('rejected_bad-signature'), 1)
     assert.equal(verifier.verifications, 1)
@@ -46,13 +46,13 @@ for (const frame of unsigned)
   })
 
 test('a large commitment with a good signature is taken, and verified once', () => {
-  const { admit, verifier } = aDoor()
+  const { admit, verifier } = anAdmission()
   assert.equal(admit({ kind: 'pool-commitment', commitment: commitmentOf(200) }), 'accept')
   assert.equal(verifier.verifications, 1)
 })
 
 test('a commitment with more entries than its height allows is refused without a look at them', () => {
-  const { admit, counters, verifier } = aDoor()
+  const { admit, counters, verifier } = anAdmission()
   const most = verifier.context.entriesMax
   assert.equal(admit({ kind: 'pool-commitment', commitment: commitmentOf(Math.min(most, 1_001)) }), 'reject')
   assert.equal(counters.of('rejected_malformed'), 1)

@@ -45,7 +45,7 @@ async function aDialler(t: TestContext, known = others) {
   const dialler = new Dialler({
     node: node as unknown as DiallerOptions['node'],
     book,
-    conduct: { isBanned: () => false } as unknown as DiallerOptions['conduct'],
+    peerScores: { isBanned: () => false } as unknown as DiallerOptions['peerScores'],
     counters: new Counters(),
     access,
     hasPex: true,

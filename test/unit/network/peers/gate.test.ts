@@ -9,7 +9,7 @@ function aGate() {
   const clock = new BudgetTestClock()
   const connected: string[] = []
   const gate = gateOf({
-    conduct: { isBanned: () => false },
+    peerScores: { isBanned: () => false },
     access: { allows: () => true, isTrusted: (peer) => peer === 'validator' },
     onRefused: () => {},
     maxConnections: 10,

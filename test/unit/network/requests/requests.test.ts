@@ -43,7 +43,7 @@ test('a request takes its slot only when it is complete', async (t) => {
         onStream = handler
       },
     },
-    conduct: { isBanned: () => false, allowRequest: () => true },
+    peerScores: { isBanned: () => false, allowRequest: () => true },
     slots: new RequestSlots(() => false),
     counters: new Counters(),
     log: { debug: () => {} },

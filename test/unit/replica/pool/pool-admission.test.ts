@@ -6,7 +6,7 @@ import { aPoolNode } from '../../../support/submissions.ts'
 
 const from = { kind: 'peer', peer: 'someone' }
 
-async function aDoor(options = {}) {
+async function anAdmission(options = {}) {
   const node = await aPoolNode(options)
   const { chain, mempool, admission } = node
   return {
@@ -24,7 +24,7 @@ async function aDoor(options = {}) {
 }
 
 test('whoever lists the pool can wait for batches that just came, but not for many', async () => {
-  const { chain, mempool, door } = await aDoor()
+  const { chain, mempool, door } = await anAdmission()
   const offer = (count: number, name: string) => {
     const batches = Array.from({ length: count }, (_, at) => chain.batch([aMessage(`${name} ${at}`)]))
     return Promise.all(batches.map((batch) => door.offer({ batch, from, isPinned: false })))
@@ -42,7 +42,7 @@ test('whoever lists the pool can wait for batches that just came, but not for ma
 })
 
 test('whoever lists the pool waits for no long look-up, also if it runs already', async () => {
-  const { chain, mempool, door } = await aDoor()
+  const { chain, mempool, door } = await anAdmission()
   const offer = (count: number, messageCount: number) =>
     Array.from({ length: count }, (_, batch) => {
       const messages = Array.from({ length: messageCount }, (_, at) => aMessage(`${count} ${batch} ${at}`))
@@ -63,7 +63,7 @@ test('whoever lists the pool waits for no long look-up, also if it runs already'
 })
 
 test('the bytes of peers’ batches that wait for admission are bounded', async () => {
-  const { chain, door } = await aDoor()
+  const { chain, door } = await anAdmission()
   const large = 'x'.repeat(250_000)
   const batches = Array.from({ length: 150 }, (_, number) =>
     chain.batch([aMessage(`${number} 1 ${large}`), aMessage(`${number} 2 ${large}`)]),
@@ -80,7 +80,7 @@ test('the bytes of peers’ batches that wait for admission are bounded', async 
 })
 
 test('a batch stays out of the pool until its predecessor is in the pool or in the chain', async () => {
-  const { chain, batches, mempool, after, receive, pooled, finalize } = await aDoor()
+  const { chain, batches, mempool, after, receive, pooled, finalize } = await anAdmission()
   const first = chain.batch([aMessage('1')])
   const second = after(first, '2')
   const third = after(second, '3')
@@ -98,7 +98,7 @@ test('a batch stays out of the pool until its predecessor is in the pool or in t
 })
 
 test('a predecessor that no block can use frees its successor', async () => {
-  const { chain, after, receive, pooled, finalize } = await aDoor()
+  const { chain, after, receive, pooled, finalize } = await anAdmission()
   await finalize({ messages: [aMessage('duplicate')] })
   const useless = chain.batch([aMessage('duplicate'), aMessage('duplicate')])
   await receive(after(useless, 'early'))
@@ -108,7 +108,7 @@ test('a predecessor that no block can use frees its successor', async () => {
 })
 
 test('an unknown predecessor frees its successor only when their author says so', async () => {
-  const { chain, after, receive, pooled } = await aDoor()
+  const { chain, after, receive, pooled } = await anAdmission()
   const orphan = after({ id: '00'.repeat(32) }, 'orphan')
   assert.equal(await receive(orphan), 'orphan')
   const release = releaseOf([orphan.id], { nonce: 1, maxMessageBytes: 64 })
@@ -119,7 +119,7 @@ test('an unknown predecessor frees its successor only when their author says so'
 })
 
 test('an orphan is admitted if a validator lists it without its predecessor', async () => {
-  const { chain, core, clock, after, receive, pooled } = await aDoor()
+  const { chain, core, clock, after, receive, pooled } = await anAdmission()
   const first = chain.batch([aMessage('1')])
   const orphan = after(first, 'orphan')
   await receive(orphan)
@@ -134,7 +134,7 @@ test('an orphan is admitted if a validator lists it without its predecessor', as
 })
 
 test('batches that find no room try again after a block, and the smallest passes its author’s flood', async () => {
-  const { chain, mempool, receive, pooled, finalize } = await aDoor({ maxPoolBytes: 100_000 })
+  const { chain, mempool, receive, pooled, finalize } = await anAdmission({ maxPoolBytes: 100_000 })
   const flood = Array.from({ length: 20 }, (_, at) => chain.batch([aMessage(`${at}`.padEnd(1_000))]))
   for (const batch of flood) await receive(batch)
   assert.equal(await receive(chain.batch([aMessage('quiet'.padEnd(900))])), 'refused')
@@ -146,7 +146,7 @@ test('batches that find no room try again after a block, and the smallest passes
 })
 
 test('a batch that found no room among spam enters once a validator lists it, and is not looked up until then', async () => {
-  const { chain, core, clock, store, mempool, receive } = await aDoor({ maxPoolBytes: 400_000 })
+  const { chain, core, clock, store, mempool, receive } = await anAdmission({ maxPoolBytes: 400_000 })
   mempool.reserveFor(['some validator'])
   for (let count = 0; count < 20; count++) await receive(chain.batch([aMessage(`spam ${count}`)]))
   const batch = chain.batch([aMessage('honest')])
@@ -161,7 +161,7 @@ test('a batch that found no room among spam enters once a validator lists it, an
 })
 
 test('a follower’s own batch gets the room that a block frees, although smaller spam has waited longer', async () => {
-  const { chain, door, mempool, receive, finalize } = await aDoor({ maxPoolBytes: 100_000 })
+  const { chain, door, mempool, receive, finalize } = await anAdmission({ maxPoolBytes: 100_000 })
   const spam = Array.from({ length: 80 }, (_, at) => chain.batch([aMessage(`${at}`)]))
   for (const batch of spam) await receive(batch)
   const batch = chain.batch([aMessage('larger than the spam')])
@@ -171,7 +171,7 @@ test('a follower’s own batch gets the room that a block frees, although smalle
 })
 
 test('orphans take bounded room', async () => {
-  const { orphans, after, receive } = await aDoor()
+  const { orphans, after, receive } = await anAdmission()
   for (let count = 0; count < 140; count++)
     await receive(after({ id: '00'.repeat(32) }, `${count}`.padEnd(250_000)))
   assert.equal(orphans.count, 132)

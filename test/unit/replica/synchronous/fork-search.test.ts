@@ -59,7 +59,7 @@ test('asks nothing of a peer with the same chain, or one that is ahead', async (
 
 test('finds it as well where a final block does not follow the last one here', async () => {
   const { search, found, hear } = twoChains({ own: 10, forkedAt: 8 })
-  search.onStranger()
+  search.onForeignBlock()
   await hear(0)
   assert.deepEqual(found, [['A8', 'B8']])
 })
