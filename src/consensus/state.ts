@@ -17,7 +17,7 @@ import type {
 } from '../types/index.ts'
 import type { HeightContext, Input, Voters } from './input.ts'
 import type { Output } from './output.ts'
-import { createSynchrony, type Synchrony, type TimedView } from './synchronous/state.ts'
+import { createSynchrony, type Synchrony, type SynchronousView } from './synchronous/state.ts'
 
 /** How many views ahead of the current one votes and proposals are kept. Certificates need no such bound. */
 export const viewsAhead = 8
@@ -51,7 +51,7 @@ export interface ViewState {
   /** The timer expired while this was the current view. */
   timedOut: boolean
   /** Only in the synchronous model. */
-  readonly timed?: TimedView
+  readonly synchronous?: SynchronousView
 }
 
 export type BlockVerdict = 'unchecked' | 'checking' | 'valid' | 'invalid'
@@ -91,15 +91,15 @@ export interface CoreState {
 }
 
 /** State of the synchronous model. */
-export interface TimedCore extends CoreState {
-  readonly views: Map<View, TimedViewState>
+export interface SynchronousCore extends CoreState {
+  readonly views: Map<View, SynchronousViewState>
   readonly synchrony: Synchrony
 }
-export interface TimedViewState extends ViewState {
-  readonly timed: TimedView
+export interface SynchronousViewState extends ViewState {
+  readonly synchronous: SynchronousView
 }
 
-export function isTimed(state: CoreState): state is TimedCore {
+export function isSynchronous(state: CoreState): state is SynchronousCore {
   return state.synchrony !== undefined
 }
 
@@ -154,7 +154,7 @@ export function beginView(state: CoreState, view: View): void {
 }
 
 /** Returns the state of a view, creating it on first use. */
-export function viewOf(state: TimedCore, view: View): TimedViewState
+export function viewOf(state: SynchronousCore, view: View): SynchronousViewState
 export function viewOf(state: CoreState, view: View): ViewState
 export function viewOf(state: CoreState, view: View): ViewState {
   const known = state.views.get(view)
@@ -166,26 +166,29 @@ export function viewOf(state: CoreState, view: View): ViewState {
     notarized: new Set(),
     own: {},
     timedOut: false,
-    ...(state.synchrony === undefined ? {} : { timed: { notarizations: new Map(), proposed: new Map() } }),
+    ...(state.synchrony === undefined
+      ? {}
+      : { synchronous: { notarizations: new Map(), proposed: new Map() } }),
   }
   state.views.set(view, fresh)
   return fresh
 }
 
 /** All notarizations of a view. Only the synchronous model allows several. */
-export function notarizationsOf({ notarization, timed }: ViewState): Notarization[] {
-  if (timed !== undefined) return [...timed.notarizations.values()].map(({ certificate }) => certificate)
+export function notarizationsOf({ notarization, synchronous }: ViewState): Notarization[] {
+  if (synchronous !== undefined)
+    return [...synchronous.notarizations.values()].map(({ certificate }) => certificate)
   return notarization === undefined ? [] : [notarization]
 }
 
 /** The proposals of a view that peers need. In the synchronous model this includes a conflicting second one. */
-export function proposalsOf({ proposal, timed }: ViewState): Proposal[] {
-  if (timed !== undefined) return [...timed.proposed.values()].map((held) => held.proposal)
+export function proposalsOf({ proposal, synchronous }: ViewState): Proposal[] {
+  if (synchronous !== undefined) return [...synchronous.proposed.values()].map((held) => held.proposal)
   return proposal === undefined ? [] : [proposal]
 }
 
 /** Whether the view is fully notarized, so that further votes for its blocks add nothing. */
-export function isNotarizedWhole({ notarization, timed }: ViewState): boolean {
-  if (timed === undefined) return notarization !== undefined
-  return [...timed.notarizations.values()].some(({ strongMs }) => strongMs !== undefined)
+export function isNotarizedWhole({ notarization, synchronous }: ViewState): boolean {
+  if (synchronous === undefined) return notarization !== undefined
+  return [...synchronous.notarizations.values()].some(({ strongMs }) => strongMs !== undefined)
 }

@@ -379,7 +379,7 @@ export class Network {
       validatorOf: (peer) => this.#options.sets.members.get(peer),
       heightWindow: () => handler.heightWindow(),
       directBatchBytesMax: settings.directBatchBytesMax,
-      isTimed: genesis.deltaMs !== undefined,
+      isSynchronous: genesis.deltaMs !== undefined,
     })
     const requests = new Requests({
       ...shared,

@@ -40,12 +40,12 @@ export interface HeightWindow {
   /** Whether a vote can change nothing here, because its certificate is complete; absent if that is not known. */
   readonly isSurplus?: (vote: Vote) => boolean
   /** Only in the synchronous model. */
-  readonly timed?: TimedWindow
+  readonly synchronous?: SynchronousWindow
 }
 
 /** Frames that a node of the synchronous model takes besides, because every honest validator has to know them in time
  *  (protocol V8s, V8t). */
-export interface TimedWindow {
+export interface SynchronousWindow {
   /** Number of heights above the final one. */
   readonly heightsAhead: number
   /** Highest view of a height after the next whose votes and proposals are accepted. */

@@ -22,7 +22,7 @@ import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
 import { heightFrom, loadChain, loadHeight, restorePool, signedEarlier } from './restart.ts'
 import type { ValidatorSets } from './validator-sets.ts'
-import { timedWindowOf } from './synchronous/timed-window.ts'
+import { synchronousWindowOf } from './synchronous/window.ts'
 import type { Synchrony } from './synchronous/watch.ts'
 
 export class Replica {
@@ -154,7 +154,7 @@ export class Replica {
 
   /** Views and leaders of the current height that the core accepts. */
   heightWindow(): HeightWindow {
-    return { ...windowOf(this.core, this.head.state.height), ...timedWindowOf(this.core) }
+    return { ...windowOf(this.core, this.head.state.height), ...synchronousWindowOf(this.core) }
   }
 
   /** Values for metrics. */

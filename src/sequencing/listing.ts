@@ -4,7 +4,7 @@
 import type { SetRules } from '../codec/index.ts'
 import { exceedsFaulty } from '../quorum/index.ts'
 import type { BatchId, Height, PoolCommitment, PoolCommitmentEntry, TimeMs } from '../types/index.ts'
-import { type Candidate, type Listed, queuesOf } from './queues.ts'
+import { type Candidate, type Listed, queuesOf } from './inclusion-queues.ts'
 
 /** Fraction of a block that the queues fill. A full block drops its newest batches first, and validators choose
  *  slightly different batches, so without headroom a new batch could not overtake a backlog. */

@@ -53,8 +53,8 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const groups = options.faults ?? faultGroups
   const powers = powersOf(random, options.validators ?? random.pick([1, 3, 4, 4, 4, 4, 5, 7]))
   const faultModel = options.faultModel ?? (random.chance(0.15) ? 'crash' : 'byzantine')
-  const isTimed = faultModel === 'synchronous'
-  const limits = isTimed ? { ...limitsOf(random), ...roomyLimits } : limitsOf(random)
+  const isSynchronous = faultModel === 'synchronous'
+  const limits = isSynchronous ? { ...limitsOf(random), ...roomyLimits } : limitsOf(random)
   const healMs = random.between(3_000, 15_000) * longer
   const frail = new FrailNodes(powers, faultModel, random)
   const liars =
@@ -68,12 +68,12 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
         })
       : []
   const plots = Random.stream(seed, 'plot')
-  const isPlotted = isTimed && options.lies === undefined && plots.chance(0.6)
+  const isPlotted = isSynchronous && options.lies === undefined && plots.chance(0.6)
   const observers = random.chance(0.2) ? 1 : 0
   const nodes = powers.length + observers
   const schedule = Random.stream(seed, 'schedule')
   const { isOverdue = false } = options
-  const synchronousRun = isTimed
+  const synchronousRun = isSynchronous
     ? drawSynchronousRun({ random: schedule, frail, nodes, healMs, isOverdue })
     : undefined
   const faults =

@@ -14,8 +14,8 @@ import {
   timersIn,
   votesIn,
 } from '../support/consensus.ts'
-import { deltaMs, TimedCore } from '../support/voting/timed-core.ts'
-import { runTimedHeight } from '../support/voting/timed-search.ts'
+import { deltaMs, SynchronousCore } from '../support/voting/synchronous-core.ts'
+import { runSynchronousHeight } from '../support/voting/synchronous-search.ts'
 
 const { SCHEDULE: wanted } = process.env
 const plain = [0, 1, 2]
@@ -38,10 +38,10 @@ describe('thresholds', () => {
 
 describe('V2s', () => {
   test('finalizes a strong notarization at once, and a plain one 2D after it came', () => {
-    const quick = new TimedCore()
+    const quick = new SynchronousCore()
     quick.getsCertificate({ signers: strong })
     assert.deepEqual(votes(quick), ['finalize 0 A'])
-    const slow = new TimedCore()
+    const slow = new SynchronousCore()
     slow.getsCertificate({ signers: plain })
     slow.at(2 * deltaMs - 1)
     assert.deepEqual(votes(slow), [])
@@ -51,7 +51,7 @@ describe('V2s', () => {
   })
 
   test('takes signatures of votes and certificates together', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.getsCertificate({ signers: plain })
     const outputs = core.gets({ kind: 'vote', vote: aVote({ validator: 3 }) })
     assert.deepEqual(votes(core), ['finalize 0 A'])
@@ -61,7 +61,7 @@ describe('V2s', () => {
 
   test('finalizes no plain notarization beside another proposal or notarization of the view', () => {
     for (const other of ['proposal', 'certificate']) {
-      const core = new TimedCore()
+      const core = new SynchronousCore()
       core.getsCertificate({ signers: plain })
       core.at(1_900)
       if (other === 'proposal') core.getsProposal({ name: 'B' })
@@ -80,7 +80,7 @@ describe('V2s', () => {
       [1_999, ['finalize 0 A']],
       [2_000, []],
     ]) {
-      const core = new TimedCore()
+      const core = new SynchronousCore()
       core.gets({ kind: 'certificate', certificate: aCertificate({ height: 2, signers: strong }) })
       core.at(waitedMs)
       core.startsHeight(2)
@@ -89,7 +89,7 @@ describe('V2s', () => {
   })
 
   test('finalizes one block of a height', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.getsCertificate({ signers: strong })
     core.at(100)
     core.getsCertificate({ signers: strong, view: 1, block: 'B' })
@@ -99,7 +99,7 @@ describe('V2s', () => {
 
 describe('V1s', () => {
   const atView1 = () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.getsCommitments()
     return core
   }
@@ -144,7 +144,7 @@ describe('V1s', () => {
 })
 
 test('V6s leaves a view 2D after its first notarization came', () => {
-  const core = new TimedCore()
+  const core = new SynchronousCore()
   core.getsCertificate({ signers: plain })
   core.at(1_999, { kind: 'woken' })
   assert.equal(core.state.view, 0)
@@ -153,7 +153,7 @@ test('V6s leaves a view 2D after its first notarization came', () => {
 })
 
 test('K3s makes a commitment, also an empty one, on votes of power > f', () => {
-  const core = new TimedCore()
+  const core = new SynchronousCore()
   const asked = () => only(core.said, 'make-commitment').map(({ evenIfEmpty }) => evenIfEmpty)
   for (const validator of [0, 1]) core.gets({ kind: 'vote', vote: aVote({ validator }) })
   assert.deepEqual(asked(), [])
@@ -166,7 +166,7 @@ test('V4s nullifies the first view at the roll-call if no commitment of its lead
     [[1, 2, 4], ['nullify 0']],
     [[0, 1, 4], []],
   ]) {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.getsCommitments(collected)
     core.at(1_999, { kind: 'woken' })
     assert.deepEqual(votes(core), [])
@@ -176,7 +176,7 @@ test('V4s nullifies the first view at the roll-call if no commitment of its lead
 })
 
 test('V4s nullifies a later view after 2D at the earliest, so that nobody is led past the one before', () => {
-  const core = new TimedCore()
+  const core = new SynchronousCore()
   core.getsCertificate({ signers: plain })
   core.at(2_000)
   core.gets({ kind: 'vote', vote: aVote({ kind: 'nullify', view: 1, validator: 1 }) })
@@ -192,7 +192,7 @@ describe('V9s', () => {
       [true, ['view 0 growth 0', 'view 1 growth 1']],
       [false, ['view 0 growth 0', 'view 1 growth 0']],
     ]) {
-      const core = new TimedCore()
+      const core = new SynchronousCore()
       core.getsCommitments()
       if (isLate) core.gets({ kind: 'timer', timer: { kind: 'view', height: 1, view: 0 } })
       core.getsCertificate({ signers: plain })
@@ -208,11 +208,11 @@ describe('V9s', () => {
 
 describe('V1c', () => {
   test('votes at once for a block with the commitments of all, else from the roll-call on', () => {
-    const complete = new TimedCore()
+    const complete = new SynchronousCore()
     complete.getsCommitments()
     complete.getsProposal()
     assert.deepEqual(votes(complete), ['notarize 0 A'])
-    const lacking = new TimedCore()
+    const lacking = new SynchronousCore()
     lacking.getsCommitments([0, 1, 2, 4])
     lacking.getsProposal({ attached: [0, 1, 2, 4] })
     lacking.at(1_999)
@@ -222,7 +222,7 @@ describe('V1c', () => {
   })
 
   test('calls the roll of each height anew', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.getsCommitments()
     core.at(1_000)
     core.startsHeight(2)
@@ -239,7 +239,7 @@ describe('V1c', () => {
       [2_000, []],
       [2_001, ['notarize 0 A']],
     ]) {
-      const core = new TimedCore()
+      const core = new SynchronousCore()
       core.getsCommitments([0, 1, 4])
       core.at(cameMs - 1)
       core.at(cameMs)
@@ -253,10 +253,10 @@ describe('V1c', () => {
 describe('P1s and P2s', () => {
   test('the first leader proposes at once with all commitments, else after 4D', () => {
     const builds = (core) => only(core.said, 'build-block').length
-    const complete = new TimedCore({ self: 0 })
+    const complete = new SynchronousCore({ self: 0 })
     complete.getsCommitments()
     assert.equal(builds(complete), 1)
-    const lacking = new TimedCore({ self: 0 })
+    const lacking = new SynchronousCore({ self: 0 })
     lacking.getsCommitments([0, 1, 2])
     lacking.at(3_999)
     assert.equal(builds(lacking), 0)
@@ -265,7 +265,7 @@ describe('P1s and P2s', () => {
   })
 
   test('a later leader waits for 4D and repeats the block of the highest rank', () => {
-    const core = new TimedCore({ self: 2 })
+    const core = new SynchronousCore({ self: 2 })
     core.getsCertificate({ signers: plain, block: 'B' })
     core.getsCertificate({ signers: strong })
     core.getsCertificate({ kind: 'nullification', view: 1 })
@@ -278,7 +278,7 @@ describe('P1s and P2s', () => {
 
 describe('V8s', () => {
   test('passes on the first two proposals of a view without their blocks, and no third', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     const passed = ['A', 'A', 'B', 'C'].map(
       (name) => only(core.getsProposal({ name }), 'forward-statement').length,
     )
@@ -288,7 +288,7 @@ describe('V8s', () => {
   })
 
   test('passes on each certificate once', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     for (const kind of ['notarization', 'nullification', 'finalization']) {
       const count = () => only(core.getsCertificate({ kind }), 'forward-certificate').length
       assert.deepEqual([count(), count()], [1, 0], kind)
@@ -296,7 +296,7 @@ describe('V8s', () => {
   })
 
   test('passes on frames of later heights when they come', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     const certificate = aCertificate({ height: 30 })
     assert.equal(only(core.gets({ kind: 'certificate', certificate }), 'forward-certificate').length, 1)
     assert.equal(only(core.gets({ kind: 'certificate', certificate }), 'forward-certificate').length, 0)
@@ -305,7 +305,7 @@ describe('V8s', () => {
   })
 
   test('a validator signs no vote for a block of a height that others have left', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.getsCommitments()
     core.gets({ kind: 'certificate', certificate: aCertificate({ height: 2 }) })
     core.getsProposal()
@@ -314,7 +314,7 @@ describe('V8s', () => {
   })
 
   test('a validator that may have missed frames of a height takes itself for away in it', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     core.gets({ kind: 'certificate', certificate: aCertificate({ height: 40 }) })
     assert.deepEqual(only(core.startsHeight(2), 'away').length, 1)
     core.getsCertificate({ height: 2, signers: strong })
@@ -322,7 +322,7 @@ describe('V8s', () => {
   })
 
   test('keeps a few votes of each validator for the next height, however many it signs', () => {
-    const core = new TimedCore()
+    const core = new SynchronousCore()
     const sizes = [10, 1_000].map((count) => {
       for (let at = 0; at < count; at += 1)
         core.gets({ kind: 'vote', vote: aVote({ height: 2, validator: 1, block: `${at}` }) })
@@ -338,7 +338,7 @@ describe('V8s', () => {
 
 describe('A1', () => {
   test('signs no vote for a block before 2D after it was back, and finalizes nothing that came until then', () => {
-    const core = new TimedCore({ isPresent: false })
+    const core = new SynchronousCore({ isPresent: false })
     core.getsCommitments()
     core.getsProposal()
     core.gets({ kind: 'back' })
@@ -358,7 +358,7 @@ describe('A1', () => {
       [250, ['finalize 0 A']],
       [251, []],
     ]) {
-      const core = new TimedCore()
+      const core = new SynchronousCore()
       core.getsCertificate({ signers: plain })
       core.said.push(...step(core.state, { kind: 'woken' }, 2_000 + lateMs))
       assert.deepEqual(votes(core), expected, `${lateMs} ms late`)
@@ -368,7 +368,7 @@ describe('A1', () => {
 })
 
 test('X1, X2, E1s: reports what cannot be', () => {
-  const core = new TimedCore()
+  const core = new SynchronousCore()
   core.gets({ kind: 'vote', vote: aVote({ kind: 'finalize', validator: 1 }) })
   const outputs = core.gets({
     kind: 'vote',
@@ -388,5 +388,5 @@ test('no schedule of liars that plan every hand-over breaks a promise', () => {
   const seeds = wanted === undefined ? Array.from({ length: 1_000 }, (_, at) => at + 1) : [Number(wanted)]
   const trace = wanted === undefined ? undefined : console.log
   for (const seed of seeds)
-    assert.equal(runTimedHeight(seed, { trace }).broken, undefined, `SCHEDULE=${seed}`)
+    assert.equal(runSynchronousHeight(seed, { trace }).broken, undefined, `SCHEDULE=${seed}`)
 })

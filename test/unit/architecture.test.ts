@@ -142,7 +142,7 @@ test('the consensus core imports no package and nothing of Node but assert', () 
 test('only the core’s step, its state, inputs and outputs name the synchronous model', () => {
   const mayName = /^consensus\/(synchronous\/.*|(step|state|input|output)\.ts)$/
   // Names of its rules end in `s`.
-  const names = /synchron|\btimed\b|\b[A-Z]\d+s\b/
+  const names = /synchron|\b[A-Z]\d+s\b/
   const wrong = files.filter(
     (path) =>
       moduleOf(path) === 'consensus' &&

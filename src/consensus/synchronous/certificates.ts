@@ -21,11 +21,11 @@ import {
 } from '../certificates.ts'
 import type { Input, Voters } from '../input.ts'
 import type { Output } from '../output.ts'
-import { type TimedCore, type TimedViewState, viewOf } from '../state.ts'
+import { type SynchronousCore, type SynchronousViewState, viewOf } from '../state.ts'
 import type { Synchrony } from './state.ts'
 
 /** Counts a vote. It may complete a certificate, or make a notarization strong (V8s). */
-export function noteVote(state: TimedCore, vote: Verified<Vote>, outputs: Output[]): void {
+export function noteVote(state: SynchronousCore, vote: Verified<Vote>, outputs: Output[]): void {
   const isCounted = countVote(
     state,
     vote,
@@ -42,7 +42,7 @@ export function noteVote(state: TimedCore, vote: Verified<Vote>, outputs: Output
 
 /** Applies a certificate for any view of the current height. */
 export function noteCertificate(
-  state: TimedCore,
+  state: SynchronousCore,
   certificate: Verified<Certificate>,
   outputs: Output[],
 ): void {
@@ -53,7 +53,7 @@ export function noteCertificate(
     case 'nullification':
       if (view.nullification !== undefined) return
       view.nullification = certificate
-      view.timed.heardMs ??= synchrony.cameMs
+      view.synchronous.heardMs ??= synchrony.cameMs
       announce(synchrony, certificate, outputs)
       enterView(state, certificate.view + 1)
       return
@@ -103,13 +103,13 @@ function announce({ cameMs, nowMs }: Synchrony, certificate: Certificate, output
 }
 
 /** V8s: the existing notarization that this vote may make strong. */
-function heldFor({ timed }: TimedViewState, vote: Vote): Verified<Certificate> | undefined {
+function heldFor({ synchronous }: SynchronousViewState, vote: Vote): Verified<Certificate> | undefined {
   if (vote.kind !== 'notarize') return undefined
-  return timed.notarizations.get(vote.blockId)?.certificate as Verified<Certificate> | undefined
+  return synchronous.notarizations.get(vote.blockId)?.certificate as Verified<Certificate> | undefined
 }
 
 /** E1s: finds a counted finalize vote for a different block in any view of the height. */
-function otherFinalize(state: TimedCore, vote: Vote): Vote | undefined {
+function otherFinalize(state: SynchronousCore, vote: Vote): Vote | undefined {
   if (vote.kind !== 'finalize') return undefined
   for (const { finalizes } of state.views.values()) {
     const other = finalizes.get(vote.validator)
@@ -121,32 +121,32 @@ function otherFinalize(state: TimedCore, vote: Vote): Vote | undefined {
 /** Records a notarization, merged with all known signatures for its block and view. Returns the certificate if it is
  *  new or has become strong; undefined if there is nothing to announce. */
 function joinNotarization(
-  { context, synchrony }: TimedCore,
-  { timed, notarized, notarizes }: TimedViewState,
+  { context, synchrony }: SynchronousCore,
+  { synchronous, notarized, notarizes }: SynchronousViewState,
   certificate: Notarization,
 ): Notarization | undefined {
-  const held = timed.notarizations.get(certificate.blockId)
+  const held = synchronous.notarizations.get(certificate.blockId)
   if (held?.strongMs !== undefined) return undefined
   const votes = [...notarizes.values()].filter(({ blockId }) => blockId === certificate.blockId)
   const joined = joinedWith(certificate, [...(held?.certificate.signatures ?? []), ...votes])
   const { cameMs, nowMs } = synchrony
-  timed.firstMs ??= cameMs
-  timed.heardMs ??= cameMs
+  synchronous.firstMs ??= cameMs
+  synchronous.heardMs ??= cameMs
   const known = { certificate: joined, cameMs: held?.cameMs ?? cameMs }
   const isJoinedStrong = isStrongBy(context.voters, joined)
   // It only became strong by merging with known signatures, so it must be forwarded now.
   if (isJoinedStrong && !isStrongBy(context.voters, certificate)) synchrony.cameMs = nowMs
   const strong = isJoinedStrong ? { strongMs: synchrony.cameMs } : {}
-  timed.notarizations.set(certificate.blockId, { ...known, ...strong })
+  synchronous.notarizations.set(certificate.blockId, { ...known, ...strong })
   notarized.add(certificate.blockId)
   return held === undefined || isJoinedStrong ? joined : undefined
 }
 
 /** X2: notarizations that cannot coexist with this finalization under the fault model. */
-function impossibleBeside(state: TimedCore, finalization: Finalization): Notarization[] {
+function impossibleBeside(state: SynchronousCore, finalization: Finalization): Notarization[] {
   const found: Notarization[] = []
-  for (const { timed } of state.views.values()) {
-    for (const { certificate, strongMs } of timed.notarizations.values())
+  for (const { synchronous } of state.views.values()) {
+    for (const { certificate, strongMs } of synchronous.notarizations.values())
       if (isImpossible(finalization, certificate, strongMs !== undefined)) found.push(certificate)
   }
   return found

@@ -5,16 +5,16 @@ import { equalBytes, noteCommitment as noteFirst } from '../collecting.ts'
 import { leaderOf } from '../leader.ts'
 import type { Output } from '../output.ts'
 import { keepProposal } from '../proposals.ts'
-import { type TimedCore, viewOf, viewsAhead, viewsBehind } from '../state.ts'
+import { type SynchronousCore, viewOf, viewsAhead, viewsBehind } from '../state.ts'
 import { noteCertificate } from './certificates.ts'
-import type { Synchrony, TimedView } from './state.ts'
+import type { Synchrony, SynchronousView } from './state.ts'
 
 /** Two proposals in one view prove that the leader equivocated and that its block may not be unique. */
 const proposalsMax = 2
 
 /** K1, V8s. */
 export function noteCommitment(
-  state: TimedCore,
+  state: SynchronousCore,
   commitment: Verified<PoolCommitment>,
   outputs: Output[],
 ): void {
@@ -25,20 +25,20 @@ export function noteCommitment(
 }
 
 /** P3, V8s. */
-export function noteProposal(state: TimedCore, proposal: Verified<Proposal>, outputs: Output[]): void {
+export function noteProposal(state: SynchronousCore, proposal: Verified<Proposal>, outputs: Output[]): void {
   if (proposal.leader !== leaderOf(state.context.leaders, proposal.view)) return
   state.heardOf.add(proposal.leader)
   // These certificates were verified together with the proposal.
   for (const certificate of proposal.justification)
     noteCertificate(state, certificate as Verified<typeof certificate>, outputs)
   if (proposal.view > state.view + viewsAhead || proposal.view < state.view - viewsBehind) return
-  noteProposed(state.synchrony, { timed: viewOf(state, proposal.view).timed, proposal }, outputs)
+  noteProposed(state.synchrony, { synchronous: viewOf(state, proposal.view).synchronous, proposal }, outputs)
   keepProposal(state, proposal, outputs)
 }
 
 /** Whether the block's proposal arrived before the current view was entered. */
-export function isEarly({ views, view, synchrony }: TimedCore, blockId: BlockId): boolean {
-  const cameMs = views.get(view)?.timed.proposed.get(blockId)?.cameMs
+export function isEarly({ views, view, synchrony }: SynchronousCore, blockId: BlockId): boolean {
+  const cameMs = views.get(view)?.synchronous.proposed.get(blockId)?.cameMs
   return cameMs !== undefined && cameMs < synchrony.enteredMs
 }
 
@@ -49,7 +49,7 @@ export function passedOn(proposal: Proposal): Output {
 
 /** Records a new commitment's arrival time and forwards the first two from each validator. */
 function noteCommitmentTime(
-  { synchrony, context }: TimedCore,
+  { synchrony, context }: SynchronousCore,
   commitment: PoolCommitment,
   outputs: Output[],
 ): void {
@@ -65,12 +65,12 @@ function noteCommitmentTime(
 /** Records a block proposed by the view's leader, and forwards the proposal if it is one of the first two. */
 function noteProposed(
   { cameMs, nowMs }: Synchrony,
-  { timed, proposal }: { readonly timed: TimedView; readonly proposal: Proposal },
+  { synchronous, proposal }: { readonly synchronous: SynchronousView; readonly proposal: Proposal },
   outputs: Output[],
 ): void {
-  if (timed.proposed.has(proposal.blockId) || timed.proposed.size === proposalsMax) return
-  timed.proposed.set(proposal.blockId, { proposal: alone(proposal), cameMs })
-  timed.heardMs ??= cameMs
+  if (synchronous.proposed.has(proposal.blockId) || synchronous.proposed.size === proposalsMax) return
+  synchronous.proposed.set(proposal.blockId, { proposal: alone(proposal), cameMs })
+  synchronous.heardMs ??= cameMs
   if (cameMs === nowMs) outputs.push(passedOn(proposal))
 }
 

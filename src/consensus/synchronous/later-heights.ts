@@ -5,7 +5,7 @@ import { blockOf } from '../certificates.ts'
 import { equalBytes, noteOwnCommitment } from '../collecting.ts'
 import type { Input } from '../input.ts'
 import type { Output } from '../output.ts'
-import { nextHeightInputsPerValidator, type TimedCore, viewsAhead } from '../state.ts'
+import { nextHeightInputsPerValidator, type SynchronousCore, viewsAhead } from '../state.ts'
 import { isStrongBy, joinedWith } from './certificates.ts'
 import { passedOn } from './forwarding.ts'
 import { heightsBehind, type KeptHeight, type Synchrony } from './state.ts'
@@ -17,7 +17,7 @@ const versionsMax = 2
 
 /** Buffers an input for a future height. */
 export function keepForLater(
-  state: TimedCore,
+  state: SynchronousCore,
   { input, height }: { readonly input: Input; readonly height: Height },
   outputs: Output[],
 ): void {
@@ -43,7 +43,7 @@ export function takeKept(synchrony: Synchrony, height: Height): KeptHeight['inpu
 }
 
 function add(
-  state: TimedCore,
+  state: SynchronousCore,
   kept: KeptHeight,
   { input, isNext }: { readonly input: Input; readonly isNext: boolean },
   outputs: Output[],
@@ -112,7 +112,7 @@ function add(
 
 /** Returns the certificate if it is new or has made a notarization strong. */
 function newCertificate(
-  state: TimedCore,
+  state: SynchronousCore,
   kept: KeptHeight,
   certificate: Certificate,
 ): Certificate | undefined {

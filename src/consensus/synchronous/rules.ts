@@ -5,23 +5,23 @@ import { enterView } from '../certificates.ts'
 import { leaderOf } from '../leader.ts'
 import type { Output } from '../output.ts'
 import { isToPropose, proposeOn } from '../proposing.ts'
-import { type TimedCore, viewOf } from '../state.ts'
+import { type SynchronousCore, viewOf } from '../state.ts'
 import { armViewTimer } from '../timers.ts'
 import { checkBlock, isGivenUp, signFinalize, signNotarize, signNullify } from '../voting.ts'
 import { isEarly, passedOn } from './forwarding.ts'
-import type { HeldNotarization, TimedView } from './state.ts'
+import type { HeldNotarization, SynchronousView } from './state.ts'
 import { isFollowed, isPresent, lockMs, proposalMs, rollCallMs, silenceMs } from './waits.ts'
 
 /** L2: the absence window, in blocks. Once per window, a leader waits for validators that have come back online. */
 const absenceBlocks = 16
 
 /** P1s, P2s: the leader proposes once it has all commitments or its wait has timed out. */
-export function propose(state: TimedCore, outputs: Output[]): boolean {
+export function propose(state: SynchronousCore, outputs: Output[]): boolean {
   return isToPropose(state) && mayPropose(state) && proposeOn(state, highestBelow(state), outputs)
 }
 
 /** V1s, V1c. */
-export function notarize(state: TimedCore, outputs: Output[]): boolean {
+export function notarize(state: SynchronousCore, outputs: Output[]): boolean {
   const { proposal, own } = state.views.get(state.view) ?? {}
   if (proposal === undefined || own?.notarize !== undefined) return false
   const block = checkBlock(state, proposal.blockId, outputs)
@@ -33,23 +33,23 @@ export function notarize(state: TimedCore, outputs: Output[]): boolean {
 }
 
 /** V2s. */
-export function finalize(state: TimedCore, outputs: Output[]): boolean {
+export function finalize(state: SynchronousCore, outputs: Output[]): boolean {
   if (state.context.voters.self === undefined) return false
   const blockId = finalizableOf(state)
   return blockId !== undefined && signFinalize(state, { view: state.view, blockId }, outputs)
 }
 
 /** V4s: a view can be nullified before any frame for it has arrived. */
-export function nullify(state: TimedCore, outputs: Output[]): boolean {
+export function nullify(state: SynchronousCore, outputs: Output[]): boolean {
   const view = viewOf(state, state.view)
   if (!mayNullify(state)) return false
   return (isLeaderSilent(state) || isGivenUp(state, view)) && signNullify(state, view, outputs)
 }
 
 /** V6s: advances to the next view 2D after the view's first notarization arrived. */
-export function leaveView(state: TimedCore): boolean {
+export function leaveView(state: SynchronousCore): boolean {
   const { nowMs, deltaMs } = state.synchrony
-  const firstMs = state.views.get(state.view)?.timed.firstMs
+  const firstMs = state.views.get(state.view)?.synchronous.firstMs
   if (firstMs === undefined || nowMs < firstMs + 2 * deltaMs) return false
   enterView(state, state.view + 1)
   return true
@@ -57,7 +57,7 @@ export function leaveView(state: TimedCore): boolean {
 
 /** V9s: a notarized view does not count towards the timeout backoff, unless this validator had nullified it, which
  *  means that the timeout was too short. */
-export function armTimer(state: TimedCore, outputs: Output[]): boolean {
+export function armTimer(state: SynchronousCore, outputs: Output[]): boolean {
   if (state.viewTimerArmed) return false
   let failed = state.view
   for (const [view, { notarization, own }] of state.views)
@@ -65,7 +65,7 @@ export function armTimer(state: TimedCore, outputs: Output[]): boolean {
   return armViewTimer(state, failed, outputs)
 }
 
-function mayPropose(state: TimedCore): boolean {
+function mayPropose(state: SynchronousCore): boolean {
   const { synchrony, view } = state
   if (!isPresent(state)) return false
   return synchrony.nowMs >= proposalMs(synchrony, view) || (view === 0 && isCollected(state))
@@ -73,7 +73,7 @@ function mayPropose(state: TimedCore): boolean {
 
 /** P1s: whether all validators that are not demoted have sent commitments. Every `absenceBlocks` heights this also
  *  includes absent validators that are reachable, which L2 would otherwise exclude forever. */
-function isCollected({ context, commitments, synchrony }: TimedCore): boolean {
+function isCollected({ context, commitments, synchrony }: SynchronousCore): boolean {
   const { height, voters, demoted } = context
   const isOpen = height % absenceBlocks === 0
   return voters.powers.every(
@@ -85,7 +85,7 @@ function isCollected({ context, commitments, synchrony }: TimedCore): boolean {
 }
 
 /** Whether a valid block proposed by the current view's leader may be notarized. */
-function mayNotarize(state: TimedCore, block: Block): boolean {
+function mayNotarize(state: SynchronousCore, block: Block): boolean {
   const { view, synchrony } = state
   if (!isPresent(state)) return false
   if (view > 0 && synchrony.nowMs < lockMs(synchrony)) return false
@@ -97,7 +97,7 @@ function mayNotarize(state: TimedCore, block: Block): boolean {
 
 /** V1c: whether a new block attaches a commitment from every validator whose commitment had arrived by the roll call. A
  *  view 0 block with commitments from all validators that are not demoted needs no roll call. */
-function isRollCalled({ view, context, synchrony }: TimedCore, block: Block): boolean {
+function isRollCalled({ view, context, synchrony }: SynchronousCore, block: Block): boolean {
   const attached = new Set(block.commitments.map(({ validator }) => validator))
   const { voters, demoted } = context
   if (
@@ -114,32 +114,32 @@ function isRollCalled({ view, context, synchrony }: TimedCore, block: Block): bo
 
 /** Rank of a block's highest notarization in an earlier view; 0 if there is none. Notarizations rank by view, then by
  *  strength. */
-function rankOf(state: TimedCore, blockId: BlockId): number {
+function rankOf(state: SynchronousCore, blockId: BlockId): number {
   let best = 0
-  for (const [view, { timed }] of state.views) {
-    const held = timed.notarizations.get(blockId)
+  for (const [view, { synchronous }] of state.views) {
+    const held = synchronous.notarizations.get(blockId)
     if (held !== undefined && view < state.view) best = Math.max(best, rankAt(view, held))
   }
   return best
 }
 
 /** V1s: the highest rank among the notarizations of earlier views that had arrived when the lock was taken. */
-function lockOf(state: TimedCore): number {
+function lockOf(state: SynchronousCore): number {
   const byMs = lockMs(state.synchrony)
   let best = 0
-  for (const [view, { timed }] of state.views) {
+  for (const [view, { synchronous }] of state.views) {
     if (view >= state.view) continue
-    for (const held of timed.notarizations.values()) best = Math.max(best, rankAt(view, held, byMs))
+    for (const held of synchronous.notarizations.values()) best = Math.max(best, rankAt(view, held, byMs))
   }
   return best
 }
 
 /** P2s: the highest-ranked notarization of any earlier view. */
-function highestBelow(state: TimedCore): Notarization | undefined {
+function highestBelow(state: SynchronousCore): Notarization | undefined {
   let best: { rank: number; certificate: Notarization } | undefined
-  for (const [view, { timed }] of state.views) {
+  for (const [view, { synchronous }] of state.views) {
     if (view >= state.view) continue
-    for (const held of timed.notarizations.values()) {
+    for (const held of synchronous.notarizations.values()) {
       const rank = rankAt(view, held)
       if (best === undefined || rank > best.rank) best = { rank, certificate: held.certificate }
     }
@@ -154,33 +154,33 @@ function rankAt(view: View, { cameMs, strongMs }: HeldNotarization, byMs = Numbe
 }
 
 /** V2s: the block that may be finalized in the current view now. */
-function finalizableOf(state: TimedCore): BlockId | undefined {
-  const { timed, own } = state.views.get(state.view) ?? {}
+function finalizableOf(state: SynchronousCore): BlockId | undefined {
+  const { synchronous, own } = state.views.get(state.view) ?? {}
   const { nowMs, deltaMs, enteredMs, presentFromMs } = state.synchrony
-  if (timed?.firstMs === undefined || own?.finalize !== undefined || own?.nullify) return undefined
+  if (synchronous?.firstMs === undefined || own?.finalize !== undefined || own?.nullify) return undefined
   // A1: a frame that arrived while this validator was away may have reached the others much earlier.
-  if (!isPresent(state) || (timed.heardMs ?? 0) <= presentFromMs) return undefined
-  const overMs = timed.firstMs + 2 * deltaMs
+  if (!isPresent(state) || (synchronous.heardMs ?? 0) <= presentFromMs) return undefined
+  const overMs = synchronous.firstMs + 2 * deltaMs
   if (overMs <= enteredMs) return undefined
-  const blockId = nowMs < overMs ? strongOf(timed) : loneOf(timed)
+  const blockId = nowMs < overMs ? strongOf(synchronous) : loneOf(synchronous)
   return blockId !== undefined && mayFinalize(state, blockId) ? blockId : undefined
 }
 
 /** V2s: finalize at most one block per height. */
-function mayFinalize(state: TimedCore, blockId: BlockId): boolean {
+function mayFinalize(state: SynchronousCore, blockId: BlockId): boolean {
   for (const { own } of state.views.values())
     if (own.finalize !== undefined && own.finalize !== blockId) return false
   return true
 }
 
 /** V2s (a): two strong notarizations of a view would share an honest voter. */
-function strongOf({ notarizations }: TimedView): BlockId | undefined {
+function strongOf({ notarizations }: SynchronousView): BlockId | undefined {
   for (const [blockId, { strongMs }] of notarizations) if (strongMs !== undefined) return blockId
   return undefined
 }
 
 /** V2s (b): the only block of the view that was notarized or proposed. */
-function loneOf({ notarizations, proposed }: TimedView): BlockId | undefined {
+function loneOf({ notarizations, proposed }: SynchronousView): BlockId | undefined {
   const [blockId] = notarizations.keys()
   if (blockId === undefined || notarizations.size > 1) return undefined
   for (const other of proposed.keys()) if (other !== blockId) return undefined
@@ -189,12 +189,12 @@ function loneOf({ notarizations, proposed }: TimedView): BlockId | undefined {
 
 /** V4s: whether the current view may be nullified. A nullification also moves everyone past the previous view, which
  *  others may still finalize for D after this validator left it. */
-function mayNullify({ view, synchrony }: TimedCore): boolean {
+function mayNullify({ view, synchrony }: SynchronousCore): boolean {
   return isFollowed(synchrony) && (view === 0 || synchrony.nowMs >= silenceMs(synchrony))
 }
 
 /** V4s: whether the first leader's commitment is missing at the roll call. An honest leader's would have arrived. */
-function isLeaderSilent({ view, context, commitments, synchrony }: TimedCore): boolean {
+function isLeaderSilent({ view, context, commitments, synchrony }: SynchronousCore): boolean {
   const isDue = view === 0 && synchrony.nowMs >= rollCallMs(synchrony)
   return isDue && !commitments.has(leaderOf(context.leaders, view))
 }

@@ -14,7 +14,7 @@ export interface HeldNotarization {
 }
 
 /** A view's certificates and proposals with their arrival times. */
-export interface TimedView {
+export interface SynchronousView {
   /** Keyed by block, because several blocks may be notarized in one view. */
   readonly notarizations: Map<BlockId, HeldNotarization>
   /** The leader's first two conflicting proposals, stripped of their blocks, with their arrival times. */

@@ -7,14 +7,14 @@ import { commitPool, notePool } from '../collecting.ts'
 import { heightOf, type Input } from '../input.ts'
 import type { Output } from '../output.ts'
 import { bindToOwn, resume } from '../restoring.ts'
-import { beginHeight, type TimedCore } from '../state.ts'
+import { beginHeight, type SynchronousCore } from '../state.ts'
 import { noteAfterFinal, noteCertificate, noteVote } from './certificates.ts'
 import { noteCommitment, noteProposal } from './forwarding.ts'
 import { keepForLater, takeKept } from './later-heights.ts'
 import { armTimer, finalize, leaveView, notarize, nullify, propose } from './rules.ts'
 import { askToBeWoken, beginTimes, comeBack, goAway, noteCollected, setClock } from './waits.ts'
 
-const rules: readonly ((state: TimedCore, outputs: Output[]) => boolean)[] = [
+const rules: readonly ((state: SynchronousCore, outputs: Output[]) => boolean)[] = [
   commitPool, // K1, K3s
   propose, // P1s, P2s
   notarize, // V1s, V1c
@@ -24,7 +24,7 @@ const rules: readonly ((state: TimedCore, outputs: Output[]) => boolean)[] = [
   armTimer, // V9s
 ]
 
-export function stepInTime(state: TimedCore, input: Input, nowMs: number): Output[] {
+export function stepInTime(state: SynchronousCore, input: Input, nowMs: number): Output[] {
   const outputs: Output[] = []
   setClock(state.synchrony, nowMs, outputs)
   if (!note(state, input, outputs)) return outputs
@@ -38,7 +38,7 @@ export function stepInTime(state: TimedCore, input: Input, nowMs: number): Outpu
 }
 
 /** Records an input. Returns false for one that does not belong to the current height. */
-function note(state: TimedCore, input: Input, outputs: Output[]): boolean {
+function note(state: SynchronousCore, input: Input, outputs: Output[]): boolean {
   const { synchrony, context, finalization } = state
   switch (input.kind) {
     case 'start-height':
@@ -84,7 +84,7 @@ function note(state: TimedCore, input: Input, outputs: Output[]): boolean {
 }
 
 function startHeight(
-  state: TimedCore,
+  state: SynchronousCore,
   { context, restored }: Extract<Input, { kind: 'start-height' }>,
   outputs: Output[],
 ): void {

@@ -3,7 +3,7 @@
 import { exceedsFaulty, powerOf } from '../../quorum/index.ts'
 import type { View } from '../../types/index.ts'
 import type { Output } from '../output.ts'
-import type { TimedCore } from '../state.ts'
+import type { SynchronousCore } from '../state.ts'
 import { heightsBehind, type Synchrony } from './state.ts'
 
 /** A1: how late a timer may fire, as a fraction of D. */
@@ -22,7 +22,7 @@ export function setClock(synchrony: Synchrony, nowMs: number, outputs: Output[])
 }
 
 /** Call before the previous height's state is reset. */
-export function beginTimes({ heardOf, synchrony }: TimedCore): void {
+export function beginTimes({ heardOf, synchrony }: SynchronousCore): void {
   synchrony.heardBefore = new Set(heardOf)
   delete synchrony.collectedMs
   delete synchrony.wakeMs
@@ -45,7 +45,7 @@ export function comeBack(synchrony: Synchrony): void {
 
 /** Whether the validator may notarize, finalize and propose (A1, V8t). It abstains at a height that is already final:
  *  its vote is not needed, and it may have missed the outcome. */
-export function isPresent({ context, synchrony }: TimedCore): boolean {
+export function isPresent({ context, synchrony }: SynchronousCore): boolean {
   const isOver = synchrony.certifiedTo > context.height
   return !isOver && synchrony.nowMs >= synchrony.presentFromMs && isFollowed(synchrony)
 }
@@ -57,7 +57,7 @@ export function isFollowed(synchrony: Synchrony): boolean {
 }
 
 /** Records σ as soon as its conditions hold. */
-export function noteCollected({ context, commitments, synchrony }: TimedCore): void {
+export function noteCollected({ context, commitments, synchrony }: SynchronousCore): void {
   const { voters } = context
   if (synchrony.collectedMs !== undefined) return
   if (voters.self !== undefined && !commitments.has(voters.self)) return
@@ -66,7 +66,7 @@ export function noteCollected({ context, commitments, synchrony }: TimedCore): v
 }
 
 /** Schedules a wake-up for when the passage of time alone can enable a rule. */
-export function askToBeWoken(state: TimedCore, outputs: Output[]): void {
+export function askToBeWoken(state: SynchronousCore, outputs: Output[]): void {
   const { synchrony } = state
   const atMs = state.finalization === undefined ? nextMomentOf(state) : undefined
   if (atMs === synchrony.wakeMs) return
@@ -109,9 +109,9 @@ function followedMs({ begunMs, deltaMs }: Synchrony): number {
 }
 
 /** The next time at which a rule could fire without any input; undefined if there is none. */
-function nextMomentOf({ view, views, synchrony }: TimedCore): number | undefined {
+function nextMomentOf({ view, views, synchrony }: SynchronousCore): number | undefined {
   const { nowMs, deltaMs, presentFromMs } = synchrony
-  const firstMs = views.get(view)?.timed.firstMs
+  const firstMs = views.get(view)?.synchronous.firstMs
   const moments = [
     presentFromMs,
     view === 0 ? rollCallMs(synchrony) : lockMs(synchrony),

@@ -295,9 +295,9 @@ export class Admission {
   }
 
   /** In the synchronous model the window itself is wide enough (protocol V8t). */
-  #keepEarly(frame: Frame, arrival: Arrival, { final, timed }: HeightWindow): void {
+  #keepEarly(frame: Frame, arrival: Arrival, { final, synchronous }: HeightWindow): void {
     const { sets, now } = this.#options
-    if (timed !== undefined || !sets.members.has(arrival.from)) return
+    if (synchronous !== undefined || !sets.members.has(arrival.from)) return
     const early = { ...arrival, mustVerify: false, height: heightOf(frame) ?? 0, cameMs: now() }
     this.#early.keep(early, final + heightsAhead)
   }
@@ -365,12 +365,12 @@ function isMetered({ channel, isPaid }: Arrival): boolean {
 }
 
 /** Where a frame's height lies outside the window; undefined if it is inside. */
-function outsideOf({ final, timed }: HeightWindow, frame: Frame): 'old' | 'ahead' | undefined {
+function outsideOf({ final, synchronous }: HeightWindow, frame: Frame): 'old' | 'ahead' | undefined {
   const height = heightOf(frame)
   if (height === undefined) return undefined
   // A certificate proves how far others are, which a validator of the synchronous model has to know (protocol V8t).
-  const isProof = timed !== undefined && frame.kind === 'certificate'
-  if (!isProof && height > final + (timed?.heightsAhead ?? heightsAhead)) return 'ahead'
+  const isProof = synchronous !== undefined && frame.kind === 'certificate'
+  if (!isProof && height > final + (synchronous?.heightsAhead ?? heightsAhead)) return 'ahead'
   // Evidence is useful as long as the chain does not have it.
   return height <= final && frame.kind !== 'evidence' ? 'old' : undefined
 }

@@ -5,7 +5,7 @@
 // validity and blames nobody, because a forwarder may have seen another version first.
 import { type Frame, heightOf } from '../../codec/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
-import type { HeightWindow, TimedWindow } from '../ports.ts'
+import type { HeightWindow, SynchronousWindow } from '../ports.ts'
 
 export type Uselessness =
   /** Enough versions of it were accepted already. */
@@ -37,7 +37,7 @@ export class Statements {
     const view = viewOf(frame)
     if (view !== undefined && frame.kind !== 'certificate') {
       const isUnderWay = heightOf(frame) === window.final + 1
-      const laterMax = window.timed?.viewMaxOf(heightOf(frame) ?? 0) ?? nextHeightViewMax
+      const laterMax = window.synchronous?.viewMaxOf(heightOf(frame) ?? 0) ?? nextHeightViewMax
       const viewMax = isUnderWay ? window.viewMax : laterMax
       if (window.viewMax !== undefined && viewMax !== undefined && view > viewMax) return 'far-view'
       if (frame.kind === 'proposal' && isUnderWay) {
@@ -52,7 +52,7 @@ export class Statements {
 
   /** Call when a verified frame was accepted. */
   note(frame: Frame, window: HeightWindow): void {
-    const { final, timed } = window
+    const { final, synchronous } = window
     if (frame.kind === 'batch' || frame.kind === 'block') return
     if (frame.kind === 'evidence') {
       this.#evidence.set(frame.evidence.validator, this.#countOf(frame, window) + 1)
@@ -63,10 +63,10 @@ export class Statements {
       if (known <= final || isPassedBy(known, { height, window })) this.#byHeight.delete(known)
     const said = this.#byHeight.get(height) ?? new Map<string, number>()
     this.#byHeight.set(height, said)
-    const key = keyOf(frame, timed)
+    const key = keyOf(frame, synchronous)
     const count = said.get(key) ?? 0
     said.set(key, count + 1)
-    if (timed !== undefined && frame.kind === 'proposal' && count === 0) {
+    if (synchronous !== undefined && frame.kind === 'proposal' && count === 0) {
       const blocks = blocksKeyOf(frame)
       said.set(blocks, (said.get(blocks) ?? 0) + 1)
     }
@@ -82,14 +82,14 @@ export class Statements {
     return this.#byHeight.size
   }
 
-  #countOf(frame: LimitedFrame, { timed }: HeightWindow): number {
+  #countOf(frame: LimitedFrame, { synchronous }: HeightWindow): number {
     if (frame.kind === 'evidence') return this.#evidence.get(frame.evidence.validator) ?? 0
-    return this.#byHeight.get(heightOf(frame))?.get(keyOf(frame, timed)) ?? 0
+    return this.#byHeight.get(heightOf(frame))?.get(keyOf(frame, synchronous)) ?? 0
   }
 
   /** V8s: the first two blocks that a leader proposes in a view count, in whatever copies. */
   #isThirdBlock(frame: LimitedFrame, window: HeightWindow): boolean {
-    if (window.timed === undefined || frame.kind !== 'proposal') return false
+    if (window.synchronous === undefined || frame.kind !== 'proposal') return false
     const blocks = this.#byHeight.get(heightOf(frame))?.get(blocksKeyOf(frame)) ?? 0
     return blocks >= blocksMax && this.#countOf(frame, window) === 0
   }
@@ -99,9 +99,13 @@ export class Statements {
  *  Those between the window and the present heights of the others say nothing new. */
 function isPassedBy(
   known: Height,
-  { height, window: { final, timed } }: { readonly height: Height; readonly window: HeightWindow },
+  { height, window: { final, synchronous } }: { readonly height: Height; readonly window: HeightWindow },
 ): boolean {
-  return timed !== undefined && known > final + timed.heightsAhead && known < height - timed.heightsAhead
+  return (
+    synchronous !== undefined &&
+    known > final + synchronous.heightsAhead &&
+    known < height - synchronous.heightsAhead
+  )
 }
 
 function blocksKeyOf({ proposal }: Extract<Frame, { kind: 'proposal' }>): string {
@@ -109,18 +113,21 @@ function blocksKeyOf({ proposal }: Extract<Frame, { kind: 'proposal' }>): string
 }
 
 /** Key shared by all versions of a statement. */
-function keyOf(frame: Exclude<LimitedFrame, { kind: 'evidence' }>, timed: TimedWindow | undefined): string {
+function keyOf(
+  frame: Exclude<LimitedFrame, { kind: 'evidence' }>,
+  synchronous: SynchronousWindow | undefined,
+): string {
   switch (frame.kind) {
     case 'pool-commitment':
       return `commitment/${frame.commitment.validator}`
     case 'vote':
       return `${frame.vote.kind}/${frame.vote.view}/${frame.vote.validator}`
     case 'proposal':
-      return `proposal/${frame.proposal.view}/${frame.proposal.leader}${timed === undefined ? '' : `/${frame.proposal.blockId}`}`
+      return `proposal/${frame.proposal.view}/${frame.proposal.leader}${synchronous === undefined ? '' : `/${frame.proposal.blockId}`}`
     case 'certificate': {
       const { certificate } = frame
       const block = certificate.kind === 'nullification' ? '' : certificate.blockId
-      return `${certificate.kind}/${certificate.view}/${block}${timed?.isStrong(certificate) ? '/strong' : ''}`
+      return `${certificate.kind}/${certificate.view}/${block}${synchronous?.isStrong(certificate) ? '/strong' : ''}`
     }
   }
 }

@@ -24,7 +24,7 @@ export interface OutgoingOptions {
   /** Larger batches use `directBatches`. */
   readonly directBatchBytesMax: number
   /** Synchronous model: every certificate has to reach all validators in time. */
-  readonly isTimed: boolean
+  readonly isSynchronous: boolean
 }
 
 /** Blocks cannot be sent as frames. */
@@ -50,7 +50,7 @@ export class Outgoing {
 
   /** Never throws. */
   send(frame: SentFrame, withinMs = 0): void {
-    const { gossip, admission, counters, directBatches, directBatchBytesMax, isTimed } = this.#options
+    const { gossip, admission, counters, directBatches, directBatchBytesMax, isSynchronous } = this.#options
     const bytes = encodeFrame(frame)
     admission.remember(frame, bytes)
     counters.add(`frames_out_${frame.kind}`)
@@ -59,10 +59,10 @@ export class Outgoing {
     // A large batch goes either directly or by gossip, because sending it twice would cost more than it saves.
     const isCovered = this.#isCovered && (!isLarge || this.#canSendLarge(bytes, followers))
     if (isLarge && isCovered) directBatches.send(bytes)
-    if (!isLarge && (isTimed || isUrgent(frame))) this.#sendDirectly(frame, bytes, withinMs)
+    if (!isLarge && (isSynchronous || isUrgent(frame))) this.#sendDirectly(frame, bytes, withinMs)
     // Every validator has its copy, or makes the certificate itself. Nodes ask for a lost one sooner than gossip would
     // bring it (protocol §4). Followers get batches, and each block when it is final.
-    if (isCovered && !isTimed && !this.#needFullGossip(followers)) {
+    if (isCovered && !isSynchronous && !this.#needFullGossip(followers)) {
       if (frame.kind === 'batch' && followers.length > 0)
         gossip.publish('followers', bytes, gossipDelayMs.followers)
       return
@@ -72,9 +72,9 @@ export class Outgoing {
 
   /** Sends frames to followers in one message, unless gossip brings them all frames. Never throws. */
   tellFollowers(frames: readonly SentFrame[]): void {
-    const { gossip, isTimed } = this.#options
+    const { gossip, isSynchronous } = this.#options
     const followers = this.#options.followers()
-    if (followers.length === 0 || isTimed || !this.#isCovered || this.#needFullGossip(followers)) return
+    if (followers.length === 0 || isSynchronous || !this.#isCovered || this.#needFullGossip(followers)) return
     for (const [at, frame] of frames.entries()) {
       gossip.publish('followers', encodeFrame(frame), at === frames.length - 1 ? 0 : gossipDelayMs.followers)
     }
@@ -87,15 +87,15 @@ export class Outgoing {
 
   /** Whether direct streams alone can deliver a large batch. Older releases do not accept them. */
   #canSendLarge({ length }: Uint8Array, followers: readonly PeerId[]): boolean {
-    const { directBatches, otherValidators, isTimed } = this.#options
-    if (isTimed || this.#needFullGossip(followers)) return false
+    const { directBatches, otherValidators, isSynchronous } = this.#options
+    if (isSynchronous || this.#needFullGossip(followers)) return false
     return directBatches.countWithRoom(length) >= otherValidators()
   }
 
   #sendDirectly(frame: SentFrame, bytes: Uint8Array, withinMs: number): void {
-    const { direct, validatorOf, isTimed } = this.#options
+    const { direct, validatorOf, isSynchronous } = this.#options
     const leader =
-      frame.kind === 'pool-commitment' && !isTimed ? this.#firstLeaderOf(frame.commitment) : undefined
+      frame.kind === 'pool-commitment' && !isSynchronous ? this.#firstLeaderOf(frame.commitment) : undefined
     if (leader === undefined) direct.send(bytes, withinMs)
     else direct.send(bytes, commitmentDelayMs, (peer) => validatorOf(peer) === leader)
   }

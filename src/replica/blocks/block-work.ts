@@ -113,7 +113,7 @@ export class BlockWork {
     const { head, execution, log, genesis, timers } = this.#options
     const { height, view, vrfProof } = details
     const self = this.#options.selfAt(height)
-    const isTimed = genesis.deltaMs !== undefined
+    const isSynchronous = genesis.deltaMs !== undefined
     if (self === undefined) return undefined
     let commitments = details.commitments
     let mayWait = true
@@ -134,12 +134,12 @@ export class BlockWork {
         (await this.#haveBatches(made.batchIds, {
           height,
           commitments,
-          ...(isTimed ? {} : { forMs: timers.firstViewMs / 2 }),
+          ...(isSynchronous ? {} : { forMs: timers.firstViewMs / 2 }),
         }))
       ) {
         continue
       }
-      if (isTimed) return undefined
+      if (isSynchronous) return undefined
       mayWait = false
       const missing = made.batchIds.filter((id) => this.#options.batches.get(id) === undefined)
       const fewer = this.#withoutLister(commitments, { missing, self })

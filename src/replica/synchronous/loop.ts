@@ -7,7 +7,7 @@ import type { CoreTimers } from '../voting/core-timers.ts'
 import { inputsPerRound, type LoopOptions } from '../voting/driver.ts'
 import type { Synchrony } from './watch.ts'
 
-export interface TimedLoopOptions {
+export interface SynchronousLoopOptions {
   readonly clock: Pick<Clock, 'elapsedMs'>
   readonly transport: Pick<Transport, 'publish'>
   readonly timers: Pick<CoreTimers, 'arm' | 'wake'>
@@ -15,7 +15,7 @@ export interface TimedLoopOptions {
 }
 
 /** Runs the core until its input queue is closed. */
-export async function runAtOnce(options: LoopOptions & TimedLoopOptions): Promise<void> {
+export async function runAtOnce(options: LoopOptions & SynchronousLoopOptions): Promise<void> {
   const { core, inputs, outputs, clock, observe, fail } = options
   /** Outputs queued behind disk writes. */
   const waiting: Output[] = []
@@ -41,7 +41,7 @@ export async function runAtOnce(options: LoopOptions & TimedLoopOptions): Promis
 }
 
 /** Returns false for an output that must be queued. */
-function performAtOnce(output: Output, { transport, timers, synchrony }: TimedLoopOptions): boolean {
+function performAtOnce(output: Output, { transport, timers, synchrony }: SynchronousLoopOptions): boolean {
   switch (output.kind) {
     case 'forward-certificate':
       transport.publish({ kind: 'certificate', certificate: output.certificate })

@@ -23,16 +23,20 @@ export default [
   {
     name: 'validators-list-by-own-receipt-only',
     patch: [
-      { file: 'sequencing/queues.ts', from: 'heads: [carried, pool]', to: 'heads: [pool]' },
-      { file: 'sequencing/queues.ts', from: '[fairShares(pool, set, cost), carried, pool]', to: '[pool]' },
+      { file: 'sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [pool]' },
+      {
+        file: 'sequencing/inclusion-queues.ts',
+        from: '[fairShares(pool, set, cost), carried, pool]',
+        to: '[pool]',
+      },
     ],
     killedBy: 'bursts above the block size become final',
   },
   {
     name: 'fair-queue-alone',
     patch: [
-      { file: 'sequencing/queues.ts', from: 'heads: [carried, pool]', to: 'heads: []' },
-      { file: 'sequencing/queues.ts', from: 'cost), carried, pool]', to: 'cost)]' },
+      { file: 'sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: []' },
+      { file: 'sequencing/inclusion-queues.ts', from: 'cost), carried, pool]', to: 'cost)]' },
     ],
     killedBy: 'a message of the largest size does not starve while 900',
   },
@@ -52,7 +56,7 @@ export default [
   },
   {
     name: 'author-served-in-order-of-receipt',
-    patch: { file: 'sequencing/queues.ts', from: 'key: whole }', to: 'key: 0 }' },
+    patch: { file: 'sequencing/inclusion-queues.ts', from: 'key: whole }', to: 'key: 0 }' },
     killedBy: 'a quiet namespace passes a flood of 900 namespaces on the same node',
   },
   {

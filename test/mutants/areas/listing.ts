@@ -92,7 +92,7 @@ export default [
   {
     name: 'nothing-carried-over',
     patch: {
-      file: 'sequencing/queues.ts',
+      file: 'sequencing/inclusion-queues.ts',
       from: 'carriedOver(pool, previous, height)',
       to: 'carriedOver(pool, [], height)',
     },
@@ -100,18 +100,18 @@ export default [
   },
   {
     name: 'oldest-not-always-listed',
-    patch: { file: 'sequencing/queues.ts', from: 'heads: [carried, pool]', to: 'heads: [carried]' },
+    patch: { file: 'sequencing/inclusion-queues.ts', from: 'heads: [carried, pool]', to: 'heads: [carried]' },
     killedBy: 'a batch of the largest size becomes final while small ones',
   },
   {
     name: 'quiet-namespace-waits',
-    patch: { file: 'sequencing/queues.ts', from: 'shortestChainFirst(own, cost))', to: 'own)' },
+    patch: { file: 'sequencing/inclusion-queues.ts', from: 'shortestChainFirst(own, cost))', to: 'own)' },
     killedBy: 'passes a flood of 900 namespaces at v0',
   },
   {
     name: 'a-share-for-every-key',
     patch: {
-      file: 'sequencing/queues.ts',
+      file: 'sequencing/inclusion-queues.ts',
       from: '(nodeKeys.has(batch.author) ? batch.author : undefined)',
       to: 'batch.author',
     },
@@ -152,7 +152,7 @@ export default [
   {
     name: 'line-without-share-for-the-rest',
     patch: {
-      file: 'sequencing/queues.ts',
+      file: 'sequencing/inclusion-queues.ts',
       from: 'interleave([fairShares(pool, set, cost), carried, pool], cost)',
       to: '[...carried, ...interleave([fairShares(pool, set, cost), pool], cost)]',
     },
@@ -161,7 +161,7 @@ export default [
   {
     name: 'shares-by-namespace-alone',
     patch: {
-      file: 'sequencing/queues.ts',
+      file: 'sequencing/inclusion-queues.ts',
       from: 'fairShares(pool, set, cost)',
       to: 'shortestChainFirst(pool, cost)',
     },

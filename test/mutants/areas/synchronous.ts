@@ -18,8 +18,8 @@ export default [
     patch: [
       {
         file: rules,
-        from: 'const overMs = timed.firstMs + 2 * deltaMs',
-        to: 'const overMs = timed.firstMs + deltaMs',
+        from: 'const overMs = synchronous.firstMs + 2 * deltaMs',
+        to: 'const overMs = synchronous.firstMs + deltaMs',
       },
       {
         file: waits,
@@ -33,7 +33,11 @@ export default [
   {
     name: 'finalize-without-delay',
     patch: [
-      { file: rules, from: 'const overMs = timed.firstMs + 2 * deltaMs', to: 'const overMs = timed.firstMs' },
+      {
+        file: rules,
+        from: 'const overMs = synchronous.firstMs + 2 * deltaMs',
+        to: 'const overMs = synchronous.firstMs',
+      },
       { file: rules, from: 'if (overMs <= enteredMs) return undefined', to: '' },
       severalBlocks,
     ],
@@ -67,8 +71,8 @@ export default [
       { file: rules, from: 'if (overMs <= enteredMs) return undefined', to: '' },
       {
         file: rules,
-        from: 'nowMs < overMs ? strongOf(timed)',
-        to: 'state.views.size > 0 ? (strongOf(timed) ?? (nowMs < overMs ? undefined : loneOf(timed)))',
+        from: 'nowMs < overMs ? strongOf(synchronous)',
+        to: 'state.views.size > 0 ? (strongOf(synchronous) ?? (nowMs < overMs ? undefined : loneOf(synchronous)))',
       },
       severalBlocks,
     ],
@@ -170,7 +174,7 @@ export default [
       {
         file: certificates,
         from: 'announce(synchrony, joined, outputs)',
-        to: 'const { length } = outputs\n        announce(synchrony, joined, outputs)\n        if ((view.timed.notarizations.get(joined.blockId) as { plain?: true }).plain) outputs.length = length + 1',
+        to: 'const { length } = outputs\n        announce(synchrony, joined, outputs)\n        if ((view.synchronous.notarizations.get(joined.blockId) as { plain?: true }).plain) outputs.length = length + 1',
       },
       {
         file: certificates,
@@ -263,8 +267,8 @@ export default [
     patch: [
       {
         file: rules,
-        from: 'const overMs = timed.firstMs + 2 * deltaMs',
-        to: 'const overMs = Math.max(timed.firstMs, enteredMs) + 2 * deltaMs',
+        from: 'const overMs = synchronous.firstMs + 2 * deltaMs',
+        to: 'const overMs = Math.max(synchronous.firstMs, enteredMs) + 2 * deltaMs',
       },
       severalBlocks,
     ],
@@ -287,8 +291,8 @@ export default [
     patch: [
       {
         file: rules,
-        from: 'nowMs < overMs ? strongOf(timed) : loneOf(timed)',
-        to: 'strongOf(timed) ?? (nowMs < overMs ? undefined : loneOf(timed))',
+        from: 'nowMs < overMs ? strongOf(synchronous) : loneOf(synchronous)',
+        to: 'strongOf(synchronous) ?? (nowMs < overMs ? undefined : loneOf(synchronous))',
       },
       { file: rules, from: 'if (overMs <= enteredMs) return undefined', to: '' },
       severalBlocks,

@@ -11,7 +11,7 @@ import {
   withSigningCase,
 } from '../../../src/simulation/index.ts'
 import { testSeed } from '../../support/seed.ts'
-import { runTimedHeight, type SearchOptions } from '../../support/voting/timed-search.ts'
+import { runSynchronousHeight, type SearchOptions } from '../../support/voting/synchronous-search.ts'
 
 interface Search {
   readonly seedsMax: number
@@ -38,11 +38,14 @@ function signing(event: SigningCase['event'], validators: number, more: Partial<
 }
 
 /** Mutants of the synchronous model need exact timing, so the voting cores are searched alone. */
-function timed(
+function synchronous(
   promise: SearchOptions['promise'],
   disturbance: SearchOptions['disturbance'] = 'none',
 ): Search {
-  return { seedsMax: 50_000, run: async (seed) => runTimedHeight(seed, { promise, disturbance }).broken }
+  return {
+    seedsMax: 50_000,
+    run: async (seed) => runSynchronousHeight(seed, { promise, disturbance }).broken,
+  }
 }
 
 /** @param names separated by whitespace. */
@@ -110,20 +113,20 @@ export const searches: Readonly<Record<string, Search>> = {
   'gap-name-ignored': signing('a signer with two nodes loses its record twice', 4),
 
   ...each(
-    timed('agreement'),
+    synchronous('agreement'),
     `finalize-after-one-delay finalize-without-delay second-proposal-ignored finalize-in-views-left-behind
     vote-without-lock no-silence strong-is-a-quorum strong-off-by-one strong-does-not-outrank-plain
     proposals-not-passed-on notarizations-not-passed-on nullifications-not-passed-on strong-ones-not-passed-on`,
   ),
   ...each(
-    timed('progress'),
+    synchronous('progress'),
     `silence-of-one-delay view-left-after-one-delay leader-waits-three-delays leader-waits-two-delays
     nullify-at-once collecting-for-three-delays`,
   ),
-  ...each(timed('content'), 'commitments-on-votes-not-made no-roll-call early-roll-call'),
-  ...each(timed('agreement', 'slow'), 'waits-from-entering early-frames-dropped'),
-  'pauses-unnoticed': timed('agreement', 'paused'),
-  'strong-finalize-without-end': timed('agreement', 'late'),
+  ...each(synchronous('content'), 'commitments-on-votes-not-made no-roll-call early-roll-call'),
+  ...each(synchronous('agreement', 'slow'), 'waits-from-entering early-frames-dropped'),
+  'pauses-unnoticed': synchronous('agreement', 'paused'),
+  'strong-finalize-without-end': synchronous('agreement', 'late'),
 }
 
 const wanted = import.meta.main ? searches[process.argv[2] ?? ''] : undefined

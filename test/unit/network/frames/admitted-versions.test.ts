@@ -130,7 +130,7 @@ test('statements about past heights are forgotten', () => {
 
 test('where delays are known, certificates of a chain far ahead are forgotten as it grows', () => {
   const statements = new Statements()
-  const window = { final: 0, timed: { heightsAhead: 64, viewMaxOf: () => 8, isStrong: () => false } }
+  const window = { final: 0, synchronous: { heightsAhead: 64, viewMaxOf: () => 8, isStrong: () => false } }
   for (let height = 1; height <= 1_000; height += 1) {
     const certificate = { kind: 'finalization', height, view: 0, blockId: aBlockId, signatures: [] } as const
     statements.note({ kind: 'certificate', certificate }, window)
@@ -154,8 +154,12 @@ test('batches, however many come, take none of the room for votes, nor do replie
 })
 
 test('where delays are known, frames of later heights, strong certificates and a second block pass as well', () => {
-  const timed = { heightsAhead: 64, viewMaxOf: () => 8, isStrong: ({ signatures }) => signatures.length > 3 }
-  const { admit } = anAdmission({ timed })
+  const synchronous = {
+    heightsAhead: 64,
+    viewMaxOf: () => 8,
+    isStrong: ({ signatures }) => signatures.length > 3,
+  }
+  const { admit } = anAdmission({ synchronous })
   assert.deepEqual([admit(voteOf(64)), admit(voteOf(65))], ['accept', 'ignore'])
   const notarize = { kind: 'notarize', height: 20, view: 0, blockId: aBlockId } as const
   const certificates = [

@@ -14,13 +14,19 @@ interface Given {
   /** Connected peers without a vote, and whether they listen on the topic for them. */
   readonly followers?: number
   readonly areFollowing?: boolean
-  readonly isTimed?: boolean
+  readonly isSynchronous?: boolean
   readonly directBatchBytesMax?: number
 }
 
 /** Sends frames and tells which ways they took. */
 function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(batch)): string[] {
-  const { open = 3, followers = 0, areFollowing = true, isTimed = false, directBatchBytesMax = 4096 } = given
+  const {
+    open = 3,
+    followers = 0,
+    areFollowing = true,
+    isSynchronous = false,
+    directBatchBytesMax = 4096,
+  } = given
   const ways: string[] = []
   const outgoing = new Outgoing({
     gossip: {
@@ -42,7 +48,7 @@ function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(
     otherValidators: () => 3,
     followers: () => Array.from({ length: followers }, (_, at) => `follower ${at}`),
     directBatchBytesMax,
-    isTimed,
+    isSynchronous,
   })
   send(outgoing)
   return ways
@@ -89,7 +95,7 @@ test('only the first leader gets a commitment at once, if it is known and delays
     outgoing.send({ kind: 'pool-commitment', commitment: chain.commitment({ height }) })
   assert.deepEqual(waysOf({}, commit(1)), ['direct to 2, others within 50 ms'])
   assert.deepEqual(waysOf({}, commit(2)), ['direct'])
-  assert.equal(waysOf({ isTimed: true }, commit(1))[0], 'direct')
+  assert.equal(waysOf({ isSynchronous: true }, commit(1))[0], 'direct')
 })
 
 test('a large batch has its own direct streams', () => {
@@ -104,13 +110,13 @@ test('a large batch goes by gossip alone if any peer depends on gossip', () => {
   for (const given of [
     { withRoom: 2 },
     { open: 2 },
-    { isTimed: true },
+    { isSynchronous: true },
     { followers: 1, areFollowing: false },
   ])
     assert.deepEqual(waysOf({ directBatchBytesMax: 10, ...given }), ['messages within 4 ms'])
 })
 
 test('where delays are bounded, gossip backs up every copy', () => {
-  assert.deepEqual(waysOf({ isTimed: true, followers: 1 }), ['direct', 'messages within 40 ms'])
-  assert.deepEqual(waysOf({ isTimed: true, followers: 1 }, tell), [])
+  assert.deepEqual(waysOf({ isSynchronous: true, followers: 1 }), ['direct', 'messages within 40 ms'])
+  assert.deepEqual(waysOf({ isSynchronous: true, followers: 1 }, tell), [])
 })

@@ -12,7 +12,7 @@ import assert from 'node:assert/strict'
 import { type Input, leaderOf } from '../../../src/consensus/index.ts'
 import type { BlockId, Certificate, Proposal, Verified, Vote } from '../../../src/types/index.ts'
 import { aPoolCommitment, nameOf, verified } from '../consensus.ts'
-import type { Tally, TimedHeight, TimedNode } from './timed-height.ts'
+import type { Tally, SynchronousHeight, SynchronousNode } from './synchronous-height.ts'
 
 export const deltaMs = 1_000
 const height = 1
@@ -35,8 +35,8 @@ type Make = () => Input | undefined
 /** `isWhole`: with the signers of a strong certificate. */
 type Wanted = Tally & { readonly isWhole: boolean }
 
-export class TimedPlotters {
-  readonly #world: TimedHeight
+export class SynchronousPlotters {
+  readonly #world: SynchronousHeight
   readonly #random
   readonly #liars: readonly number[]
   readonly #aim: 'fork' | 'delay' | 'none'
@@ -57,9 +57,9 @@ export class TimedPlotters {
   readonly #manners = new Map()
   readonly #seen = new Set()
   /** Frames kept for an ambush, by validator. */
-  readonly #kept = new Map<TimedNode, Make[]>()
+  readonly #kept = new Map<SynchronousNode, Make[]>()
 
-  constructor(world: TimedHeight) {
+  constructor(world: SynchronousHeight) {
     this.#world = world
     const { random, liars } = world.options
     this.#random = random
@@ -77,7 +77,7 @@ export class TimedPlotters {
   }
 
   /** Call when an honest validator enters a view. */
-  onView(node: TimedNode, view: number): void {
+  onView(node: SynchronousNode, view: number): void {
     const { leaders } = this.#world
     for (const led of [view, view + 1]) {
       const leader = leaderOf(leaders, led)
@@ -98,9 +98,9 @@ export class TimedPlotters {
   }
 
   /** Call when the end of a validator's next wait is known. */
-  onDeadline(node: TimedNode, atMs: number): void {
+  onDeadline(node: SynchronousNode, atMs: number): void {
     const random = this.#random
-    const firstMs = node.core.views.get(node.core.view)?.timed?.firstMs ?? Number.NaN
+    const firstMs = node.core.views.get(node.core.view)?.synchronous?.firstMs ?? Number.NaN
     if (this.#isPicky ? atMs !== firstMs + 2 * deltaMs : random.chance(0.5)) return
     const lateMs = this.#world.options.lateness * deltaMs
     const asideMs = this.#isEarly ? -1 - random.below(50) : Math.sqrt(random.next()) * lateMs
@@ -171,13 +171,13 @@ export class TimedPlotters {
   }
 
   /** Keeps a notarization of a liar's view for the victim. They do not vote for blocks of honest leaders. */
-  #hold(node: TimedNode, view: number, make: Make): void {
+  #hold(node: SynchronousNode, view: number, make: Make): void {
     if (node === this.#victim && this.#liars.includes(leaderOf(this.#world.leaders, view)))
       this.#keep(node, make)
   }
 
   /** Shows a notarization of the bait to the victim alone. */
-  #bait(node: TimedNode, make: Make): void {
+  #bait(node: SynchronousNode, make: Make): void {
     if (node !== this.#victim) return
     const hasBegun = node.core.context.height > 0
     const delayMs = hasBegun ? this.#baitedMs : this.#baitedEarlyMs
@@ -191,20 +191,20 @@ export class TimedPlotters {
     return true
   }
 
-  #give(node: TimedNode, make: Make): void {
+  #give(node: SynchronousNode, make: Make): void {
     const input = make()
     if (input === undefined) return
     this.#world.trace(() => `liars show ${node.self} ${nameOfInput(input)}`)
     this.#world.give(node, input)
   }
 
-  #keep(node: TimedNode, make: Make): void {
+  #keep(node: SynchronousNode, make: Make): void {
     const kept = this.#kept.get(node) ?? []
     this.#kept.set(node, kept)
     kept.push(make)
   }
 
-  #show(node: TimedNode, kind: keyof typeof manners, make: Make): void {
+  #show(node: SynchronousNode, kind: keyof typeof manners, make: Make): void {
     const random = this.#random
     const key = `${kind}/${node.self}`
     const [quick, planned] = manners[kind]

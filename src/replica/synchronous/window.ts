@@ -1,14 +1,16 @@
 // The window of future heights for which a node accepts frames in the synchronous model (protocol V8s, V8t).
 import { type CoreState, viewsAhead } from '../../consensus/index.ts'
 import { heightsKept } from '../../consensus/synchronous/later-heights.ts'
-import type { TimedWindow } from '../../network/ports.ts'
+import type { SynchronousWindow } from '../../network/ports.ts'
 import { isStrong, powerOf } from '../../quorum/index.ts'
 
 /** Empty in the other models. */
-export function timedWindowOf({ synchrony, context }: CoreState): { readonly timed?: TimedWindow } {
+export function synchronousWindowOf({ synchrony, context }: CoreState): {
+  readonly synchronous?: SynchronousWindow
+} {
   if (synchrony === undefined) return {}
   const { powers, thresholds } = context.voters
-  const timed: TimedWindow = {
+  const synchronous: SynchronousWindow = {
     heightsAhead: heightsKept,
     viewMaxOf: (height) => (synchrony.kept.get(height)?.viewMax ?? 0) + viewsAhead,
     isStrong: ({ signatures }) =>
@@ -20,5 +22,5 @@ export function timedWindowOf({ synchrony, context }: CoreState): { readonly tim
         ),
       ),
   }
-  return { timed }
+  return { synchronous }
 }

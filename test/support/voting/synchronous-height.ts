@@ -1,5 +1,5 @@
 // One height of voting cores of the synchronous model, with a clock. Frames between honest validators take up to 0.95 D, as
-// the seed likes, and timed-plotters.ts plays the liars. The promises are checked on what the honest votes allow, whether or
+// the seed likes, and synchronous-plotters.ts plays the liars. The promises are checked on what the honest votes allow, whether or
 // not anybody puts it together.
 import assert from 'node:assert/strict'
 import {
@@ -11,15 +11,15 @@ import {
   step,
   type Voters,
 } from '../../../src/consensus/index.ts'
-import { isTimed } from '../../../src/consensus/state.ts'
+import { isSynchronous } from '../../../src/consensus/state.ts'
 import { isQuorum, isStrong, powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
 import type { Block, BlockId, Certificate, PoolCommitment, Verified, Vote } from '../../../src/types/index.ts'
 import { aBlock, aPoolCommitment, nameOf, verified } from '../consensus.ts'
 import { EventHeap } from './event-heap.ts'
 import type { Random } from '../random.ts'
-import { deltaMs, TimedPlotters } from './timed-plotters.ts'
+import { deltaMs, SynchronousPlotters } from './synchronous-plotters.ts'
 
-export interface TimedHeightOptions {
+export interface SynchronousHeightOptions {
   readonly random: Random
   readonly powers: readonly number[]
   readonly liars: readonly number[]
@@ -35,7 +35,7 @@ export interface TimedHeightOptions {
 }
 
 /** An honest validator. */
-export interface TimedNode {
+export interface SynchronousNode {
   readonly self: number
   readonly voters: Voters
   readonly core: CoreState
@@ -61,8 +61,8 @@ const longestMs = 0.95 * deltaMs
 const none = new Uint8Array()
 const height = 1
 
-export class TimedHeight {
-  readonly nodes: TimedNode[] = []
+export class SynchronousHeight {
+  readonly nodes: SynchronousNode[] = []
   readonly blocks = new Map<BlockId, Block>()
   /** Votes by kind, view and block, with those who can have signed them: all liars too. */
   readonly votes = new Map<string, Tally>()
@@ -79,9 +79,9 @@ export class TimedHeight {
   /** Whether frames of a kind reach a validator at once. */
   readonly #quick = new Map()
   readonly #quickShare: number
-  readonly #liars: TimedPlotters
+  readonly #liars: SynchronousPlotters
 
-  constructor(options: TimedHeightOptions) {
+  constructor(options: SynchronousHeightOptions) {
     const { random, powers, liars } = options
     this.options = { lateness: 0, slowness: 0, pauses: 0, ...options }
     this.thresholds = thresholdsOf(powers, 'synchronous')
@@ -109,7 +109,7 @@ export class TimedHeight {
     // The disturbance is that of one, two or all of them.
     const lateOnes = random.pick([1, 1, 2, this.nodes.length])
     for (const node of random.shuffled(this.nodes).slice(0, lateOnes)) node.isLate = true
-    this.#liars = new TimedPlotters(this)
+    this.#liars = new SynchronousPlotters(this)
     this.#begin()
   }
 
@@ -127,7 +127,7 @@ export class TimedHeight {
     this.#events.add(this.nowMs + Math.max(0, delayMs), action)
   }
 
-  give(node: TimedNode, input: Input): void {
+  give(node: SynchronousNode, input: Input): void {
     if (node.isPaused) return void node.waiting.push(input)
     for (const output of step(node.core, input, this.nowMs)) this.#perform(node, output)
     const { view, context } = node.core
@@ -190,7 +190,7 @@ export class TimedHeight {
     for (let pause = 0; pause < pauses; pause++) this.after(random.next() * 12 * deltaMs, () => this.#pause())
   }
 
-  #perform(node: TimedNode, output: Output): void {
+  #perform(node: SynchronousNode, output: Output): void {
     const { self } = node
     const soonMs = this.options.random.below(20)
     const gets = (input: Input, delayMs = soonMs) => this.after(delayMs, () => this.give(node, input))
@@ -259,7 +259,7 @@ export class TimedHeight {
     }
   }
 
-  #wakeAt(node: TimedNode, atMs: number): void {
+  #wakeAt(node: SynchronousNode, atMs: number): void {
     const wake = ++node.wakes
     const lateMs = node.isLate ? this.options.lateness * deltaMs : 0
     this.#liars.onDeadline(node, atMs)
@@ -269,14 +269,14 @@ export class TimedHeight {
   }
 
   /** Sends an own statement, and returns it to the core. */
-  #says(node: TimedNode, input: Input, delayMs: number): void {
+  #says(node: SynchronousNode, input: Input, delayMs: number): void {
     this.after(delayMs, () => {
       this.#toAll(node.self, input)
       this.give(node, input)
     })
   }
 
-  #commit(node: TimedNode): void {
+  #commit(node: SynchronousNode): void {
     const commitment = aPoolCommitment({ validator: node.self, height })
     this.commitments.push(commitment)
     this.#says(node, { kind: 'pool-commitment', commitment }, this.options.random.below(20))
@@ -298,20 +298,23 @@ export class TimedHeight {
     })
   }
 
-  #back(node: TimedNode): void {
+  #back(node: SynchronousNode): void {
     this.#tellAll(node)
     this.give(node, { kind: 'back' })
   }
 
   /** Tells a validator all that the other honest ones hold. */
-  #tellAll(node: TimedNode): void {
+  #tellAll(node: SynchronousNode): void {
     node.isAsking = false
     for (const { core } of this.nodes) {
-      if (core === node.core || core.context.height === 0 || !isTimed(core)) continue
+      if (core === node.core || core.context.height === 0 || !isSynchronous(core)) continue
       const certificates: (Certificate | undefined)[] = [core.finalization]
-      for (const { timed, nullification } of core.views.values()) {
-        certificates.push(nullification, ...[...timed.notarizations.values()].map((held) => held.certificate))
-        for (const { proposal } of timed.proposed.values())
+      for (const { synchronous, nullification } of core.views.values()) {
+        certificates.push(
+          nullification,
+          ...[...synchronous.notarizations.values()].map((held) => held.certificate),
+        )
+        for (const { proposal } of synchronous.proposed.values())
           this.give(node, { kind: 'proposal', proposal: verified(proposal) })
       }
       for (const certificate of certificates)
@@ -328,7 +331,7 @@ export class TimedHeight {
       if (node.self !== from) this.after(this.#delayMs(node, kind), () => this.give(node, input))
   }
 
-  #delayMs({ self }: TimedNode, kind: string): number {
+  #delayMs({ self }: SynchronousNode, kind: string): number {
     const { random } = this.options
     if (random.chance(0.05)) return random.next() * longestMs
     const key = `${kind}/${self}`
@@ -344,7 +347,7 @@ export class TimedHeight {
     return pauses === 0 && slowness === 0
   }
 
-  #signed(node: TimedNode, vote: Vote): void {
+  #signed(node: SynchronousNode, vote: Vote): void {
     const { kind, view } = vote
     const blockId = vote.kind === 'nullify' ? '' : vote.blockId
     const { liars } = this.options
@@ -361,7 +364,7 @@ export class TimedHeight {
   }
 
   /** A timely view of an honest leader ends with a finalize of every honest validator. */
-  #checkLeft({ self, core }: TimedNode, left: number): void {
+  #checkLeft({ self, core }: SynchronousNode, left: number): void {
     const { own, nullification, notarization } = core.views.get(left) ?? {}
     if (!this.#isCalm || notarization === undefined || nullification !== undefined || own?.finalize) return
     if (core.finalization === undefined && !this.options.liars.includes(leaderOf(this.leaders, left)))

@@ -1,8 +1,8 @@
 // Seed -> a timed height: its validators, their powers, the liars among them, and the disturbance.
 import { thresholdsOf } from '../../../src/quorum/index.ts'
 import { Random } from '../random.ts'
-import { TimedHeight, type TimedHeightOptions } from './timed-height.ts'
-import { deltaMs } from './timed-plotters.ts'
+import { SynchronousHeight, type SynchronousHeightOptions } from './synchronous-height.ts'
+import { deltaMs } from './synchronous-plotters.ts'
 
 export const disturbances = {
   none: {},
@@ -11,13 +11,16 @@ export const disturbances = {
   paused: { pauses: 2 },
 } as const
 
-export interface SearchOptions extends Pick<TimedHeightOptions, 'promise' | 'trace'> {
+export interface SearchOptions extends Pick<SynchronousHeightOptions, 'promise' | 'trace'> {
   /** By default the seed decides. */
   readonly disturbance?: keyof typeof disturbances
 }
 
 /** Runs the schedule of a seed. Its `broken` names the first broken promise. */
-export function runTimedHeight(seed: number, { disturbance, ...others }: SearchOptions = {}): TimedHeight {
+export function runSynchronousHeight(
+  seed: number,
+  { disturbance, ...others }: SearchOptions = {},
+): SynchronousHeight {
   const random = new Random(seed)
   const count = random.pick([3, 4, 5, 5, 7, 7]) ?? 5
   const isEqual = random.chance(0.4)
@@ -33,7 +36,7 @@ export function runTimedHeight(seed: number, { disturbance, ...others }: SearchO
   }
   const special =
     disturbances[disturbance ?? random.pick(['none', 'none', 'late', 'slow', 'paused']) ?? 'none']
-  const world = new TimedHeight({ random, powers, liars, ...special, ...others })
+  const world = new SynchronousHeight({ random, powers, liars, ...special, ...others })
   world.run(400 * deltaMs)
   if (world.finalId === undefined) world.break('progress', 'the height is never final')
   return world

@@ -8,7 +8,7 @@ const powers = [1, 1, 1, 1, 1]
 export const all = [0, 1, 2, 3, 4]
 
 /** Validator 4's core, present and at the start of height 1, at time 0. Validator v leads view v. */
-export class TimedCore {
+export class SynchronousCore {
   readonly state
   readonly said: Output[] = []
   #nowMs = -10 * deltaMs
