@@ -118,7 +118,7 @@ export type BlockView =
     }
 
 /** A message's place in the chain. */
-export interface MessagePlace {
+export interface MessagePosition {
   readonly height: Height
   /** Position in the block's order, from 0. */
   readonly index: number
@@ -147,12 +147,15 @@ export interface ChainPort {
   /** The final block at a height; undefined if there is none. */
   block(height: Height): Promise<BlockView | undefined>
   /** The message at a place in the chain; undefined if there is none, or this node has let it go. */
-  messageAt(place: MessagePlace): Promise<Message | undefined>
+  messageAt(place: MessagePosition): Promise<Message | undefined>
   /** Time of a final block; undefined if this node does not have it. */
   blockTime(height: Height): Promise<TimeMs | undefined>
   /** For each message its newest place in the blocks up to `height`; undefined if none of them has it, or if it was in one
    *  of which this node no longer knows the ids. */
-  messagePlaces(ids: readonly MessageId[], height: Height): Promise<readonly (MessagePlace | undefined)[]>
+  messagePositions(
+    ids: readonly MessageId[],
+    height: Height,
+  ): Promise<readonly (MessagePosition | undefined)[]>
   /** Undefined for genesis and for heights without a final block. */
   blockOrder(height: Height): Promise<BlockOrderView | undefined>
   /** The genesis file, JSON. */
@@ -168,13 +171,13 @@ export interface ChainPort {
 /** Messages of a namespace from `low` up, or from `high` down. Both positions are included. */
 export interface LogQuery {
   readonly namespace: string
-  readonly low: MessagePlace
-  readonly high: MessagePlace
+  readonly low: MessagePosition
+  readonly high: MessagePosition
   readonly isReverse: boolean
   readonly limit: number
 }
 
-export interface LogMessage extends MessagePlace, SequencedMessage {
+export interface LogMessage extends MessagePosition, SequencedMessage {
   /** Time of its block. */
   readonly time: TimeMs
 }
@@ -188,7 +191,7 @@ export interface NamespacePort {
   readLog(query: LogQuery): Promise<
     | {
         readonly messages: readonly LogMessage[]
-        readonly next: MessagePlace | undefined
+        readonly next: MessagePosition | undefined
         readonly isEnd: boolean
         readonly height: Height
       }

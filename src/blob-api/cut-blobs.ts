@@ -22,7 +22,7 @@ const placeBytes = 32 + 8 + 4
 const fieldsBytes = 128
 
 /** Place of a piece in the chain. */
-export interface PiecePlace {
+export interface PiecePosition {
   readonly id: MessageId
   readonly height: Height
   readonly index: number
@@ -51,7 +51,7 @@ export function cutBlob(
 }
 
 /** Data of the last message. */
-export function lastMessageOf(places: readonly PiecePlace[], rest: Uint8Array): Uint8Array {
+export function lastMessageOf(places: readonly PiecePosition[], rest: Uint8Array): Uint8Array {
   const writer = new ByteWriter(2 + places.length * placeBytes + rest.length).u16(places.length)
   for (const { id, height, index } of places) writer.hex(id, 32).u64(height).u32(index)
   return writer.raw(rest).finish()
@@ -95,7 +95,7 @@ export async function joinBlob(last: Uint8Array, options: JoinOptions): Promise<
 function openLast(
   last: Uint8Array,
   height: Height,
-): { readonly places: readonly PiecePlace[]; readonly rest: Uint8Array } | undefined {
+): { readonly places: readonly PiecePosition[]; readonly rest: Uint8Array } | undefined {
   const opened = decodeAll(last, (reader) => {
     const places = reader.list({ count: reader.u16(), maxCount: maxPieces, itemBytes: placeBytes }, () => ({
       id: reader.hex<MessageId>(32),

@@ -32,7 +32,7 @@ export function listOfPieces(ids: readonly MessageId[]): Uint8Array {
 }
 
 export interface ListOptions {
-  readonly ports: Pick<BlobPorts, 'block' | 'firstHeight' | 'messagePlaces' | 'validatorSet'>
+  readonly ports: Pick<BlobPorts, 'block' | 'firstHeight' | 'messagePositions' | 'validatorSet'>
   /** DISEQ's namespace of the blob. */
   readonly namespace: string
   /** Block of the list. */
@@ -53,7 +53,7 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
   const pieces: Uint8Array[] = []
   let blockHeight = 0
   let view: Awaited<ReturnType<BlobPorts['block']>>
-  for (const place of await ports.messagePlaces(ids, height)) {
+  for (const place of await ports.messagePositions(ids, height)) {
     // Before the first era a piece may stand in any block, also in one whose ids this node has pruned.
     const first = ports.firstHeight()
     if (place === undefined && oldest === undefined && first > 1) throw belowTail(first - 1, first)

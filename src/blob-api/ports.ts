@@ -10,7 +10,7 @@ export type BlobPorts = Pick<
   | 'heightOfBlock'
   | 'limits'
   | 'messageAt'
-  | 'messagePlaces'
+  | 'messagePositions'
   | 'messageStates'
   | 'onFinalBlock'
   | 'readiness'

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
 import { commitmentOf } from './commitment.ts'
-import { cutBlob, lastMessageOf, lastNamespaceOf, type PiecePlace } from './cut-blobs.ts'
+import { cutBlob, lastMessageOf, lastNamespaceOf, type PiecePosition } from './cut-blobs.ts'
 import { noBlobs, overSizeLimit, RpcError, timedOut, wrongParams } from './errors.ts'
 import { maxBlobBytes, pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
 import { messageNamespaceOf, namespaceOf } from './namespace.ts'
@@ -123,7 +123,7 @@ export class BlobSubmissions {
   async #send(
     parts: readonly Part[],
     { address, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },
-  ): Promise<PiecePlace[]> {
+  ): Promise<PiecePosition[]> {
     const messages = parts.map(({ namespace, data }) => this.#timed(namespace, data))
     if (!this.#waiters.hasRoomFor(messages.length)) throw new RpcError(timedOut)
     for (;;) {

@@ -124,7 +124,7 @@ export function onPorts(network: Testnet, ports: TestnetPorts): Testnet {
   checkOptions(options)
   const peerIds = network.genesis.validators.map(({ peerId }) => peerId)
   const nodes = network.nodes.map((node, index) => {
-    const { http, p2p, bootstrap } = placeOf(index, options, peerIds)
+    const { http, p2p, bootstrap } = addressesOf(index, options, peerIds)
     const flags = { http: formatHostPort(http), p2p: p2p.join(','), bootstrap: bootstrap.join(',') }
     return { ...node, http, flags }
   })
@@ -158,7 +158,7 @@ function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void
       home,
       genesis,
       config: {
-        ...placeOf(index, options, peerIds),
+        ...addressesOf(index, options, peerIds),
         ...(permissioned === undefined ? {} : { permissioned }),
       },
       notes: [`node${index} of a ${validators}-validator network created by "diseq testnet".`],
@@ -175,7 +175,7 @@ function describe(output: string, options: TestnetOptions): Testnet {
 }
 
 /** Addresses on which a node listens, and addresses through which it joins. */
-function placeOf(
+function addressesOf(
   index: number,
   options: TestnetOptions,
   peerIds: readonly PeerId[],

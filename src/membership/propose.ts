@@ -40,7 +40,7 @@ export function proposeChange({
     if (known !== undefined) change(index, { ...known, power })
   }
   for (const newcomer of added) {
-    const index = placeOf(newcomer, validators)
+    const index = indexOf(newcomer, validators)
     const known = validators[index]
     if ((known?.power ?? 0) > 0 && !changed.has(index))
       throw contradiction(
@@ -84,7 +84,7 @@ export function findValidator(validators: readonly Validator[], who: string): Va
 }
 
 /** Its former place, or the next free one. @throws HomeError if only some of the keys are known. */
-function placeOf(newcomer: Validator, validators: readonly Validator[]): ValidatorIndex {
+function indexOf(newcomer: Validator, validators: readonly Validator[]): ValidatorIndex {
   const keys = ['votingKey', 'vrfKey', 'nodeKey'] as const
   const index = validators.findIndex((known) => keys.some((key) => known[key] === newcomer[key]))
   const known = validators[index]

@@ -11,7 +11,7 @@ import {
 } from '../codec/index.ts'
 import type { Evidence, Genesis, Message, SetChange, ValidatorIndex } from '../types/index.ts'
 import { checkEvidence, type VerifySigned } from './evidence.ts'
-import { type ChangePlace, checkSetChange } from './set-change.ts'
+import { type ChangeContext, checkSetChange } from './set-change.ts'
 
 export { isReserved } from '../codec/index.ts'
 
@@ -72,7 +72,7 @@ export function checkReservedMessage({
   readonly genesis: Pick<Genesis, 'validators' | 'faultModel'>
   readonly isConvicted: (validator: ValidatorIndex) => boolean
   readonly verify: VerifySigned
-  readonly place?: ChangePlace
+  readonly place?: ChangeContext
 }): string | undefined {
   if (message.namespace === validatorsNamespace && place !== undefined) {
     const change = signedRequestOfMessage(message)

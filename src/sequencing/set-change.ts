@@ -29,7 +29,7 @@ export const readyWindowBlocks = 65_536
 export const readyWindowMs = 3_600_000
 
 /** The block that would include a request. */
-export interface ChangePlace {
+export interface ChangeContext {
   /** The set in effect at the height after the block. */
   readonly set: ValidatorSet
   readonly faultModel: FaultModel
@@ -53,7 +53,7 @@ export function checkSetChange({
   verify,
 }: {
   readonly change: SignedRequest
-  readonly place: ChangePlace
+  readonly place: ChangeContext
   readonly verify: VerifySigned
 }): string | undefined {
   const unwanted = checkWanted(change, place, verify)
@@ -73,7 +73,7 @@ export function checkSetChange({
 /** Rules (a) and (b): whether a request is a valid successor to the current set. Ignores signatures. */
 export function checkRequest(
   request: SetRequest,
-  place: Pick<ChangePlace, 'set' | 'time' | 'fewestEraBlocks'>,
+  place: Pick<ChangeContext, 'set' | 'time' | 'fewestEraBlocks'>,
 ): string | undefined {
   return checkTurn(request, place) ?? checkPlan(request, place) ?? checkNewKeys(request, place)
 }
@@ -81,7 +81,7 @@ export function checkRequest(
 /** Rule (a). */
 function checkTurn(
   { number, until }: Pick<SetRequest, 'number' | 'until'>,
-  { set, time }: Pick<ChangePlace, 'set' | 'time'>,
+  { set, time }: Pick<ChangeContext, 'set' | 'time'>,
 ): string | undefined {
   if (number !== set.number + 1)
     return `the request creates set ${number}, but the next set is ${set.number + 1}`
@@ -91,7 +91,7 @@ function checkTurn(
 /** Rule (b), except for the keys of new validators. */
 function checkPlan(
   request: SetRequest,
-  { set, fewestEraBlocks }: Pick<ChangePlace, 'set' | 'fewestEraBlocks'>,
+  { set, fewestEraBlocks }: Pick<ChangeContext, 'set' | 'fewestEraBlocks'>,
 ): string | undefined {
   const unfit = checkParameters(request, set, fewestEraBlocks)
   if (unfit !== undefined) return unfit
@@ -106,7 +106,7 @@ function checkPlan(
   return `the request changes the name or a key of validator ${changed}, which are permanent`
 }
 
-function checkNewKeys({ validators }: SetRequest, { set }: Pick<ChangePlace, 'set'>): string | undefined {
+function checkNewKeys({ validators }: SetRequest, { set }: Pick<ChangeContext, 'set'>): string | undefined {
   const first = set.validators.length
   const bad = validators
     .slice(first)
@@ -120,7 +120,7 @@ function checkNewKeys({ validators }: SetRequest, { set }: Pick<ChangePlace, 'se
 /** Rules (a) and (c): a quorum of the current set approves. Stops at the first invalid signature. */
 function checkWanted(
   { requestBytes, approvals }: SignedRequest,
-  { set, faultModel, time }: ChangePlace,
+  { set, faultModel, time }: ChangeContext,
   verify: VerifySigned,
 ): string | undefined {
   const head = decodeRequestHead(requestBytes)
@@ -138,7 +138,7 @@ function checkWanted(
 /** Rule (d): every incoming validator is in sync with the chain. */
 function checkReady(
   { request, ready }: SetChange,
-  { set, height, time, blockIdAt }: ChangePlace,
+  { set, height, time, blockIdAt }: ChangeContext,
 ): string | undefined {
   // With eras, older blocks may have been pruned.
   const window = set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)
@@ -157,7 +157,7 @@ function checkReady(
 }
 
 /** Rule (e): a quorum of the new set is online. */
-function checkAlive({ request, ready, approvals }: SetChange, place: ChangePlace): string | undefined {
+function checkAlive({ request, ready, approvals }: SetChange, place: ChangeContext): string | undefined {
   // A protocol upgrade requires validators to run a release that supports it. An approval shows that; a commitment
   // does not.
   const isNewer = request.protocol > place.set.protocol
@@ -172,7 +172,7 @@ function checkAlive({ request, ready, approvals }: SetChange, place: ChangePlace
 /** Verifies the signatures that `checkWanted` skipped: those of new validators, whose keys are only in the request. */
 function checkOtherSignatures(
   { request, requestBytes, approvals, ready }: SetChange,
-  { set }: ChangePlace,
+  { set }: ChangeContext,
   verify: VerifySigned,
 ): string | undefined {
   const newcomers = approvals.filter((approval) => !isKnownTo(set)(approval))

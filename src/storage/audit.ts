@@ -6,7 +6,7 @@ import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/inde
 import { checked } from './checked-store.ts'
 import { checksumFault, unseal } from './checksummed.ts'
 import { isDamage, unlessDamaged } from './errors.ts'
-import { type HeightFrame, openFrame, placeOf } from './frames.ts'
+import { type HeightFrame, openFrame, positionOf } from './frames.ts'
 import { describeKey, kindOf } from './key-names.ts'
 import type { KeyValueEntry, KeyValueStore } from './key-value.ts'
 import {
@@ -208,7 +208,7 @@ class Audit {
       }
       case 'frame': {
         const frame = openFrame(key, sealed, context)
-        return faultOfKey(key, frameKey(placeOf(frame))) ?? signatures.faultOfFrame(frame)
+        return faultOfKey(key, frameKey(positionOf(frame))) ?? signatures.faultOfFrame(frame)
       }
       case 'evidence': {
         const evidence = decodeEvidence(value)

@@ -19,8 +19,14 @@ import {
 import type { Batch, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { batchPlaceKey, blockBatchKey, blockHeightKey, convictionKey, heightKey } from './keys.ts'
-import { encodeBatchPlace, encodeNumber, encodeSkipped, type SkippedMessage, SpanWriter } from './records.ts'
+import { batchPositionKey, blockBatchKey, blockHeightKey, convictionKey, heightKey } from './keys.ts'
+import {
+  encodeBatchPosition,
+  encodeNumber,
+  encodeSkipped,
+  type SkippedMessage,
+  SpanWriter,
+} from './records.ts'
 
 const signatureSize = 64
 const lengthBytes = 4
@@ -71,7 +77,7 @@ export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): 
     yield put(blockHeightKey(block.id), encodeNumber(height))
     for (const [position, bytes] of batches.entries()) yield put(blockBatchKey(height, position), bytes)
     for (const [position, { id }] of final.batches.entries())
-      yield put(batchPlaceKey(id), encodeBatchPlace({ height, position }))
+      yield put(batchPositionKey(id), encodeBatchPosition({ height, position }))
     if (spans.length > 0) yield put(heightKey('spans', height), spans)
     if (skipped.length > 0) yield put(heightKey('skipped', height), encodeSkipped(skipped))
     if (keepsIds) {

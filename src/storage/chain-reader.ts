@@ -43,7 +43,7 @@ import { corrupted, isDamage } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
   allOf,
-  batchPlaceKey,
+  batchPositionKey,
   blockBatchKey,
   blockHeightKey,
   heightKey,
@@ -52,11 +52,11 @@ import {
 } from './keys.ts'
 import { readFirstHeight } from './pruning.ts'
 import {
-  decodeBatchPlace,
+  decodeBatchPosition,
   decodeNumber,
   decodePoolBatch,
   decodeSkipped,
-  type MessagePlace,
+  type MessagePosition,
   type MessageSpan,
   spanAt,
 } from './records.ts'
@@ -273,8 +273,8 @@ export class ChainReader {
 
   /** Height of each batch's block; undefined for a batch that is not in the chain. */
   async batchHeights(ids: readonly BatchId[]): Promise<(Height | undefined)[]> {
-    const values = await this.store.getMany(ids.map(batchPlaceKey))
-    return values.map((bytes) => (bytes === undefined ? undefined : decodeBatchPlace(bytes).height))
+    const values = await this.store.getMany(ids.map(batchPositionKey))
+    return values.map((bytes) => (bytes === undefined ? undefined : decodeBatchPosition(bytes).height))
   }
 
   /** Reads batches from the mempool or the chain; undefined for unknown ones. */
@@ -297,7 +297,7 @@ export class ChainReader {
   }
 
   /** Reads one message without reading its whole block. */
-  messageAt({ height, index }: MessagePlace): Message | undefined {
+  messageAt({ height, index }: MessagePosition): Message | undefined {
     const spans = this.store.get(heightKey('spans', height))
     const span = spans && spanAt(spans, index)
     return span && this.#messageIn(this.#batchAt(height, span.position), span)
@@ -305,7 +305,7 @@ export class ChainReader {
 
   /** Like `messageAt`, for an untrusted position. The enclosing batch is verified, and refetched from peers if corrupt.
    *  Returns undefined if the message does not exist or was pruned. */
-  async checkedMessageAt({ height, index }: MessagePlace): Promise<Message | undefined> {
+  async checkedMessageAt({ height, index }: MessagePosition): Promise<Message | undefined> {
     return (await this.checkedMessagesAt(height, [index]))?.messages[0]
   }
 
@@ -382,9 +382,9 @@ export class ChainReader {
   }
 
   async #batchOfChain(id: BatchId): Promise<Batch | undefined> {
-    const place = this.store.get(batchPlaceKey(id))
+    const place = this.store.get(batchPositionKey(id))
     if (place === undefined) return undefined
-    const { height, position } = decodeBatchPlace(place)
+    const { height, position } = decodeBatchPosition(place)
     return this.#kept(height, async () => {
       const stored = this.store.get(blockBatchKey(height, position))
       const batch = stored === undefined ? undefined : this.openBatch(stored)

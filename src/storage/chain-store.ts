@@ -40,7 +40,7 @@ import {
   encodeNumber,
   encodePoolBatch,
   encodeTip,
-  type MessagePlace,
+  type MessagePosition,
   type Refusal,
   type SkippedMessage,
   type Tip,
@@ -240,7 +240,7 @@ export class ChainStore extends ChainReader {
     const skipped: SkippedMessage[] = []
     let next = 0
     for (const [batch, { messageIds }] of batches.entries()) {
-      const places = await this.messagePlaces(messageIds, height)
+      const places = await this.messagePositions(messageIds, height)
       for (const [message, place] of places.entries())
         if (place?.height === height && place.index === next) next += 1
         else skipped.push({ batch, message })
@@ -346,7 +346,7 @@ export class ChainStore extends ChainReader {
   }
 
   /** Each message's latest position in the chain, optionally up to a height; undefined if it has none. */
-  messagePlaces(ids: readonly MessageId[], upTo?: Height): Promise<(MessagePlace | undefined)[]> {
+  messagePositions(ids: readonly MessageId[], upTo?: Height): Promise<(MessagePosition | undefined)[]> {
     return this.#index.find(ids, upTo)
   }
 

@@ -17,10 +17,10 @@ import { putBlock, putConvictions, readBlockIds } from './block-records.ts'
 import { checked, putFormat } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { batchPlaceKey, blockHeightKey, formatVersion, heightKey, metaKeys } from './keys.ts'
+import { batchPositionKey, blockHeightKey, formatVersion, heightKey, metaKeys } from './keys.ts'
 import { type Entries, entriesOfBlock, joinEntries } from './message-index/entries.ts'
 import { defaultPartMessages, MessageIndex } from './message-index/message-index.ts'
-import { encodeBatchPlace, encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
+import { encodeBatchPosition, encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
 import { putLinkProof, putSet } from './set-records.ts'
 
 /** A verified validator set, its proof and the height at which it takes effect. */
@@ -78,8 +78,8 @@ export class EraBase {
     for (const [position, batchId] of ids.batchIds.entries())
       operations.push({
         type: 'put',
-        key: batchPlaceKey(batchId),
-        value: encodeBatchPlace({ height, position }),
+        key: batchPositionKey(batchId),
+        value: encodeBatchPosition({ height, position }),
       })
     await this.#store.write(operations, { sync: false })
   }

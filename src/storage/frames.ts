@@ -6,7 +6,7 @@ import type { BlockId, Height } from '../types/index.ts'
 import { putSealed, unseal } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
-import { type FramePlace, frameKey, heightOfKey } from './keys.ts'
+import { type FramePosition, frameKey, heightOfKey } from './keys.ts'
 
 /** Frames that are stored by height. Batches and evidence are stored separately. */
 export type HeightFrame = Exclude<Frame, { readonly kind: 'batch' } | { readonly kind: 'evidence' }>
@@ -28,7 +28,7 @@ const noSubject = '00'.repeat(32)
 
 /** A frame's key fields. Frames with equal keys are equivalent, apart from the signatures in a certificate. Conflicting
  *  frames have different keys, so neither a block that was voted for nor proof of equivocation is overwritten. */
-export function placeOf(frame: HeightFrame): FramePlace {
+export function positionOf(frame: HeightFrame): FramePosition {
   switch (frame.kind) {
     case 'block':
       return placeOfBlock(frame.block.header.height, frame.block.id)
@@ -56,12 +56,12 @@ export function placeOf(frame: HeightFrame): FramePlace {
   }
 }
 
-function placeOfBlock(height: Height, id: BlockId): FramePlace {
+function placeOfBlock(height: Height, id: BlockId): FramePosition {
   return { height, kind: frameKinds.block, view: 0, validator: 0, subject: id }
 }
 
 export function keyOfFrame(frame: HeightFrame): Uint8Array {
-  return frameKey(placeOf(frame))
+  return frameKey(positionOf(frame))
 }
 
 /** Key of a block that is not final yet. */

@@ -118,7 +118,7 @@ export function blockBatchKey(height: Height, position: number): Uint8Array {
   return key
 }
 
-export function batchPlaceKey(id: BatchId): Uint8Array {
+export function batchPositionKey(id: BatchId): Uint8Array {
   return idKey(kinds.batchPlace, id)
 }
 
@@ -126,7 +126,7 @@ export function blockHeightKey(id: BlockId): Uint8Array {
   return idKey(kinds.blockHeight, id)
 }
 
-export function messagePlaceKey(part: number, id: MessageId): Uint8Array {
+export function messagePositionKey(part: number, id: MessageId): Uint8Array {
   const key = newKey(kinds.messagePlace, 4 + 32)
   key.writeUInt32BE(part, 1)
   writeId(key, 5, id)
@@ -152,7 +152,7 @@ export function poolBatchKey(id: BatchId): Uint8Array {
 }
 
 /** Fields that distinguish the frames of a height. */
-export interface FramePlace {
+export interface FramePosition {
   readonly height: Height
   /** u8, see frames.ts. */
   readonly kind: number
@@ -162,7 +162,7 @@ export interface FramePlace {
   readonly subject: string
 }
 
-export function frameKey({ height, kind, view, validator, subject }: FramePlace): Uint8Array {
+export function frameKey({ height, kind, view, validator, subject }: FramePosition): Uint8Array {
   const key = newKey(kinds.frame, 8 + 1 + 4 + 2 + 32)
   writeU64(key, 1, height)
   key.writeUInt8(kind, 9)

@@ -9,7 +9,7 @@ import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import {
   allOf,
-  batchPlaceKey,
+  batchPositionKey,
   blockBatchKey,
   blockHeightKey,
   heightKey,
@@ -17,7 +17,7 @@ import {
   metaKeys,
 } from './keys.ts'
 import type { MessageIndex } from './message-index/message-index.ts'
-import { decodeBatchPlace, decodeNumber, encodeNumber } from './records.ts'
+import { decodeBatchPosition, decodeNumber, encodeNumber } from './records.ts'
 import { putLinkProof, readLinkProof } from './set-records.ts'
 
 /** Operations per write, so that other writes can run in between. */
@@ -99,12 +99,12 @@ async function* inPieces(
 async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenerator<WriteOperation[], void> {
   for await (const [key, header] of store.iterate({ ...allOf('header'), lt: heightKey('header', ids) })) {
     const height = heightOfKey(key)
-    const places = (await batchIdsOf(store, height)).map(batchPlaceKey)
+    const places = (await batchIdsOf(store, height)).map(batchPositionKey)
     const stored = await store.getMany(places)
     // An expired batch may have been included again in a later block.
     const own = places.filter((_, at) => {
       const place = stored[at]
-      return place !== undefined && decodeBatchPlace(place).height === height
+      return place !== undefined && decodeBatchPosition(place).height === height
     })
     yield [
       ...contentKeys(store, height),

@@ -10,14 +10,14 @@ export interface Tip {
 }
 
 /** Position of a message in the chain. */
-export interface MessagePlace {
+export interface MessagePosition {
   readonly height: Height
   /** Position in the block's sequence, from 0. */
   readonly index: number
 }
 
 /** Position of a batch in the chain. */
-export interface BatchPlace {
+export interface BatchPosition {
   readonly height: Height
   /** Position among the block's batches, from 0. */
   readonly position: number
@@ -47,7 +47,7 @@ export interface Refusal {
   readonly reason: string
 }
 
-const messagePlaceBytes = 12
+const messagePositionBytes = 12
 const spanBytes = 10
 const skippedBytes = 6
 const reasonMax = 256
@@ -88,18 +88,18 @@ export function decodeVersion(bytes: Uint8Array): number {
 }
 
 /** A message's positions in formats 5 to 7, newest first. With eras a message can occur more than once. */
-export function decodeMessagePlaces(bytes: Uint8Array): MessagePlace[] {
-  const length = Math.max(1, Math.floor(bytes.length / messagePlaceBytes))
+export function decodeMessagePositions(bytes: Uint8Array): MessagePosition[] {
+  const length = Math.max(1, Math.floor(bytes.length / messagePositionBytes))
   return read('message place', bytes, (reader) =>
     Array.from({ length }, () => ({ height: reader.u64(), index: reader.u32() })),
   )
 }
 
-export function encodeBatchPlace({ height, position }: BatchPlace): Uint8Array {
+export function encodeBatchPosition({ height, position }: BatchPosition): Uint8Array {
   return new ByteWriter(10).u64(height).u16(position).finish()
 }
 
-export function decodeBatchPlace(bytes: Uint8Array): BatchPlace {
+export function decodeBatchPosition(bytes: Uint8Array): BatchPosition {
   return read('batch place', bytes, (reader) => ({ height: reader.u64(), position: reader.u16() }))
 }
 

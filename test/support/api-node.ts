@@ -7,7 +7,7 @@ import type {
   BlockView,
   FinalBlockEvent,
   HeightSummary,
-  MessagePlace,
+  MessagePosition,
   MessageState,
   PeerView,
   PoolMessage,
@@ -223,7 +223,7 @@ export class FakeNode implements ApiPorts {
     return height > 0 && height < this.first ? undefined : this.#blocks[height]
   }
 
-  async messageAt({ height, index }: MessagePlace): Promise<Message | undefined> {
+  async messageAt({ height, index }: MessagePosition): Promise<Message | undefined> {
     const view = height < this.first ? undefined : this.#blocks[height]
     return view?.kind === 'final' ? view.messages[index]?.message : undefined
   }
@@ -245,7 +245,7 @@ export class FakeNode implements ApiPorts {
   namespaces: ApiPorts['namespaces'] = async () => ({ namespaces: [], next: null, height: 0 })
   nextHeightWith: ApiPorts['nextHeightWith'] = async (_namespaces, from) => from
 
-  async messagePlaces(ids: readonly MessageId[], height: number) {
+  async messagePositions(ids: readonly MessageId[], height: number) {
     return ids.map((id) => {
       for (let at = height; at >= 1; at -= 1) {
         const view = this.#blocks[at]

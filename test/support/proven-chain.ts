@@ -66,7 +66,7 @@ export async function withLaggingState(chain: ProvenChain, lag: number): Promise
     firstHeight: { value: store.firstHeight },
     readHeaders: { value: async (from: number, count: number) => headers.slice(from - 1, from - 1 + count) },
     readFinalization: { value: (height: number) => headers[height - 1]?.finalization },
-    messagePlaces: { value: (ids: MessageId[]) => store.messagePlaces(ids) },
+    messagePositions: { value: (ids: MessageId[]) => store.messagePositions(ids) },
     readMessages: { value: (height: number) => store.readMessages(height) },
     dataOf: { value: store.dataOf },
   })

@@ -8,7 +8,7 @@ import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
 import { demandKept, sinceKept } from './pruned.ts'
 import { type MessageInput, messageOfInput, messageToJson } from '../message-input.ts'
-import type { Accepted, MessagePlace, MessageState } from '../ports.ts'
+import type { Accepted, MessagePosition, MessageState } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
 import { hexHash, listOf, objectOf, ref } from '../schemas/shared.ts'
@@ -173,11 +173,12 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
   type Route = { Params: { id: string }; Querystring: { height?: string; data?: string } }
   scope.get<Route>('/v1/messages/:id', { schema }, async (request, reply) => {
     const id = request.params.id as MessageId
-    const contentAt = (place: MessagePlace) => (request.query.data === 'true' ? contentOf(ports, place) : {})
+    const contentAt = (place: MessagePosition) =>
+      request.query.data === 'true' ? contentOf(ports, place) : {}
     if (request.query.height !== undefined) {
       const height = heightOf(request.query.height)
       demandKept(ports, height)
-      const [place] = height > ports.tipHeight() ? [] : await ports.messagePlaces([id], height)
+      const [place] = height > ports.tipHeight() ? [] : await ports.messagePositions([id], height)
       if (place?.height !== height)
         throw new ApiError('not-found', `No final message with this id was found in block ${height}.`)
       return sendJson(reply, JSON.stringify({ id, state: 'final', ...place, ...(await contentAt(place)) }))
@@ -192,7 +193,7 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 /** @throws ApiError `pruned` if only the message's position is still known. */
-async function contentOf(ports: ApiContext['ports'], place: MessagePlace): Promise<object> {
+async function contentOf(ports: ApiContext['ports'], place: MessagePosition): Promise<object> {
   const [message, time] = await Promise.all([ports.messageAt(place), ports.blockTime(place.height)])
   demandKept(ports, place.height)
   return { time, ...(message && messageToJson(message)) }

@@ -4,7 +4,7 @@ import { maxNamespaceBytes } from '../../codec/index.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { messageToJson } from '../message-input.ts'
-import type { ApiPorts, LogQuery, MessagePlace } from '../ports.ts'
+import type { ApiPorts, LogQuery, MessagePosition } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, text } from '../schemas/shared.ts'
@@ -107,21 +107,21 @@ async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQ
   demandNamespace(namespace)
   const isReverse = parameters.order === 'desc'
   const [lowest, highest] = isReverse ? [to, from] : [from, to]
-  const high = placeOf(highest ?? String(Number.MAX_SAFE_INTEGER), lastIndex)
+  const high = positionOf(highest ?? String(Number.MAX_SAFE_INTEGER), lastIndex)
   // Such a position comes from another node's page. Starting at this node's tip would skip the messages in between.
   if (isReverse && from?.includes('/') && high.height > ports.tipHeight()) {
     const sentence = `This node is behind: it does not have block ${high.height} yet; retry later.`
     throw new ApiError('not-ready', sentence, { retryAfterSeconds: 1 })
   }
   const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
-  let low = placeOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
+  let low = positionOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
   if (sinceHeight !== undefined && sinceHeight > low.height) low = { height: sinceHeight, index: 0 }
   // Genesis has no messages.
   demandKept(ports, Math.max(1, Math.min(low.height, high.height)))
   return { namespace, low, high, isReverse, limit: Math.max(1, numberOf(parameters.limit, limits)) }
 }
 
-function placeOf(position: string, defaultIndex: number): MessagePlace {
+function positionOf(position: string, defaultIndex: number): MessagePosition {
   const [height = '', index] = position.split('/')
   return { height: heightOf(height), index: numberOf(index, { fallback: defaultIndex, max: lastIndex }) }
 }

@@ -51,7 +51,7 @@ interface Reader {
   isServed: boolean
   isClosed: boolean
   /** Blocks without events moved its place since the last event. */
-  isPlaceUntold: boolean
+  isPositionUnreported: boolean
 }
 
 /** Most readers served in one turn of the event loop, so that a thousand readers leave time for consensus. */
@@ -138,7 +138,7 @@ export class StreamReaders {
       movedAt,
       isServed: false,
       isClosed: false,
-      isPlaceUntold: false,
+      isPositionUnreported: false,
     }
     this.#readers.add(reader)
     // Sends the place first, so that a client that is cut off before the first block returns to where it began.
@@ -187,11 +187,11 @@ export class StreamReaders {
     }
     reader.isServed = false
     if (reader.next > reader.to && reader.heldBytes === 0 && !reader.isClosed)
-      this.#end(reader, placeOf(reader).toString())
+      this.#end(reader, positionOf(reader).toString())
   }
 
   async #serveFromDisk(reader: Reader): Promise<void> {
-    if (reader.isPlaceUntold) await this.#skipQuiet(reader)
+    if (reader.isPositionUnreported) await this.#skipQuiet(reader)
     const event = await this.#source.events.of(reader.next, reader.namespaces).catch(() => undefined)
     reader.isServed = false
     if (reader.isClosed) return
@@ -225,11 +225,11 @@ export class StreamReaders {
     reader.next += 1
     if (event.isQuiet) {
       // The next heartbeat sends its place, so that a namespace with few messages costs little.
-      reader.isPlaceUntold = true
+      reader.isPositionUnreported = true
       return
     }
     if (reader.heldBytes === 0) reader.movedAt = this.#source.now()
-    reader.isPlaceUntold = false
+    reader.isPositionUnreported = false
     reader.heldBytes += event.bytes.length
     reader.held.add(event)
     this.#hold(event)
@@ -271,8 +271,8 @@ export class StreamReaders {
         if (now - reader.movedAt >= this.#bounds.stallTimeoutMs) this.#letGo(reader)
         continue
       }
-      reader.sink.write(reader.isPlaceUntold ? placeOf(reader) : heartbeat, () => undefined)
-      reader.isPlaceUntold = false
+      reader.sink.write(reader.isPositionUnreported ? positionOf(reader) : heartbeat, () => undefined)
+      reader.isPositionUnreported = false
     }
   }
 
@@ -303,7 +303,7 @@ export class StreamReaders {
 }
 
 /** An event without data moves the place to which a client returns, without informing its program. */
-function placeOf(reader: Reader): Buffer {
+function positionOf(reader: Reader): Buffer {
   return Buffer.from(`id: ${reader.next - 1}\n\n`)
 }
 

@@ -27,7 +27,7 @@ type BlockPorts = Pick<
   | 'blockOrder'
   | 'blockTime'
   | 'messageAt'
-  | 'messagePlaces'
+  | 'messagePositions'
   | 'heightSummaries'
 >
 
@@ -61,7 +61,7 @@ export function blockPorts(options: BlockOptions): BlockPorts {
       latest?.block.header.height === height ? latest : await blockView(store, genesis, height),
     blockTime: async (height) => (await store.readHeader(height))?.header.time,
     messageAt: (place) => store.checkedMessageAt(place),
-    messagePlaces: (ids, height) => store.messagePlaces(ids, height),
+    messagePositions: (ids, height) => store.messagePositions(ids, height),
     blockOrder: async (height) => {
       const final = height === 0 ? undefined : await store.readFinal(height)
       return final === undefined ? undefined : blockOrderOf(final)
@@ -101,7 +101,7 @@ function blockOrderOf({ block, batches, skipped }: StoredBlock): BlockOrderView 
 
 async function messageStates(options: BlockOptions, ids: readonly MessageId[]): Promise<MessageState[]> {
   const { store, replica } = options
-  const places = await store.messagePlaces(ids)
+  const places = await store.messagePositions(ids)
   const { set, height } = replica.head.state
   const oldest = oldestThatCounts(set, height + 1)
   return ids.map((id, at) => {

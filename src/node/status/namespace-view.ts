@@ -5,12 +5,12 @@ import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import {
   type ChainStore,
-  comparePlaces,
+  comparePositions,
   corrupted,
-  findPlaces,
+  findPositions,
   lastPlace,
   listNamespaces,
-  type MessagePlace,
+  type MessagePosition,
   type NamespaceIndex,
 } from '../../storage/index.ts'
 import type { Height, TimeMs } from '../../types/index.ts'
@@ -45,7 +45,7 @@ export function namespacePorts(sources: Sources): NamespacePort {
         let next = view.height + 1
         for (const namespace of namespaces) {
           const range = { low: { height: from, index: 0 }, high: { height: next, index: 0 } }
-          const [place] = await findPlaces(view, { namespace, ...range, isReverse: false, limit: 1 })
+          const [place] = await findPositions(view, { namespace, ...range, isReverse: false, limit: 1 })
           next = place?.height ?? next
         }
         return next
@@ -61,10 +61,10 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
   const found = await sources.index.query(async (view) => {
     const isComplete = view.height >= Math.min(tip, query.high.height)
     const end = { height: view.height, index: lastPlace.index }
-    const high = comparePlaces(query.high, end) < 0 ? query.high : end
+    const high = comparePositions(query.high, end) < 0 ? query.high : end
     if (isReverse && !isComplete) return undefined
     const search = { namespace, low, high, isReverse, limit: limit + 1 }
-    const places = comparePlaces(low, high) > 0 ? [] : await findPlaces(view, search)
+    const places = comparePositions(low, high) > 0 ? [] : await findPositions(view, search)
     return places.length > 0 || isComplete ? { places, isComplete, height: high.height } : undefined
   })
   if (found === undefined) return undefined
@@ -78,7 +78,7 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
 }
 
 /** Reads as many of these messages as fit in a page; undefined if a block was pruned in the meantime. */
-async function messagesAt({ store }: Sources, places: readonly MessagePlace[]) {
+async function messagesAt({ store }: Sources, places: readonly MessagePosition[]) {
   const messages: LogMessage[] = []
   const left = { ...pageBytesMax }
   let blockCount = 0

@@ -42,7 +42,7 @@ export interface ReceiptSigner {
 
 interface ProofMakerOptions {
   readonly store: ProofStore &
-    Pick<ChainStore, 'tip' | 'firstHeight' | 'messagePlaces' | 'readMessages' | 'readSetLinks'>
+    Pick<ChainStore, 'tip' | 'firstHeight' | 'messagePositions' | 'readMessages' | 'readSetLinks'>
   readonly trie: Pick<StateTrie, 'search'>
   readonly sha256: Sha256
   readonly receiptSigner: ReceiptSigner
@@ -83,7 +83,7 @@ export class ProofMaker {
     { withTrie = false, height }: { readonly withTrie?: boolean; readonly height?: Height } = {},
   ): Promise<FinalityProofJson | undefined> {
     const { store, sha256 } = this.#options
-    const at = height ?? (await store.messagePlaces([id]))[0]?.height
+    const at = height ?? (await store.messagePositions([id]))[0]?.height
     if (at === undefined) return undefined
     const [block, messages] = await Promise.all([this.#header(at), this.#messages(at)])
     const index = messages?.findIndex((each) => each.id === id) ?? -1

@@ -276,7 +276,7 @@ export class PoolAdmission {
     const { store, mempool } = this.#options
     const ids = batches.flatMap(({ messageIds }) => messageIds).filter((id) => !mempool.hasMessage(id))
     if (ids.length === 0) return new Set()
-    const places = await store.messagePlaces(ids)
+    const places = await store.messagePositions(ids)
     return new Set(ids.filter((_, at) => (places[at]?.height ?? 0) >= this.#oldest))
   }
 

@@ -67,7 +67,7 @@ export class Renewal {
     const ids = own.flatMap(({ batch, receivedAt }) =>
       batch.messageIds.filter((_, at) => receivedAt > time || !hasLapsed(batch.messages[at])),
     )
-    const places = await store.messagePlaces(ids)
+    const places = await store.messagePositions(ids)
     await this.#replace(own, new Set(ids.filter((_, at) => places[at] === undefined)))
     return saved.filter((each) => !isOwn(each))
   }

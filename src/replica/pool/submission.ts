@@ -3,7 +3,7 @@
 // commit); batch-timer.ts decides when to flush.
 import type { Mempool } from '../../mempool/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
-import type { ChainStore, MessagePlace, PoolBatch } from '../../storage/index.ts'
+import type { ChainStore, MessagePosition, PoolBatch } from '../../storage/index.ts'
 import type { BatchId, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { Backlog } from './backlog.ts'
@@ -190,9 +190,9 @@ export class Submissions {
   }
 
   /** Each message's position in the chain; undefined if it is absent or older than the deduplication window. */
-  async #placesOf(ids: readonly MessageId[]): Promise<(MessagePlace | undefined)[]> {
+  async #placesOf(ids: readonly MessageId[]): Promise<(MessagePosition | undefined)[]> {
     const { store, head } = this.#options
-    const places = await store.messagePlaces(ids)
+    const places = await store.messagePositions(ids)
     const { set, height } = head.state
     const oldest = oldestThatCounts(set, height + 1)
     return places.map((place) => (place !== undefined && place.height >= oldest ? place : undefined))

@@ -2,7 +2,7 @@
 // the data that it depends on. A breach rarely does harm, because other validators mostly have what the node lost. So this
 // check reads the node's disk and does not wait for harm.
 import {
-  batchPlaceKey,
+  batchPositionKey,
   type HeightFrame,
   heightKey,
   keyOfBlock,
@@ -75,7 +75,7 @@ export class DurabilityCheck {
     if (isFinal(height)) return undefined
     if (statement.kind === 'pool-commitment') {
       const entry = statement.commitment.entries.find(
-        ({ batchId }) => !disk.isDurable(poolBatchKey(batchId)) && !disk.isDurable(batchPlaceKey(batchId)),
+        ({ batchId }) => !disk.isDurable(poolBatchKey(batchId)) && !disk.isDurable(batchPositionKey(batchId)),
       )
       return entry && `and batch ${entry.batchId.slice(0, 8)} is not on its disk`
     }

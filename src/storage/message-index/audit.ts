@@ -5,9 +5,9 @@ import { type CheckedStore, checked } from '../checked-store.ts'
 import { unlessDamaged } from '../errors.ts'
 import { describeKey, kindOf } from '../key-names.ts'
 import type { KeyValueStore } from '../key-value.ts'
-import { allOf, type KeyKind, messagePlaceKey, metaKeys } from '../keys.ts'
+import { allOf, type KeyKind, messagePositionKey, metaKeys } from '../keys.ts'
 import { checksumFault } from '../checksummed.ts'
-import { decodeMessagePlaces } from '../records.ts'
+import { decodeMessagePositions } from '../records.ts'
 import { decodeEntries, type Entry } from './entries.ts'
 import { decodeManifest, type Manifest, pageKey, type Segment } from './manifest.ts'
 import { dueMerges } from './merge.ts'
@@ -106,7 +106,7 @@ async function absentFrom(index: MessageIndex, entries: readonly Entry[]): Promi
 
 /** Returns a predicate: whether the keys of formats 5 to 7 record an entry's message at or above its height. */
 async function oldLookup(store: CheckedStore): Promise<(entry: Entry) => boolean> {
-  const newestOf = (value: Uint8Array | undefined) => (value && decodeMessagePlaces(value)[0]?.height) ?? 0
+  const newestOf = (value: Uint8Array | undefined) => (value && decodeMessagePositions(value)[0]?.height) ?? 0
   const lastHeights = new Map<number, Height>()
   for await (const [key, value] of store.iterate(allOf('messagePlace'))) {
     const part = Buffer.from(key).readUInt32BE(1)
@@ -114,5 +114,7 @@ async function oldLookup(store: CheckedStore): Promise<(entry: Entry) => boolean
   }
   const parts = [...lastHeights]
   return ({ id, height }) =>
-    parts.some(([part, last]) => last >= height && newestOf(store.get(messagePlaceKey(part, id))) >= height)
+    parts.some(
+      ([part, last]) => last >= height && newestOf(store.get(messagePositionKey(part, id))) >= height,
+    )
 }

@@ -2,7 +2,7 @@
 //
 // message id 32 · height u40 · index u24, big-endian
 import type { Height, MessageId } from '../../types/index.ts'
-import type { MessagePlace } from '../records.ts'
+import type { MessagePosition } from '../records.ts'
 
 export const idBytes = 32
 export const entryBytes = idBytes + 8
@@ -29,7 +29,7 @@ export function decodeIds(ids: readonly MessageId[]): Entries {
   return viewOf(bytes)
 }
 
-export interface Entry extends MessagePlace {
+export interface Entry extends MessagePosition {
   readonly id: MessageId
 }
 
@@ -67,7 +67,7 @@ export function heightAt(entries: Entries, at: number): Height {
   return entries.getUint32(at + idBytes) * 2 ** 8 + entries.getUint8(at + idBytes + 4)
 }
 
-export function placeAt(entries: Entries, at: number): MessagePlace {
+export function placeAt(entries: Entries, at: number): MessagePosition {
   return { height: heightAt(entries, at), index: entries.getUint32(at + idBytes + 4) % 2 ** 24 }
 }
 

@@ -13,7 +13,7 @@ import { corrupted } from '../errors.ts'
 import { describeKey } from '../key-names.ts'
 import type { KeyValueStore, WriteOperation } from '../key-value.ts'
 import { allOf, metaKeys } from '../keys.ts'
-import type { MessagePlace } from '../records.ts'
+import type { MessagePosition } from '../records.ts'
 import {
   bytesOf,
   countOf,
@@ -129,9 +129,9 @@ export class MessageIndex {
   async find(
     ids: readonly MessageId[],
     upTo: Height = Number.MAX_SAFE_INTEGER,
-  ): Promise<(MessagePlace | undefined)[]> {
+  ): Promise<(MessagePosition | undefined)[]> {
     const wanted = decodeIds(ids)
-    const places: (MessagePlace | undefined)[] = ids.map(() => undefined)
+    const places: (MessagePosition | undefined)[] = ids.map(() => undefined)
     const onFound = (idAt: number, entries: Entries, at: number) => {
       const height = heightAt(entries, at)
       if (height <= upTo && height > (places[idAt / idBytes]?.height ?? -1))

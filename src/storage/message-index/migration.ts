@@ -4,7 +4,7 @@ import type { MessageId } from '../../types/index.ts'
 import type { CheckedStore } from '../checked-store.ts'
 import type { WriteOperation } from '../key-value.ts'
 import { allOf, metaKeys } from '../keys.ts'
-import { decodeMessagePlaces } from '../records.ts'
+import { decodeMessagePositions } from '../records.ts'
 import { type Entry, encodeEntries, idBytes } from './entries.ts'
 import type { MessageIndex } from './message-index.ts'
 
@@ -19,7 +19,7 @@ export async function* oldEntries(
   for await (const [key, value] of store.iterate(allOf('messagePlace'))) {
     const id = Buffer.from(key.subarray(-idBytes)).toString('hex') as MessageId
     piece.keys.push(key)
-    for (const place of decodeMessagePlaces(value)) piece.entries.push({ id, ...place })
+    for (const place of decodeMessagePositions(value)) piece.entries.push({ id, ...place })
     if (piece.keys.length < pieceKeys) continue
     yield piece
     piece = { keys: [], entries: [] }

@@ -2,7 +2,7 @@
 // the same order, so it may see a run twice but never misses one.
 import type { Height } from '../../types/index.ts'
 import type { KeyValueStore } from '../key-value.ts'
-import type { MessagePlace } from '../records.ts'
+import type { MessagePosition } from '../records.ts'
 import {
   countOf,
   extended,
@@ -34,23 +34,23 @@ export interface NamespaceSummary {
 interface Search {
   readonly namespace: string
   /** Lowest and highest position, inclusive. */
-  readonly low: MessagePlace
-  readonly high: MessagePlace
+  readonly low: MessagePosition
+  readonly high: MessagePosition
   readonly isReverse: boolean
   readonly limit: number
 }
 
-export const lastPlace: MessagePlace = { height: Number.MAX_SAFE_INTEGER, index: 0xffff_ffff }
+export const lastPlace: MessagePosition = { height: Number.MAX_SAFE_INTEGER, index: 0xffff_ffff }
 
-export function comparePlaces(a: MessagePlace, b: MessagePlace): number {
+export function comparePositions(a: MessagePosition, b: MessagePosition): number {
   return a.height - b.height || a.index - b.index
 }
 
 /** Positions of a namespace's messages, from `low` up or from `high` down. @throws StorageError `corrupted`. */
-export async function findPlaces(view: IndexView, search: Search): Promise<MessagePlace[]> {
+export async function findPositions(view: IndexView, search: Search): Promise<MessagePosition[]> {
   const { low, high, isReverse, limit } = search
   const step = isReverse ? -1 : 1
-  const places: MessagePlace[] = []
+  const places: MessagePosition[] = []
   for await (const { runs } of segmentsOf(view, search))
     for (const { height, index, count } of isReverse ? runs.toReversed() : runs) {
       if (isReverse ? height < low.height : height > high.height) return places
@@ -59,7 +59,7 @@ export async function findPlaces(view: IndexView, search: Search): Promise<Messa
       const last = Math.min(index + count - 1, height === high.height ? high.index : lastPlace.index)
       for (let at = isReverse ? last : first; at >= first && at <= last; at += step) {
         const [place, previous] = [{ height, index: at }, places.at(-1)]
-        if (previous !== undefined && comparePlaces(place, previous) * step <= 0) break
+        if (previous !== undefined && comparePositions(place, previous) * step <= 0) break
         if (places.push(place) >= limit) return places
       }
     }
@@ -75,7 +75,7 @@ async function* segmentsOf(view: IndexView, search: Search): AsyncGenerator<Segm
   if (head === undefined) return
   if (isReverse) yield head
   // A reader at the end of a namespace needs no iterator.
-  if (head.countBefore > 0 && comparePlaces(low, head.runs[0] ?? low) < 0) {
+  if (head.countBefore > 0 && comparePositions(low, head.runs[0] ?? low) < 0) {
     const [gte, middle, lt] = [segmentKey(namespace, low), segmentKey(namespace, high), endOf(namespace)]
     const ranges = isReverse
       ? [

@@ -5,11 +5,11 @@ import type { Height, SequencedMessage } from '../../types/index.ts'
 import { corrupted } from '../errors.ts'
 import type { KeyValueEntry, KeyValueStore, WriteOperation } from '../key-value.ts'
 import { allOf, kinds } from '../keys.ts'
-import type { MessagePlace } from '../records.ts'
+import type { MessagePosition } from '../records.ts'
 import { putSealed, unseal } from '../checksummed.ts'
 
 /** Consecutive messages of one block and namespace. */
-export interface Run extends MessagePlace {
+export interface Run extends MessagePosition {
   count: number
 }
 
@@ -110,7 +110,7 @@ export function headKey(namespace: string): Buffer {
 }
 
 /** @param last the position of the segment's last message, so a seek finds the first segment that reaches a position. */
-export function segmentKey(namespace: string, last: MessagePlace): Uint8Array {
+export function segmentKey(namespace: string, last: MessagePosition): Uint8Array {
   const name = Buffer.from(namespace)
   const writer = new ByteWriter().u8(kinds.namespaceSegment).u8(name.length).raw(name)
   return writer.u64(last.height).u32(last.index).finish()

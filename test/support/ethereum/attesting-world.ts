@@ -234,7 +234,7 @@ export class AttestingWorld {
         ask: ((peer: PeerId, name: keyof Answering, request: never) =>
           new Promise((resolve, reject) => {
             const kind = requestKinds(genesis, {} as never)[name]
-            const to = this.#placeOf(peer)
+            const to = this.#indexOf(peer)
             this.asked.push({ from: at, to, name, atMs: this.scheduler.nowMs })
             schedule(kind.timeoutMs, () => reject(new Error('timeout')))
             const answer = async () => {
@@ -254,7 +254,7 @@ export class AttestingWorld {
             }
             schedule(this.delayMs(), () => void answer().catch(reject))
           })) as never,
-        reportPeer: (peer, reason) => void this.reports.push(`${this.#placeOf(peer)}: ${reason}`),
+        reportPeer: (peer, reason) => void this.reports.push(`${this.#indexOf(peer)}: ${reason}`),
       },
       clock: { elapsedMs: () => this.scheduler.nowMs, schedule },
       log: { debug: ignore, info: ignore, warn, error: warn },
@@ -268,7 +268,7 @@ export class AttestingWorld {
     attesting.lists.start()
   }
 
-  #placeOf(peer: PeerId): number {
+  #indexOf(peer: PeerId): number {
     const place = this.chain.builder.genesis.validators.findIndex(({ peerId }) => peerId === peer)
     return place < 0 ? follower : place
   }

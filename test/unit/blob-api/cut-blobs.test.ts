@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { cutBlob, joinBlob, lastMessageOf, type PiecePlace } from '../../../src/blob-api/cut-blobs.ts'
+import { cutBlob, joinBlob, lastMessageOf, type PiecePosition } from '../../../src/blob-api/cut-blobs.ts'
 import { pieceNamespaceOf, pieceWindowBlocks } from '../../../src/blob-api/large-blobs.ts'
 import { messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
@@ -17,7 +17,7 @@ function chainOf(pieces: readonly Uint8Array[], { from = 10, firstHeight = 1 } =
   )
   const start = height - from
   const places = messages.map(
-    (message, at): PiecePlace => ({ id: messageIdOf(message, sha256), height: start + at, index: 0 }),
+    (message, at): PiecePosition => ({ id: messageIdOf(message, sha256), height: start + at, index: 0 }),
   )
   const ports = {
     firstHeight: () => firstHeight,

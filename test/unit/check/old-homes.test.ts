@@ -78,7 +78,7 @@ for (const format of [5, 6, 7]) {
       assert.equal(decodeVersion(level.get(metaKeys.format)), format)
       const store = await ChainStore.open({ store: level, genesis })
       const messages = state === 'killed' ? [...old.messages, ...old.later] : old.messages
-      const places = await store.messagePlaces(messages.map(({ id }) => id))
+      const places = await store.messagePositions(messages.map(({ id }) => id))
       assert.deepEqual(
         places,
         messages.map(({ height, index }) => ({ height, index })),

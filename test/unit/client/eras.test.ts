@@ -35,12 +35,12 @@ const ids = await idsOf(chain, first)
 const id = there(ids[1])
 
 class EraNode extends ChainNode {
-  override messagePlaces(wanted: readonly MessageId[], height: number) {
-    return store.messagePlaces(wanted, height)
+  override messagePositions(wanted: readonly MessageId[], height: number) {
+    return store.messagePositions(wanted, height)
   }
 
   override async messageStates(wanted: readonly MessageId[]) {
-    const places = await store.messagePlaces(wanted)
+    const places = await store.messagePositions(wanted)
     return places.map((place) =>
       place === undefined || place.height < this.first
         ? { state: 'unknown' as const }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { encodeSetChange, limitNames, type SignedRequest, setOfGenesis } from '../../../src/codec/index.ts'
 import {
-  type ChangePlace,
+  type ChangeContext,
   checkReservedMessage,
   checkSetChange,
   messageOfSetChange,
@@ -24,7 +24,7 @@ import {
 const genesis = genesisOf([1, 1, 1, 1])
 const set = setOfGenesis(genesis)
 const verify = verifyOn(genesis.hash)
-const block: ChangePlace = {
+const block: ChangeContext = {
   set,
   faultModel: 'byzantine',
   height: 5,
@@ -43,11 +43,11 @@ function joining(
   return signedChange({ request, genesisHash: genesis.hash, approvals: [0, 1, 2], ready: [4], ...signed })
 }
 
-function assertTaken(change: SetChange, place: Partial<ChangePlace> = {}) {
+function assertTaken(change: SetChange, place: Partial<ChangeContext> = {}) {
   assert.equal(checkSetChange({ change, place: { ...block, ...place }, verify }), undefined)
 }
 
-function assertRefused(change: SetChange, reason: RegExp, place: Partial<ChangePlace> = {}) {
+function assertRefused(change: SetChange, reason: RegExp, place: Partial<ChangeContext> = {}) {
   assert.match(checkSetChange({ change, place: { ...block, ...place }, verify }) ?? 'taken', reason)
 }
 

@@ -82,7 +82,7 @@ describe('ChainStore: the chain', () => {
     )
     const ids = messages.map(({ id }) => id)
     const unknown = [first.messageIds[2] as MessageId, hashOf('nothing') as MessageId]
-    assert.deepEqual(await chain.messagePlaces([...ids, ...unknown]), [
+    assert.deepEqual(await chain.messagePositions([...ids, ...unknown]), [
       ...ids.map((_, index) => ({ height: 1, index })),
       undefined,
       undefined,

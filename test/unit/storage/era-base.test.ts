@@ -39,7 +39,7 @@ test('it knows its last blocks and the ids before them, as a store with the whol
   for (let at = firstIds; at <= base; at += 1) {
     const { batches } = await chain.readFinal(at)
     const ids = batches.flatMap(({ messageIds }) => messageIds).slice(1)
-    assert.deepEqual(await store.messagePlaces(ids), await whole.messagePlaces(ids))
+    assert.deepEqual(await store.messagePositions(ids), await whole.messagePositions(ids))
     assert.deepEqual(store.readHeaderWithIds(at), whole.readHeaderWithIds(at))
   }
   assert.equal(await store.readFinal(firstWhole - 1), undefined)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkDatabase } from '../../../src/check/check.ts'
-import { findPlaces, lastPlace, listNamespaces, NamespaceIndex } from '../../../src/storage/index.ts'
+import { findPositions, lastPlace, listNamespaces, NamespaceIndex } from '../../../src/storage/index.ts'
 import { allSegments, headKey } from '../../../src/storage/namespaces/records.ts'
 import type { SequencedMessage } from '../../../src/types/index.ts'
 import { anIndexedNode, flushOften, settle } from '../../support/chains/indexed-node.ts'
@@ -51,7 +51,7 @@ async function assertMatches(index: NamespaceIndex, chain: Chain, cut: number): 
     expected.push({ namespace, messageCount: all.length, firstHeight: first.height, lastHeight: last.height })
     const find = (search: object) =>
       index.query((view) =>
-        findPlaces(view, {
+        findPositions(view, {
           ...everything,
           low: { height: chain.firstHeight, index: 0 },
           namespace,
@@ -145,7 +145,8 @@ test('a damaged entry gives no answer, and the index is rebuilt; so is one that 
   index.onDamage = ({ message }) => reports.push(message)
   for (const [key, value] of await entries()) {
     await disk.write([{ type: 'put', key, value: value.with(20, 9) }])
-    const find = (namespace: string) => index.query((view) => findPlaces(view, { ...everything, namespace }))
+    const find = (namespace: string) =>
+      index.query((view) => findPositions(view, { ...everything, namespace }))
     assert.ok([await find('a'), await find('ab')].includes(undefined))
     await settle(index)
     await index.flush()

@@ -52,7 +52,7 @@ const batches = [...wholes.values()].flatMap((final) => final.batches)
 const blockIds = [...wholes.values()].map(({ block }) => block.id as BlockId)
 const batchIds = batches.map(({ id }) => id as BatchId)
 const messageIds = batches.flatMap((batch) => [...batch.messageIds]) as MessageId[]
-const places = await chain.store.messagePlaces(messageIds)
+const places = await chain.store.messagePositions(messageIds)
 
 /** Everything that a node reads for others or for itself. */
 function questionsTo(store: ChainStore): Record<string, () => unknown> {
@@ -72,7 +72,7 @@ function questionsTo(store: ChainStore): Record<string, () => unknown> {
     'heights of blocks': () => blockIds.map((id) => store.heightOfBlock(id)),
     'heights of batches': () => store.batchHeights(batchIds),
     batches: () => store.readBatches(batchIds),
-    'places of messages': () => store.messagePlaces(messageIds),
+    'places of messages': () => store.messagePositions(messageIds),
     messages: () => places.map((place) => place && store.messageAt(place)),
     'checked messages': () => Promise.all(places.map((place) => place && store.checkedMessageAt(place))),
     refusals: () => messageIds.map((id) => store.refusalOf(id)),

@@ -46,10 +46,14 @@ test('blocks below are gone, ids of some stay, and everything above is as before
   for (const height of [6, 8, 12]) {
     const { batches } = await chain.readFinal(height)
     assert.deepEqual(await store.batchHeights(batches.map(({ id }) => id)), [height])
-    const [, place] = await store.messagePlaces(batches[0]?.messageIds ?? [])
+    const [, place] = await store.messagePositions(batches[0]?.messageIds ?? [])
     assert.deepEqual(place, { height, index: height === 1 ? 1 : 0 })
   }
-  assert.deepEqual((await store.messagePlaces(messageIds.slice(1, 2)))[0], undefined, 'whole parts are gone')
+  assert.deepEqual(
+    (await store.messagePositions(messageIds.slice(1, 2)))[0],
+    undefined,
+    'whole parts are gone',
+  )
 })
 
 test('a node killed at any write goes on where it stopped, and ends with the same content', async () => {

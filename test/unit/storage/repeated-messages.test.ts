@@ -36,7 +36,7 @@ test('a message that came again is found at each of its places', async () => {
   const places = async (store: ChainStore) =>
     Promise.all(
       [undefined, third, third - 1, second, first, first - 1].map(
-        async (upTo) => (await store.messagePlaces(ids, upTo))[0]?.height,
+        async (upTo) => (await store.messagePositions(ids, upTo))[0]?.height,
       ),
     )
   const due = [third, third, second, second, first, undefined]

@@ -6,7 +6,7 @@ import { putSealed } from '../../../../src/storage/checksummed.ts'
 import { readFormat } from '../../../../src/storage/format.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { kindOf } from '../../../../src/storage/key-names.ts'
-import { formatVersion, kinds, messagePlaceKey } from '../../../../src/storage/keys.ts'
+import { formatVersion, kinds, messagePositionKey } from '../../../../src/storage/keys.ts'
 import type { Entry } from '../../../../src/storage/message-index/entries.ts'
 import { entriesOf, formatOperations } from '../../replica/full-store.ts'
 import { genesis } from '../chain-fixture.ts'
@@ -27,7 +27,7 @@ async function anOldStore(messages: readonly (readonly Entry[])[]): Promise<Frai
   await ChainStore.open({ store, genesis })
   const puts = messages.map((places) => {
     const { id, height } = places[0] ?? assert.fail()
-    return { type: 'put', key: messagePlaceKey(height, id), value: oldValue(places) } as const
+    return { type: 'put', key: messagePositionKey(height, id), value: oldValue(places) } as const
   })
   const filter = putSealed(Uint8Array.of(kinds.messageFilter, 0, 0, 0, 1), new Uint8Array(64))
   await checked(store).write([...puts, filter, ...formatOperations(7)], { sync: true })
@@ -51,7 +51,7 @@ test('a migration that is interrupted after every write resumes, reports its pro
   const chain = await open()
   assert.deepEqual(percents, [0, 0, 90, 0, 100])
 
-  const places = await chain.messagePlaces(entries.map(({ id }) => id))
+  const places = await chain.messagePositions(entries.map(({ id }) => id))
   assert.ok(
     entries.every(({ height, index }, at) => places[at]?.height === height && places[at].index === index),
   )
@@ -65,7 +65,7 @@ test('a message that came again keeps each of its places', async () => {
   const [first = assert.fail()] = blockOf(1, 1)
   const again = { ...first, height: 5 }
   const chain = await ChainStore.open({ store: await anOldStore([[again, first]]), genesis })
-  const heights = [5, 4, 0].map(async (upTo) => (await chain.messagePlaces([first.id], upTo))[0]?.height)
+  const heights = [5, 4, 0].map(async (upTo) => (await chain.messagePositions([first.id], upTo))[0]?.height)
   assert.deepEqual(await Promise.all(heights), [5, 1, undefined])
 })
 
@@ -81,7 +81,7 @@ test('the audit reads an old index as it is', async () => {
 test('a damaged entry stops the migration, so that the database is repaired', async () => {
   const [entry = assert.fail()] = blockOf(1, 1)
   const store = await anOldStore([[entry]])
-  const key = messagePlaceKey(1, entry.id)
+  const key = messagePositionKey(1, entry.id)
   await store.write([{ type: 'put', key, value: (store.get(key) ?? assert.fail()).with(7, 2) }])
   await assert.rejects(ChainStore.open({ store, genesis }), { code: 'corrupted' })
 })
