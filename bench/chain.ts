@@ -31,7 +31,7 @@ const { values } = parseArgs({
 const [messages, blockMessages] = [Number(values.messages), Number(values.block)]
 /** Messages of one batch. A block with more messages has several batches. */
 const batchMessages = 2_000
-const lookMs = 5
+const pollMs = 5
 const readyTimeoutMs = 600_000
 const main = fileURLToPath(new URL('../dist/cli/main.js', import.meta.url))
 
@@ -132,7 +132,7 @@ async function answered({ child, url, startedMs }: RunningNode): Promise<Status>
     if (child.exitCode !== null) throw new Error(`the node ended with exit code ${child.exitCode}`)
     const status = await statusOf(url)
     if (status !== undefined) return status
-    await pause(lookMs)
+    await pause(pollMs)
   }
   throw new Error('the node is not responding')
 }
@@ -165,7 +165,7 @@ async function measureSync(
   while (now < height && seconds() < Number(values['sync-seconds'])) {
     now = (await statusOf(node.url))?.finalHeight ?? now
     if (now > 0) first ??= seconds()
-    await pause(lookMs)
+    await pause(pollMs)
   }
   const tookSeconds = seconds()
   const fetched = Math.min(messages, now * blockMessages)

@@ -30,7 +30,7 @@ const { values } = parseArgs({
 const [blocks, messages, size, era] = [values.blocks, values.messages, values.size, values.era].map(
   Number,
 ) as [number, number, number, number]
-const lookMs = 20
+const pollMs = 20
 const timeoutMs = 1_800_000
 const main = fileURLToPath(new URL('../dist/cli/main.js', import.meta.url))
 const running = new Set<ChildProcess>()
@@ -137,7 +137,7 @@ interface Status {
 
 /** Waits for a status with which `holds` is true. The node may not listen yet, or start again. */
 async function until(port: number, holds: (status: Status) => boolean): Promise<Status> {
-  for (const startedMs = performance.now(); performance.now() - startedMs < timeoutMs; await pause(lookMs)) {
+  for (const startedMs = performance.now(); performance.now() - startedMs < timeoutMs; await pause(pollMs)) {
     const status = await fetch(`http://127.0.0.1:${port}/v1/status`).then(
       async (reply) => (await reply.json()) as Status,
       () => undefined,

@@ -4,7 +4,7 @@ import { usageOf } from '../../src/bench/processes.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import type { Syncing } from './contender.ts'
 
-const lookMs = 10
+const pollMs = 10
 /** The chain counts as complete after this time without a new block. */
 const quietMs = 1_000
 const quietTimeoutMs = 30_000
@@ -45,7 +45,7 @@ export async function measureSync(
       throw new Failure(
         `a new node of ${target} has ${here} of ${blocks} blocks after ${seconds().toFixed(0)} s`,
       )
-    await pause(lookMs)
+    await pause(pollMs)
   }
   const took = seconds()
   return {

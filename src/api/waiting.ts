@@ -106,21 +106,21 @@ export class FinalityWaiters {
     this.#add(waiter, all)
     try {
       // Asked after the waiter was added, so that a block that became final in between is noticed either way.
-      await this.#look(waiter)
+      await this.#poll(waiter)
       if (waiter.open.size > 0 && !signal.aborted) {
         await new Promise<void>((resolve) => {
           waiter.wake = resolve
           signal.addEventListener('abort', () => resolve(), { once: true })
         })
       }
-      if (waiter.open.size > 0) await this.#look(waiter)
+      if (waiter.open.size > 0) await this.#poll(waiter)
     } finally {
       this.#remove(waiter, all)
     }
     return ids.map((id) => waiter.states.get(id) ?? { state: 'pending' })
   }
 
-  async #look(waiter: Waiter): Promise<void> {
+  async #poll(waiter: Waiter): Promise<void> {
     const ids = [...waiter.open]
     const states = await this.#submission.messageStates(ids)
     for (const [index, id] of ids.entries()) {
@@ -132,13 +132,13 @@ export class FinalityWaiters {
 
   #onFinalBlock({ height, messageIds, dropped }: FinalBlockEvent): void {
     if (this.#waitersById.size === 0) return
-    for (const [index, id] of messageIds.entries()) this.#tell(id, { state: 'final', height, index })
+    for (const [index, id] of messageIds.entries()) this.#notify(id, { state: 'final', height, index })
     for (const { id, state, reason } of dropped) {
-      this.#tell(id, reason === undefined ? { state } : { state, reason })
+      this.#notify(id, reason === undefined ? { state } : { state, reason })
     }
   }
 
-  #tell(id: MessageId, state: MessageState): void {
+  #notify(id: MessageId, state: MessageState): void {
     for (const waiter of this.#waitersById.get(id) ?? []) settle(waiter, id, state)
   }
 

@@ -21,7 +21,7 @@ interface FillOptions {
 const messageBytes = 32
 const load = { rate: 'max', groupSize: 100, inFlight: 64 } as const
 const pendingMax = 20_000
-const lookMs = 50
+const pollMs = 50
 
 /** Sends messages as fast as the target accepts them, until at least `count` are final.
  *  @returns the number of final messages. Up to 20,000 that were already on their way come on top.
@@ -50,8 +50,8 @@ export async function fillChain(
   let movedMs = nowMs()
   let finalCount = 0
   /** Milliseconds since the last message became final. */
-  const look = async () => {
-    await pause(lookMs)
+  const poll = async () => {
+    await pause(pollMs)
     if (following.failure !== undefined) throw following.failure
     if (tally.finalCount > finalCount) {
       finalCount = tally.finalCount
@@ -64,14 +64,14 @@ export async function fillChain(
     offer.start()
     try {
       while (tally.finalCount < count) {
-        if ((await look()) < stallMs) continue
+        if ((await poll()) < stallMs) continue
         const reason = lastError === undefined ? '' : ` (${String(lastError)})`
         throw new Error(`${target.name} finalized nothing for ${stallMs / 1_000} s${reason}`)
       }
     } finally {
       await offer.stop()
     }
-    while (tally.finalCount < tally.acceptedCount && (await look()) < quietMs);
+    while (tally.finalCount < tally.acceptedCount && (await poll()) < quietMs);
     return tally.finalCount
   } finally {
     following.end()

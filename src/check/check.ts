@@ -72,7 +72,7 @@ export async function checkHome({
     await found.guard(async () => {
       const stored = await LevelStore.open(paths.database)
       try {
-        await demandOwnChain(stored, network)
+        await requireOwnChain(stored, network)
         const rebuild = () => openScratch(`${paths.database}.check`)
         const checked = await checkStores({ network, stored, rebuild, onProgress, found })
         height = checked.height
@@ -196,7 +196,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
 
 /** The stored genesis hash may be corrupt, so the first block must belong to another network too.
  *  @throws StorageError `other-genesis`. */
-async function demandOwnChain(stored: KeyValueStore, { genesis, context }: Network): Promise<void> {
+async function requireOwnChain(stored: KeyValueStore, { genesis, context }: Network): Promise<void> {
   if (readFirstHeight(stored) > 1) checkGenesis(stored, genesis)
   const { final } = (await readPieces(stored, 1, context)).head
   if (final?.ok === true && final.value.block.header.previousBlockId !== genesis.hash)

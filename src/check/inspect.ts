@@ -109,7 +109,7 @@ type Identity = ReturnType<typeof readIdentity>
 
 async function withStore<T>(
   home: string,
-  look: (store: ChainStore, genesis: Genesis, level: LevelStore) => Promise<T>,
+  visit: (store: ChainStore, genesis: Genesis, level: LevelStore) => Promise<T>,
 ): Promise<T> {
   const { database, genesis: genesisPath } = homePaths(home)
   const genesis = readGenesisFile(genesisPath)
@@ -119,7 +119,7 @@ async function withStore<T>(
   }
   const level = await LevelStore.open(database)
   try {
-    return await look(await ChainStore.open({ store: level, genesis, isReadOnly: true }), genesis, level)
+    return await visit(await ChainStore.open({ store: level, genesis, isReadOnly: true }), genesis, level)
   } finally {
     await level.close()
   }

@@ -10,7 +10,7 @@ import { replaceFileSync } from '../storage/whole-file.ts'
 import { Failure } from './errors.ts'
 
 /** How often the node polls for a request. */
-const lookEveryMs = 500
+const pollIntervalMs = 500
 /** A busy node may be slow to poll. */
 const defaultTakenWithinMs = 5_000
 const writtenWithinMs = 120_000
@@ -19,18 +19,18 @@ const writtenWithinMs = 120_000
 export function answerHeapRequests(home: string, log: Log): () => void {
   const { heapRequest } = homePaths(home)
   const write = () => writeHeap(home, log)
-  const look = () => {
+  const poll = () => {
     if (!existsSync(heapRequest)) return
     rmSync(heapRequest, { force: true })
     write()
   }
   // An earlier command may have left an unanswered request.
   rmSync(heapRequest, { force: true })
-  watchFile(heapRequest, { interval: lookEveryMs, persistent: false }, look)
+  watchFile(heapRequest, { interval: pollIntervalMs, persistent: false }, poll)
   // Earlier releases request a snapshot by this signal, which would terminate the node if unhandled.
   process.on('SIGUSR2', write)
   return () => {
-    unwatchFile(heapRequest, look)
+    unwatchFile(heapRequest, poll)
     process.off('SIGUSR2', write)
   }
 }

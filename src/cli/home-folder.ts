@@ -7,7 +7,7 @@ import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
 
 /** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
-export function demandHome(home: string, remedy = ''): void {
+export function requireHome(home: string, remedy = ''): void {
   if (isHome(home, isThere)) return
   const meant = homeMeantBy(home)
   const { movedTo } = homePaths(home)

@@ -7,7 +7,7 @@ import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { folder } from './command.ts'
 import { Failure } from './errors.ts'
-import { demandHome } from './home-folder.ts'
+import { requireHome } from './home-folder.ts'
 
 /** A slower node is reported by the command itself. */
 const timeoutMs = 3_000
@@ -29,7 +29,7 @@ export function addHomeOfNode(command: Command): Command {
   return command.addOption(option).hook('preAction', async (called) => {
     const { home, node } = called.opts<{ readonly home?: string; readonly node: string }>()
     if (home === undefined) return
-    demandHome(home)
+    requireHome(home)
     const source = called.getOptionValueSource('node')
     if (source === 'cli' || (source === 'env' && (await isNodeOf(home, node)) === true)) return
     await useNodeOfHome(called, home)

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { isatty } from 'node:tty'
 
-const lookIntervalMs = 500
+const pollIntervalMs = 500
 /** How many ancestors to search for the package runner: npm, its shell and the `npm start` script, plus headroom for
  *  nested scripts. */
 const depthMax = 8
@@ -47,7 +47,7 @@ export function untilAbandoned(env: Environment): Promise<string> {
       // this process if there is no shell in between.
       const isHangup = hasHungUp || starters.length === 1 || isAlive(parent)
       if (!(isKept && isHangup)) resolve(gone)
-    }, lookIntervalMs)
+    }, pollIntervalMs)
     timer.unref()
   })
 }

@@ -4,18 +4,18 @@ import { Client, ClientError, type NodeStatus } from '../client/index.ts'
 import type { Terminal } from './terminal.ts'
 
 /** Nodes are briefly unready while they catch up, so a reason is reported only after two consecutive polls find it. */
-const lookEveryMs = 4_000
+const pollIntervalMs = 4_000
 
 /** Polls until the returned function is called. Each reason is reported once. */
-export function tellUnready(
+export function reportUnready(
   nodes: readonly string[],
   terminal: Pick<Terminal, 'note'>,
-  { everyMs = lookEveryMs, statusOf = askStatus }: { everyMs?: number; statusOf?: typeof askStatus } = {},
+  { everyMs = pollIntervalMs, statusOf = askStatus }: { everyMs?: number; statusOf?: typeof askStatus } = {},
 ): () => void {
   const seen = new Map<string, string>()
   const told = new Map<string, string>()
   let isEnded = false
-  const look = async () => {
+  const poll = async () => {
     const states = await Promise.all(nodes.map((node) => stateOf(node, statusOf)))
     if (isEnded) return
     for (const [at, node] of nodes.entries()) {
@@ -26,9 +26,9 @@ export function tellUnready(
       }
       seen.set(node, code)
     }
-    timer = setTimeout(look, everyMs)
+    timer = setTimeout(poll, everyMs)
   }
-  let timer = setTimeout(look, everyMs)
+  let timer = setTimeout(poll, everyMs)
   return () => {
     isEnded = true
     clearTimeout(timer)

@@ -1,12 +1,12 @@
 // Base64 encoding and decoding, using only APIs available in both browsers and Node.
-import { demandBytes } from '../codec/index.ts'
+import { requireBytes } from '../codec/index.ts'
 
 // Engines limit the number of arguments per call; this many is safe everywhere.
 const chunkBytes = 8_192
 
 /** Standard base64 with padding. @throws TypeError for anything but bytes. */
 export function toBase64(bytes: Uint8Array): string {
-  demandBytes(bytes)
+  requireBytes(bytes)
   // The native method is several times faster, where available.
   const native = (bytes as { toBase64?: () => string }).toBase64?.()
   if (native !== undefined) return native

@@ -4,7 +4,7 @@ import type { SetLinkJson } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
 import { fromBase64 } from './base64.ts'
-import { demandDuration } from './durations.ts'
+import { requireDuration } from './durations.ts'
 import { ClientError } from './errors.ts'
 import { bodyOf, type Reply } from './exchange.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
@@ -246,7 +246,7 @@ export class Client {
    *  is resent.
    *  @throws ClientError on `timeout`, or if no node knows the message. */
   async wait(id: string, { timeoutMs = 60_000 } = {}): Promise<MessageState> {
-    const deadline = this.#http.now() + demandDuration('timeoutMs', timeoutMs)
+    const deadline = this.#http.now() + requireDuration('timeoutMs', timeoutMs)
     const node = this.#http.nodes[0] ?? ''
     // Rotate through the nodes, because one may be partitioned from the validators.
     let startAt = 0
@@ -271,7 +271,7 @@ export class Client {
   ): Promise<readonly MessageState[]> {
     const { waitTimeoutMs = Infinity, onAccepted } = options
     const { isFinalAwaited, isGroup } = flagsOf(options)
-    const timeoutMs = demandDuration('waitTimeoutMs', waitTimeoutMs)
+    const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
     const { answer, node, rescue, onSettled } = await this.#outbox.send(
       listOf(messages),
       { isGroup },

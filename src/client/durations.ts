@@ -5,7 +5,7 @@
 export const timerMaxMs = 2 ** 31 - 1
 
 /** @throws RangeError naming the option if the value is not a duration. */
-export function demandDuration(name: string, ms: unknown): number {
+export function requireDuration(name: string, ms: unknown): number {
   if (typeof ms === 'number' && ms >= 0) return ms
   throw new RangeError(
     `${name}: expected non-negative milliseconds, or Infinity for no limit, got ${String(ms)}`,

@@ -54,7 +54,7 @@ export function isPruned(error: ClientError): boolean {
 }
 
 /** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */
-export function demandChain(node: string, own: string | undefined, wanted: string | undefined): void {
+export function requireChain(node: string, own: string | undefined, wanted: string | undefined): void {
   if (own === undefined || wanted === undefined || own === wanted) return
   throw new ClientError(
     'other-chain',

@@ -1,6 +1,6 @@
 // HTTP requests with failover and retries: tries the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
-import { demandDuration, sleep } from './durations.ts'
+import { requireDuration, sleep } from './durations.ts'
 import { ClientError, isPruned } from './errors.ts'
 import { errorOfReply, exchange, isNotThere, type Reply } from './exchange.ts'
 
@@ -37,13 +37,13 @@ export function httpOptionsOf(options: ClientOptions): HttpOptions {
   // With an empty list, the client would wait forever.
   if (!Array.isArray(nodes) || nodes.length === 0)
     throw new TypeError('nodes: expected a list of at least one address')
-  if (demandDuration('timeoutMs', timeoutMs) === 0)
+  if (requireDuration('timeoutMs', timeoutMs) === 0)
     throw new RangeError('timeoutMs: must not be 0; use Infinity for no limit')
   return {
     nodes: nodes.map(baseAddress),
     fetch: fetch ?? ((input, init) => globalThis.fetch(input, init)),
     timeoutMs,
-    busyTimeoutMs: demandDuration('busyTimeoutMs', busyTimeoutMs),
+    busyTimeoutMs: requireDuration('busyTimeoutMs', busyTimeoutMs),
     sleep: options.sleep ?? sleep,
     now: options.now ?? (() => performance.now()),
   }

@@ -1,6 +1,6 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from './base64.ts'
-import { ClientError, demandChain } from './errors.ts'
+import { ClientError, requireChain } from './errors.ts'
 import { bodyOf } from './exchange.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import { limitText } from './paths.ts'
@@ -87,7 +87,7 @@ export async function readPage(
   for (;;) {
     const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
     const { node, genesisHash } = reply
-    demandChain(node, genesisHash, previous?.genesisHash)
+    requireChain(node, genesisHash, previous?.genesisHash)
     const page = bodyOf<PageJson>(reply, 'isEnd')
     const isEarlyEnd = order !== 'desc' && page.isEnd && page.height < (previous?.height ?? 0)
     if (!isEarlyEnd) {

@@ -1,5 +1,5 @@
 // Types and JSON conversions for a node's responses (as specified in its /openapi.json) and for outgoing messages.
-import { demandBytes } from '../codec/index.ts'
+import { requireBytes } from '../codec/index.ts'
 import type { BlockId, Hash, MessageId, PeerId } from '../types/index.ts'
 import { fromBase64, toBase64 } from './base64.ts'
 
@@ -195,7 +195,7 @@ export interface BlockHeader {
 
 /** @throws TypeError, RangeError if a field's value cannot be represented in JSON. */
 export function checkMessage({ data, timestamp, expiresAt }: OutgoingMessage): void {
-  demandBytes(data)
+  requireBytes(data)
   // JSON would encode these as null, which a node reads as 0.
   if (typeof timestamp === 'number' && !Number.isFinite(timestamp))
     throw new RangeError(`timestamp: expected an integer below 2³², got ${timestamp}`)

@@ -2,7 +2,7 @@
 // exactly once and in order, even if individual nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
 import { stepsToAhead } from './newer-node.ts'
-import { ClientError, demandChain, isPruned } from './errors.ts'
+import { ClientError, requireChain, isPruned } from './errors.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
 import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'
 import type { HttpOptions } from './http.ts'
@@ -62,7 +62,7 @@ export async function* followBlocks(
         hasAnswered = true
         if (told.kind === 'open') {
           pruned = 0
-          demandChain(node, told.genesisHash, genesisHash)
+          requireChain(node, told.genesisHash, genesisHash)
           genesisHash ??= told.genesisHash
         } else if (told.kind === 'retry') retryMs = Math.min(told.ms, retryMaxMs)
         else if (told.kind === 'heartbeat') {

@@ -19,8 +19,8 @@ import {
   verifyTrie,
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
-import { demandDuration } from './durations.ts'
-import { ClientError, demandChain, isPruned } from './errors.ts'
+import { requireDuration } from './durations.ts'
+import { ClientError, requireChain, isPruned } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { type ProvenGroup, verifyGroup } from './group.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
@@ -134,7 +134,7 @@ export class VerifiedClient {
    *  seen it after 5 s, it is resent.
    *  @throws ClientError `timeout` */
   async wait(id: string, { timeoutMs = 60_000, withTrie = false } = {}): Promise<Answer<ProvenMessage>> {
-    const deadline = this.#http.now() + demandDuration('timeoutMs', timeoutMs)
+    const deadline = this.#http.now() + requireDuration('timeoutMs', timeoutMs)
     const watch = watchdog(this.#http, { rescue: this.#outbox.rescueOf(id), deadline })
     const ask = async () => {
       const found = await this.message(id, { withTrie })
@@ -153,7 +153,7 @@ export class VerifiedClient {
    *  not final yet. */
   async namespace(namespace: string, range: VerifiedRange): Promise<Answer<ProvenNamespace> | undefined> {
     const { from, to, trusted, node } = range
-    this.#demandOwn(trusted)
+    this.#requireOwn(trusted)
     const claim = { namespace, from, trusted }
     const paths = namespacePaths(namespace, { from, ...limitOf(range) })
     const check = (proof: unknown) =>
@@ -175,7 +175,7 @@ export class VerifiedClient {
   /** One or more final headers starting at `from`; undefined if that block is not final yet. */
   async headers(range: VerifiedRange): Promise<Answer<ProvenHeaders> | undefined> {
     const { from, to, trusted, node } = range
-    this.#demandOwn(trusted)
+    this.#requireOwn(trusted)
     const path = headersPath({ from, ...limitOf(range) })
     const check = (proof: unknown) =>
       unlessShort(to, (last) => verifyHeaders({ trust: this.trust, from, trusted, to: last, proof }))
@@ -193,7 +193,7 @@ export class VerifiedClient {
       try {
         const { body } = await requestJson({ ...this.#http, nodes: [node] }, { path: '/v1/status' })
         const { genesisHash, finalHeight: from = -1, isReady } = (body ?? {}) as Partial<NodeStatus>
-        demandChain(node, genesisHash, this.trust.genesis.hash)
+        requireChain(node, genesisHash, this.trust.genesis.hash)
         const proven = from > 0 ? await this.headers({ from, node }) : undefined
         if (proven === undefined && from !== 0)
           throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, {
@@ -243,7 +243,7 @@ export class VerifiedClient {
 
   /** Rejects a stored position from another chain, which would otherwise be awaited forever or spliced onto this
    *  chain. */
-  #demandOwn(trusted: TrustedBlock | undefined): void {
+  #requireOwn(trusted: TrustedBlock | undefined): void {
     const { hash } = this.trust.genesis
     if (trusted?.genesisHash === undefined || trusted.genesisHash === hash) return
     const sentence = `trusted block ${trusted.height} belongs to the chain with genesis ${trusted.genesisHash}, but the genesis file has hash ${hash}`
@@ -279,7 +279,7 @@ export class VerifiedClient {
     for (const node of nodes) {
       try {
         const { status, body, genesisHash } = await requestJson({ ...this.#http, nodes: [node] }, paths)
-        demandChain(node, genesisHash, this.trust.genesis.hash)
+        requireChain(node, genesisHash, this.trust.genesis.hash)
         if (status === 404) {
           hasNothing = true
           continue

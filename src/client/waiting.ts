@@ -93,7 +93,7 @@ export async function untilFinal(
   let startAt = Math.max(0, http.nodes.indexOf(node))
   let longestMs = rescue === undefined ? waitRequestMs : overdueMs
   const watch = watchdog(http, { rescue, deadline })
-  const look = async (): Promise<true | undefined> => {
+  const poll = async (): Promise<true | undefined> => {
     const waitMs = Math.round(Math.max(0, Math.min(longestMs, deadline - http.now())))
     // A proxy may have a shorter timeout, so each long-poll is shorter than the last until one succeeds.
     longestMs = waitMs / 4
@@ -112,7 +112,7 @@ export async function untilFinal(
     throw new ClientError('refused', `${node} no longer knows message ${lost?.id}`, { node })
   }
   try {
-    if ((await askUntil(http, { deadline, hasAnswered: true }, look)) === undefined)
+    if ((await askUntil(http, { deadline, hasAnswered: true }, poll)) === undefined)
       throw new ClientError('timeout', `${node} has the messages, but they are not final yet`, { node })
   } catch (error) {
     if (!(error instanceof ClientError)) throw error

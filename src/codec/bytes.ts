@@ -7,7 +7,7 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /** Returns the argument if it is a byte array. @throws TypeError otherwise. */
-export function demandBytes(bytes: Uint8Array): Uint8Array {
+export function requireBytes(bytes: Uint8Array): Uint8Array {
   if (isBytes(bytes)) return bytes
   throw new TypeError(`data: expected a Uint8Array, got ${Object.prototype.toString.call(bytes)}`)
 }

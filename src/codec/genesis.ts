@@ -153,12 +153,12 @@ function readValidators(value: unknown, keys: KeyRules): Validator[] {
     throw new DecodeError(`validators: expected a list of 1 to ${maxValidators}`)
   }
   const validators = value.map((item, index) => readValidator(item, `validators[${index}]`, keys))
-  demandDistinctKeys(validators)
+  requireDistinctKeys(validators)
   return validators
 }
 
 /** @throws DecodeError if two validators share a key. */
-export function demandDistinctKeys(validators: readonly Validator[]): void {
+export function requireDistinctKeys(validators: readonly Validator[]): void {
   for (const field of ['votingKey', 'vrfKey', 'nodeKey'] as const) {
     const distinct = new Set(validators.map((validator) => validator[field]))
     if (distinct.size !== validators.length)

@@ -2,7 +2,7 @@
 export * from './attest-requests.ts'
 export * from './attestation.ts'
 export * from './block-ids.ts'
-export { demandBytes, isBytes } from './bytes.ts'
+export { requireBytes, isBytes } from './bytes.ts'
 export { type Claim, claimOf } from './claims.ts'
 export * from './consensus.ts'
 export { durationOf } from './duration-text.ts'

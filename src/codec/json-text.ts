@@ -35,13 +35,13 @@ function colonsIn(json: string): number {
       const start = at
       while ('+-.0123456789Ee'.includes(json[at + 1] ?? ' ')) at += 1
       // The shortest number that is rounded to an integer is 1e-324.
-      if (at - start >= 5) demandExact(json.slice(start, at + 1))
+      if (at - start >= 5) requireExact(json.slice(start, at + 1))
     }
   }
   return count
 }
 
-function demandExact(number: string): void {
+function requireExact(number: string): void {
   if (number.length > maxNumberLength || digitsOf(number) !== digitsOf(`${+number}`))
     throw new Error('a number has too much precision')
 }

@@ -12,7 +12,7 @@ import type {
   VrfPublicKey,
 } from '../types/index.ts'
 import {
-  demandDistinctKeys,
+  requireDistinctKeys,
   encodeValidators,
   limitNames,
   newerProtocol,
@@ -98,7 +98,7 @@ export function readPlan(reader: ByteReader): Omit<SetPlan, 'protocol'> {
   for (const name of limitNames) limits[name] = reader.u32()
   const size = { count: reader.u16(), maxCount: maxRegistrySize, itemBytes: 101 }
   const validators = reader.list(size, () => readValidator(reader))
-  demandDistinctKeys(validators)
+  requireDistinctKeys(validators)
   const memberCount = validators.filter(({ power }) => power > 0).length
   if (memberCount < 1 || memberCount > maxValidators)
     throw new DecodeError(`${memberCount} validators with voting power; expected 1 to ${maxValidators}`)

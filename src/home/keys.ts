@@ -136,7 +136,7 @@ const restore =
 /** @throws HomeError 'not-mounted' for a home that worked before and has no keys at all. */
 function remedyFor(home: string): string {
   const paths = homePaths(home)
-  demandDisk(paths.votingSeed)
+  requireDisk(paths.votingSeed)
   if (hasKeys(home)) return restore
   if (!existsSync(paths.signingRecord) && !existsSync(paths.database))
     return 'generate keys with "diseq keys --home DIR"'
@@ -175,7 +175,7 @@ function hasContent(path: string): boolean {
 
 /** @throws HomeError 'not-mounted' where a key, or its folder, is a link to something that is not there: another start may
  *  find it, and new keys would make another validator. */
-function demandDisk(path: string): void {
+function requireDisk(path: string): void {
   for (const link of [path, dirname(path)]) {
     const target = behindLinks(link)
     if (target === resolve(link) || target === link || existsSync(target)) continue
@@ -185,7 +185,7 @@ function demandDisk(path: string): void {
 }
 
 function readSeed(path: string, remedy = restore): Uint8Array {
-  demandDisk(path)
+  requireDisk(path)
   if (!hasContent(path)) throw new HomeError('missing', `${path}: key file not found; ${remedy}`)
   const content = readTextFile(path)
   if (isSealed(content)) return openSeed(path, content)

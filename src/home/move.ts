@@ -20,7 +20,7 @@ import { readTextFile } from './text.ts'
 /** @returns the folder of a database that lies elsewhere, behind a link, and did not move.
  *  @throws HomeError; StorageError `home-locked` while a node or a signer uses the home. */
 export async function moveHome(from: string, to: string): Promise<{ readonly databaseAt?: string }> {
-  demandHome(from)
+  requireHome(from)
   const paths = homePaths(from)
   // Behind a link: moving that alone would leave the home where it is, or lose it.
   const [source, target] = [realpathSync(from), resolve(to)]
@@ -34,7 +34,7 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
     readdirSync(target).some((name) => join(target, name) !== homePaths(target).movedTo)
   )
     throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
-  await demandUnused(from)
+  await requireUnused(from)
   makeFolderSync(dirname(target))
   rmSync(target, { recursive: true, force: true })
   anchorLinks(source)
@@ -67,14 +67,14 @@ function anchorLinks(home: string): void {
   }
 }
 
-function demandHome(home: string): void {
+function requireHome(home: string): void {
   const { genesis, keys, movedTo } = homePaths(home)
   if (existsSync(genesis) || existsSync(keys)) return
   const reason = existsSync(movedTo) ? readTextFile(movedTo).trim() : "not a node's home"
   throw new HomeError('missing', `${home}: ${reason}`)
 }
 
-async function demandUnused(home: string): Promise<void> {
+async function requireUnused(home: string): Promise<void> {
   const { database, signingRecord } = homePaths(home)
   if (existsSync(database)) {
     const level = await LevelStore.open(database).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 // A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
 // node, keeps a few kilobytes of state, and works with any node that responds. A fork (two final blocks at one height)
 // violates the fault model: the client keeps the evidence and stops.
-import { demandDuration, sleep } from '../client/durations.ts'
+import { requireDuration, sleep } from '../client/durations.ts'
 import { ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
 import {
   type CheckpointJson,
@@ -72,8 +72,8 @@ export class LightClient {
     this.#client = new VerifiedClient({ trust, busyTimeoutMs: 2_000, timeoutMs: 10_000, ...http })
     this.#options = {
       pageBlocks: pageBlocksOf(pageBlocks ?? pageBlocksDefault),
-      pollMs: demandDuration('pollMs', pollMs ?? pollMsDefault),
-      crossCheckMs: demandDuration('crossCheckMs', crossCheckMs ?? crossCheckMsDefault),
+      pollMs: requireDuration('pollMs', pollMs ?? pollMsDefault),
+      crossCheckMs: requireDuration('crossCheckMs', crossCheckMs ?? crossCheckMsDefault),
     }
     this.#onFailure = onFailure ?? (() => undefined)
     this.#now = options.now ?? (() => performance.now())

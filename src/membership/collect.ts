@@ -48,7 +48,7 @@ export function collectSignatures({
   const approvals = new Map<ValidatorIndex, SetApproval>()
   const ready = new Map<ValidatorIndex, SetReady>()
   for (const { source, file: signature } of found) {
-    demandSigned(file, signature, source)
+    requireSigned(file, signature, source)
     if (signature.kind === 'approval') approvals.set(signature.approval.validator, signature.approval)
     // The later word of a validator counts.
     else if ((ready.get(signature.ready.validator)?.time ?? 0) < signature.ready.time)
@@ -98,7 +98,7 @@ function sign(
   return createSigner(votingSeed).sign(signingInput({ kind, genesisHash, bytes }))
 }
 
-function demandSigned(file: RequestFile, signature: SignatureFile, source: string): void {
+function requireSigned(file: RequestFile, signature: SignatureFile, source: string): void {
   if (signature.requestHash !== file.hash)
     throw new HomeError('wrong-file', `${source}: signs a different request; ask for a signature of this one`)
   const isApproval = signature.kind === 'approval'

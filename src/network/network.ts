@@ -242,8 +242,8 @@ export class Network {
   }
 
   /** Sends these frames to nodes without a vote, unless gossip brings them everything. Best effort, as `publish`. */
-  tellFollowers(frames: readonly SentFrame[]): void {
-    this.#running?.outgoing.tellFollowers(frames)
+  notifyFollowers(frames: readonly SentFrame[]): void {
+    this.#running?.outgoing.notifyFollowers(frames)
   }
 
   /** Shows all peers that this node works for a validator, from now on. */

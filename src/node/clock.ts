@@ -12,7 +12,7 @@ export const systemClock: Clock = {
 }
 
 /** Interval between reads of the system uptime, which comes from a file. */
-const lookEveryMs = 1_000
+const pollIntervalMs = 1_000
 /** Smaller differences between the two clocks are rounding errors. */
 const sleepMinMs = 2_000
 
@@ -26,7 +26,7 @@ export function wakelessClock(
   let [slept, lookedAt] = [0, machine.awakeMs()]
   return () => {
     const now = machine.awakeMs()
-    if (now - lookedAt >= lookEveryMs || now < lookedAt) {
+    if (now - lookedAt >= pollIntervalMs || now < lookedAt) {
       lookedAt = now
       const sleptNow = sleptMs() - first
       if (sleptNow - slept >= sleepMinMs) slept = sleptNow

@@ -8,7 +8,7 @@ import type { Clock } from '../replica/ports.ts'
 import type { Block, PublicKey } from '../types/index.ts'
 
 interface FollowerNewsOptions {
-  readonly network: { tellFollowers(frames: readonly SentFrame[]): void }
+  readonly network: { notifyFollowers(frames: readonly SentFrame[]): void }
   readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'> & {
     readonly sets: Pick<ValidatorSets, 'voterAt'>
   }
@@ -24,11 +24,11 @@ const ageMs = 60
 const intervalMs = 300
 
 /** Starts announcing final blocks to followers. Returns a function that stops it. */
-export function tellFollowers({ network, replica, votingKey, clock }: FollowerNewsOptions): () => void {
+export function notifyFollowers({ network, replica, votingKey, clock }: FollowerNewsOptions): () => void {
   let untold: SentFrame | undefined
   let cancel: (() => void) | undefined
   let toldMs = Number.NEGATIVE_INFINITY
-  const tellLater = () => {
+  const reportLater = () => {
     const end = untold
     untold = undefined
     const delayMs = Math.max(ageMs, toldMs + intervalMs - clock.elapsedMs())
@@ -36,8 +36,8 @@ export function tellFollowers({ network, replica, votingKey, clock }: FollowerNe
       end &&
       clock.schedule(delayMs, () => {
         toldMs = clock.elapsedMs()
-        network.tellFollowers([end])
-        tellLater()
+        network.notifyFollowers([end])
+        reportLater()
       })
   }
   const forget = replica.onFinal(({ height, final: { block, finalization } }) => {
@@ -47,11 +47,11 @@ export function tellFollowers({ network, replica, votingKey, clock }: FollowerNe
     const end = { kind: 'certificate', certificate: finalization } as const
     if (block.header.leader === self) {
       untold = undefined
-      network.tellFollowers([proposalOf(block), end])
+      network.notifyFollowers([proposalOf(block), end])
       return
     }
     untold = end
-    if (cancel === undefined) tellLater()
+    if (cancel === undefined) reportLater()
   })
   return () => {
     forget()

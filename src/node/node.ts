@@ -4,7 +4,7 @@ import type { ApiServer } from '../api/index.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
 import type { Replica } from '../replica/index.ts'
 import { systemClock } from './clock.ts'
-import { tellFollowers } from './follower-news.ts'
+import { notifyFollowers } from './follower-news.ts'
 import { keepHistory } from './history/history.ts'
 import { indexNamespaces } from './history/namespace-indexing.ts'
 import { endRepairWhenDone } from './history/repair.ts'
@@ -135,7 +135,7 @@ class Node implements RunningNode {
         () => part.start(),
         () => part.stop(),
       )
-    parts.add(tellFollowers({ network, replica, votingKey: role.keys.votingKey, clock: systemClock }))
+    parts.add(notifyFollowers({ network, replica, votingKey: role.keys.votingKey, clock: systemClock }))
     synchrony?.start()
     parts.add(() => synchrony?.stop())
     const endHistory = keepHistory({

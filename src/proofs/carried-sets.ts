@@ -3,7 +3,7 @@
 import { isSignedByKnown } from './final-header.ts'
 import { maxCarriedLinks, proofTypes } from './formats.ts'
 import { hasField, jsonOf, listOf } from './json.ts'
-import { demand, otherGenesisHint, ProofRefused, type Verdict, verdictOf } from './refusals.ts'
+import { ensure, otherGenesisHint, ProofRefused, type Verdict, verdictOf } from './refusals.ts'
 import { followLinks } from './sets.ts'
 import { newestOf, type Trust } from './trust.ts'
 
@@ -29,7 +29,7 @@ export function verdictOn<T extends object>(
     const value = jsonOf(proof)
     if (!hasField(value, 'sets')) return explained(trust, value, () => read(trust, value))
     const { sets, ...rest } = value as { readonly sets: unknown; readonly type?: unknown }
-    demand(rest.type !== proofTypes.sets, 'malformed', 'the proof has an unknown field')
+    ensure(rest.type !== proofTypes.sets, 'malformed', 'the proof has an unknown field')
     const links = listOf(sets, maxCarriedLinks, 'sets')
     return explained(trust, links[0], () => read(followLinks(trust, links, newestOf(trust).from), rest))
   })

@@ -5,7 +5,7 @@ import { type Conflict, checkEvidence } from '../sequencing/evidence.ts'
 import type { Evidence, Height, ValidatorIndex } from '../types/index.ts'
 import { proofTypes } from './formats.ts'
 import { base64Of, fieldsOf } from './json.ts'
-import { demand } from './refusals.ts'
+import { ensure } from './refusals.ts'
 import { newestOf, type Trust } from './trust.ts'
 
 /** Larger than two pool commitments of any genesis. */
@@ -21,9 +21,9 @@ export interface ProvenEvidence {
 
 export function readEvidence(trust: Trust, value: unknown): ProvenEvidence {
   const fields = fieldsOf(value, ['type', 'evidence'], 'the proof')
-  demand(fields.type === proofTypes.evidence, 'other-type')
+  ensure(fields.type === proofTypes.evidence, 'other-type')
   const decoded = decodeEvidence(base64Of(fields.evidence, maxEvidenceBytes, 'evidence'))
-  demand(decoded.ok, 'bad-evidence', decoded.ok ? undefined : decoded.reason)
+  ensure(decoded.ok, 'bad-evidence', decoded.ok ? undefined : decoded.reason)
   const evidence = decoded.value
   const verdict = checkEvidence({
     evidence,
@@ -34,8 +34,8 @@ export function readEvidence(trust: Trust, value: unknown): ProvenEvidence {
     },
   })
   if (!verdict.ok && (verdict.rejected === 'unknown-validator' || verdict.rejected === 'bad-signature'))
-    demand(false, verdict.rejected)
-  demand(verdict.ok, 'bad-evidence', verdict.ok ? undefined : verdict.rejected)
+    ensure(false, verdict.rejected)
+  ensure(verdict.ok, 'bad-evidence', verdict.ok ? undefined : verdict.rejected)
   const { validator, height } = evidence
   return { kind: 'evidence', validator, height, conflict: verdict.conflict, evidence }
 }

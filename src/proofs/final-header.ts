@@ -13,7 +13,7 @@ import type {
   View,
 } from '../types/index.ts'
 import { base64Of, fieldsOf, listOf } from './json.ts'
-import { demand } from './refusals.ts'
+import { ensure } from './refusals.ts'
 import { newestOf, setAt, type Trust, type TrustedBlock } from './trust.ts'
 
 /** Larger than any header or certificate of a valid genesis. */
@@ -60,13 +60,13 @@ export function finalised(trust: Trust, proven: ProvenHeader, finalization: unkn
 /** Reads one or more consecutive headers, each the parent of the next. */
 export function readHeaders(trust: Trust, value: unknown): readonly [ProvenHeader, ...ProvenHeader[]] {
   const [first, ...others] = listOf(value, maxHeaders, 'headers').map((item) => readHeader(trust, item))
-  demand(first !== undefined, 'malformed', 'headers is empty')
+  ensure(first !== undefined, 'malformed', 'headers is empty')
   let previous = first
   for (const next of others) {
     const { height, time, previousBlockId } = next.header
     const isNext = height === previous.header.height + 1 && previousBlockId === previous.id
-    demand(isNext, 'broken-link', `height ${height}`)
-    demand(time > previous.header.time, 'time-goes-back', `height ${height}`)
+    ensure(isNext, 'broken-link', `height ${height}`)
+    ensure(time > previous.header.time, 'time-goes-back', `height ${height}`)
     previous = next
   }
   return [first, ...others]
@@ -82,20 +82,20 @@ export interface RangeClaim {
   readonly trusted?: TrustedBlock | undefined
 }
 
-export function demandRange(headers: readonly ProvenHeader[], { from, to, trusted }: RangeClaim): void {
+export function requireRange(headers: readonly ProvenHeader[], { from, to, trusted }: RangeClaim): void {
   const first = headers[0]?.header.height
-  demand(from === undefined || from === first, 'other-range', `it starts with ${first}`)
+  ensure(from === undefined || from === first, 'other-range', `it starts with ${first}`)
   const last = headers.at(-1)?.header.height
-  demand(to === undefined || to === last, 'other-range', `it ends with ${last}`)
-  if (trusted !== undefined && headers[0] !== undefined) demandAfter(trusted, headers[0])
+  ensure(to === undefined || to === last, 'other-range', `it ends with ${last}`)
+  if (trusted !== undefined && headers[0] !== undefined) requireAfter(trusted, headers[0])
 }
 
 /** Requires that `first` is the block after the trusted one. */
-function demandAfter(trusted: TrustedBlock, first: ProvenHeader): void {
+function requireAfter(trusted: TrustedBlock, first: ProvenHeader): void {
   const { height, previousBlockId } = first.header
   const isNext = height === trusted.height + 1 && previousBlockId === trusted.id
-  demand(isNext, 'not-after-trusted', `height ${height} after ${trusted.height}`)
-  demand(first.header.time > trusted.time, 'time-goes-back', `height ${height}`)
+  ensure(isNext, 'not-after-trusted', `height ${height} after ${trusted.height}`)
+  ensure(first.header.time > trusted.time, 'time-goes-back', `height ${height}`)
 }
 
 /** Reads a header of this chain and checks that it names the trusted validator set for its height. Its id is the hash
@@ -103,7 +103,7 @@ function demandAfter(trusted: TrustedBlock, first: ProvenHeader): void {
 export function readHeader(trust: Trust, value: unknown): ProvenHeader {
   const proven = decodedHeader(trust, value)
   const { height, validatorsHash } = proven.header
-  demand(validatorsHash === setAt(trust, height)?.set.hash, 'other-validators', `height ${height}`)
+  ensure(validatorsHash === setAt(trust, height)?.set.hash, 'other-validators', `height ${height}`)
   return proven
 }
 
@@ -111,31 +111,31 @@ export function readHeader(trust: Trust, value: unknown): ProvenHeader {
 export function decodedHeader(trust: Trust, value: unknown): ProvenHeader {
   const bytes = base64Of(value, maxHeaderBytes, 'header')
   const decoded = decodeHeader(bytes)
-  demand(decoded.ok, 'bad-header', decoded.ok ? undefined : decoded.reason)
+  ensure(decoded.ok, 'bad-header', decoded.ok ? undefined : decoded.reason)
   const header = decoded.value
-  demand(header.height >= 1, 'bad-header', 'genesis has no header')
-  demand(header.chainId === trust.genesis.chainId, 'other-chain', header.chainId)
+  ensure(header.height >= 1, 'bad-header', 'genesis has no header')
+  ensure(header.chainId === trust.genesis.chainId, 'other-chain', header.chainId)
   return { id: bytesToHex(trust.sha256(bytes)) as BlockId, header }
 }
 
 /** Checks that a quorum voted to finalize this block and that every signature is valid. Cheap checks come first. */
 function readFinality(trust: Trust, value: unknown, { id, header }: ProvenHeader): ProvenFinality {
   const decoded = decodeCertificate(base64Of(value, maxFinalizationBytes, 'finalization'))
-  demand(decoded.ok, 'bad-finalization', decoded.ok ? undefined : decoded.reason)
+  ensure(decoded.ok, 'bad-finalization', decoded.ok ? undefined : decoded.reason)
   const certificate = decoded.value
-  demand(certificate.kind === 'finalization', 'bad-finalization', 'it is another kind of certificate')
-  demand(certificate.height === header.height, 'other-height')
-  demand(certificate.blockId === id, 'other-block')
-  demand(certificate.view >= header.view, 'early-view')
+  ensure(certificate.kind === 'finalization', 'bad-finalization', 'it is another kind of certificate')
+  ensure(certificate.height === header.height, 'other-height')
+  ensure(certificate.blockId === id, 'other-block')
+  ensure(certificate.view >= header.view, 'early-view')
   const { set, powers, thresholds } = setAt(trust, header.height) ?? newestOf(trust)
   const signers = certificate.signatures.map(({ validator }) => validator)
   const unknown = signers.find((validator) => !powers[validator])
-  demand(unknown === undefined, 'unknown-validator', `validator ${unknown}`)
+  ensure(unknown === undefined, 'unknown-validator', `validator ${unknown}`)
   const power = powerOf(powers, signers)
-  demand(isQuorum(thresholds, power), 'no-quorum', `${power} of ${thresholds.quorum}`)
+  ensure(isQuorum(thresholds, power), 'no-quorum', `${power} of ${thresholds.quorum}`)
   const holds = signatureCheck(trust, set, certificate)
   for (const signed of certificate.signatures)
-    demand(holds(signed), 'bad-signature', `of validator ${signed.validator}`)
+    ensure(holds(signed), 'bad-signature', `of validator ${signed.validator}`)
   const { view } = certificate
   if (trust.genesis.faultModel !== 'synchronous') return { view, signers, power }
   // Any other finalization also has a quorum, so the two overlap in at least power + Q − W.

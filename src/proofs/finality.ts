@@ -6,7 +6,7 @@ import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'
 import { proofTypes } from './formats.ts'
 import { base64Of, fieldsOf, hasField, hexOf, listOf, u32Of } from './json.ts'
-import { demand, type Verdict } from './refusals.ts'
+import { ensure, type Verdict } from './refusals.ts'
 import { dataKey, type ProvenKey, readTrieProof } from './trie.ts'
 import type { Trust } from './trust.ts'
 
@@ -37,7 +37,7 @@ export function verifyFinality({
   return verdictOn(trust, proof, (known, value) => {
     const proven = readFinalityProof(known, value)
     // Ids read from files end in a newline, and some languages print hex in upper case.
-    demand(id === undefined || id.trim().toLowerCase() === proven.id, 'other-message', proven.id)
+    ensure(id === undefined || id.trim().toLowerCase() === proven.id, 'other-message', proven.id)
     return proven
   })
 }
@@ -46,20 +46,20 @@ export function readFinalityProof(trust: Trust, value: unknown): ProvenMessage {
   const names = ['type', 'header', 'finalization', 'message', 'index', 'path'] as const
   const withTrie = hasField(value, 'trie')
   const fields = fieldsOf(value, withTrie ? [...names, 'trie'] : names, 'the proof')
-  demand(fields.type === proofTypes.finality, 'other-type')
+  ensure(fields.type === proofTypes.finality, 'other-type')
   const index = u32Of(fields.index, 'index')
   const path = pathOf(fields.path, 'path')
   const { id, message } = readMessage(trust, fields.message, 'message')
   const proven = readHeader(trust, fields.header)
   const { sequenceRoot: root, messageCount: count } = proven.header
   const isThere = verifySequencePath({ root, messageId: id, index, count, path, sha256: trust.sha256 })
-  demand(isThere, 'not-in-sequence')
+  ensure(isThere, 'not-in-sequence')
   const block = finalised(trust, proven, fields.finalization)
   const place = { kind: 'finality', id, message, index, block } as const
   if (!withTrie) return place
   const trie = readTrieProof(trust, (value as { trie: unknown }).trie)
-  demand(trie.key === dataKey(message.data), 'other-key', 'the trie proof is for other data')
-  demand(trie.data !== undefined, 'not-in-trie', "the message's data is absent from it")
+  ensure(trie.key === dataKey(message.data), 'other-key', 'the trie proof is for other data')
+  ensure(trie.data !== undefined, 'not-in-trie', "the message's data is absent from it")
   return { ...place, trie }
 }
 
@@ -72,7 +72,7 @@ export function readMessage(
   const { limits } = decodingLimits(genesis)
   const bytes = base64Of(value, limits.maxMessageBytes, at)
   const decoded = decodeMessage(bytes, limits)
-  demand(decoded.ok, 'bad-message', decoded.ok ? at : decoded.reason)
+  ensure(decoded.ok, 'bad-message', decoded.ok ? at : decoded.reason)
   const message = { ...decoded.value, data: decoded.value.data.slice() }
   return { id: bytesToHex(sha256(bytes)) as MessageId, message }
 }

@@ -2,7 +2,7 @@
 // headers.
 import type { ValidatorIndex } from '../types/index.ts'
 import {
-  demandRange,
+  requireRange,
   type FinalBlockHeader,
   finalised,
   type ProvenHeader,
@@ -13,7 +13,7 @@ import {
 import { verdictOn } from './carried-sets.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf } from './json.ts'
-import { demand, type Verdict } from './refusals.ts'
+import { ensure, type Verdict } from './refusals.ts'
 import type { Trust } from './trust.ts'
 
 export interface ProvenHeaders {
@@ -43,7 +43,7 @@ export function verifyHeaders({
 }): Verdict<ProvenHeaders> {
   return verdictOn(trust, proof, (known, value) => {
     const proven = readHeaderChain(known, value)
-    demandRange(proven.headers, range)
+    requireRange(proven.headers, range)
     return proven
   })
 }
@@ -61,7 +61,7 @@ export function verifyFork({
 
 export function readHeaderChain(trust: Trust, value: unknown): ProvenHeaders {
   const fields = fieldsOf(value, ['type', 'headers', 'finalization'], 'the proof')
-  demand(fields.type === proofTypes.headers, 'other-type')
+  ensure(fields.type === proofTypes.headers, 'other-type')
   const headers = readHeaders(trust, fields.headers)
   const last = headers.at(-1) ?? headers[0]
   return { kind: 'headers', headers, block: finalised(trust, last, fields.finalization) }
@@ -69,11 +69,11 @@ export function readHeaderChain(trust: Trust, value: unknown): ProvenHeaders {
 
 export function readFork(trust: Trust, value: unknown): ProvenFork {
   const fields = fieldsOf(value, ['type', 'first', 'second'], 'the proof')
-  demand(fields.type === proofTypes.fork, 'other-type')
+  ensure(fields.type === proofTypes.fork, 'other-type')
   const first = readFinalHeader(trust, fields.first, 'first')
   const second = readFinalHeader(trust, fields.second, 'second')
-  demand(first.header.height === second.header.height, 'two-heights')
-  demand(first.id !== second.id, 'same-block')
+  ensure(first.header.height === second.header.height, 'two-heights')
+  ensure(first.id !== second.id, 'same-block')
   const signers = new Set(second.finality.signers)
   return {
     kind: 'fork',

@@ -1,7 +1,7 @@
 // Strict parsing of proof JSON: exactly the known fields, no coercion, and a limit on everything. Ambiguous input
 // could prove two different things.
 import { isBytes, isHexOf, parseStrictJson } from '../codec/index.ts'
-import { demand } from './refusals.ts'
+import { ensure } from './refusals.ts'
 
 /** Maximum length of a proof's text. The largest proof is a range of full blocks; nodes send less at a time. */
 export const maxProofCharacters = 64 * 1024 * 1024
@@ -10,9 +10,9 @@ export const maxProofCharacters = 64 * 1024 * 1024
  *  `JSON.parse` rejects duplicate fields. */
 export function jsonOf(input: unknown): unknown {
   if (typeof input !== 'string' && !isBytes(input)) return input
-  demand(input.length <= maxProofCharacters, 'malformed', `more than ${maxProofCharacters} characters`)
+  ensure(input.length <= maxProofCharacters, 'malformed', `more than ${maxProofCharacters} characters`)
   const parsed = parseStrictJson(input)
-  demand(parsed.ok, 'malformed', parsed.ok ? undefined : parsed.reason)
+  ensure(parsed.ok, 'malformed', parsed.ok ? undefined : parsed.reason)
   return parsed.value
 }
 
@@ -20,10 +20,10 @@ export type Fields<K extends string> = { readonly [name in K]: unknown }
 
 /** The fields of an object that has exactly these fields. */
 export function fieldsOf<K extends string>(value: unknown, names: readonly K[], at: string): Fields<K> {
-  demand(isObject(value), 'malformed', `${at} is not an object`)
-  for (const name of names) demand(Object.hasOwn(value, name), 'malformed', `${at} lacks ${name}`)
+  ensure(isObject(value), 'malformed', `${at} is not an object`)
+  for (const name of names) ensure(Object.hasOwn(value, name), 'malformed', `${at} lacks ${name}`)
   const extra = Object.keys(value).find((name) => !(names as readonly string[]).includes(name))
-  demand(extra === undefined, 'malformed', `${at} has an unknown field`)
+  ensure(extra === undefined, 'malformed', `${at} has an unknown field`)
   return value as Fields<K>
 }
 
@@ -32,14 +32,14 @@ export function hasField(value: unknown, name: string): boolean {
 }
 
 export function listOf(value: unknown, maxLength: number, at: string): readonly unknown[] {
-  demand(Array.isArray(value), 'malformed', `${at} is not a list`)
-  demand(value.length <= maxLength, 'malformed', `${at} has more than ${maxLength} entries`)
+  ensure(Array.isArray(value), 'malformed', `${at} is not a list`)
+  ensure(value.length <= maxLength, 'malformed', `${at} has more than ${maxLength} entries`)
   return value
 }
 
 export function integerOf(value: unknown, max: number, at: string): number {
   const isInteger = typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max
-  demand(isInteger, 'malformed', `${at} is not an integer from 0 to ${max}`)
+  ensure(isInteger, 'malformed', `${at} is not an integer from 0 to ${max}`)
   // Turns minus zero into zero.
   return value + 0
 }
@@ -50,23 +50,23 @@ export function u32Of(value: unknown, at: string): number {
 
 /** Reads exactly `sizeBytes` bytes of lower-case hex. */
 export function hexOf<T extends string>(value: unknown, sizeBytes: number, at: string): T {
-  demand(isHexOf(value, sizeBytes), 'malformed', `${at} is not ${sizeBytes} bytes of lower-case hex`)
+  ensure(isHexOf(value, sizeBytes), 'malformed', `${at} is not ${sizeBytes} bytes of lower-case hex`)
   return value as string as T
 }
 
 /** Decodes padded base64. Accepts only the canonical encoding of each value. */
 export function base64Of(value: unknown, maxBytes: number, at: string): Uint8Array {
-  demand(typeof value === 'string', 'malformed', `${at} is not a string`)
-  demand(value.length <= 4 * Math.ceil(maxBytes / 3), 'malformed', `${at} has more than ${maxBytes} bytes`)
+  ensure(typeof value === 'string', 'malformed', `${at} is not a string`)
+  ensure(value.length <= 4 * Math.ceil(maxBytes / 3), 'malformed', `${at} has more than ${maxBytes} bytes`)
   const bytes = fromBase64(value)
-  demand(bytes !== undefined, 'malformed', `${at} is not base64`)
+  ensure(bytes !== undefined, 'malformed', `${at} is not base64`)
   return bytes
 }
 
 /** A namespace: 1 to 64 bytes of well-formed UTF-8. */
 export function namespaceOf(value: unknown, at: string): string {
   const isText = typeof value === 'string' && value.length >= 1 && value.length <= 64 && value.isWellFormed()
-  demand(isText && utf8.encode(value).length <= 64, 'malformed', `${at} is not 1 to 64 bytes of UTF-8`)
+  ensure(isText && utf8.encode(value).length <= 64, 'malformed', `${at} is not 1 to 64 bytes of UTF-8`)
   return value
 }
 

@@ -7,7 +7,7 @@ import { verifyMerkleRange } from '../sequencing/merkle.ts'
 import { compareNamespaces, encodeNamespaceLeaf, namespaceRoot } from '../sequencing/roots.ts'
 import type { Hash, Header, ReceivedMessage, MessageId } from '../types/index.ts'
 import {
-  demandRange,
+  requireRange,
   type FinalBlockHeader,
   finalised,
   type ProvenHeader,
@@ -18,7 +18,7 @@ import { verdictOn } from './carried-sets.ts'
 import { pathOf, readMessage } from './finality.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf, hasField, hexOf, listOf, namespaceOf, u32Of } from './json.ts'
-import { demand, type Verdict } from './refusals.ts'
+import { ensure, type Verdict } from './refusals.ts'
 import type { Trust } from './trust.ts'
 
 export interface NamespaceMessage {
@@ -55,25 +55,25 @@ export function verifyNamespace({
 }): Verdict<ProvenNamespace> {
   return verdictOn(trust, proof, (known, value) => {
     const proven = readNamespaceProof(known, value)
-    demand(namespace === undefined || namespace === proven.namespace, 'other-namespace')
-    demandRange(proven.blocks, range)
+    ensure(namespace === undefined || namespace === proven.namespace, 'other-namespace')
+    requireRange(proven.blocks, range)
     return proven
   })
 }
 
 export function readNamespaceProof(trust: Trust, value: unknown): ProvenNamespace {
   const fields = fieldsOf(value, ['type', 'namespace', 'headers', 'finalization', 'blocks'], 'the proof')
-  demand(fields.type === proofTypes.namespace, 'other-type')
+  ensure(fields.type === proofTypes.namespace, 'other-type')
   const namespace = namespaceOf(fields.namespace, 'namespace')
   const headers = readHeaders(trust, fields.headers)
   const contents = listOf(fields.blocks, headers.length, 'blocks')
-  demand(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
+  ensure(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
   const blocks = headers.map((proven, index) => {
     const at = `blocks[${index}]`
     const place = { trust, header: proven.header, namespace, at }
     const content = contents[index]
     if (hasField(content, 'messages')) return { ...proven, messages: readPresent(place, content) }
-    demandAbsent(place, content)
+    requireAbsent(place, content)
     return { ...proven, messages: [] }
   })
   const last = headers.at(-1) ?? headers[0]
@@ -93,25 +93,25 @@ function readPresent({ trust, header, namespace, at }: Place, value: unknown): N
   const position = u32Of(fields.position, `${at}.position`)
   const path = pathOf(fields.path, `${at}.path`)
   const items = listOf(fields.messages, header.messageCount, `${at}.messages`)
-  demand(items.length > 0, 'malformed', `${at}.messages is empty`)
+  ensure(items.length > 0, 'malformed', `${at}.messages is empty`)
   let previous = -1
   const messages = items.map((item, order) => {
     const place = `${at}.messages[${order}]`
     const read = fieldsOf(item, ['index', 'message'], place)
     const index = u32Of(read.index, `${place}.index`)
-    demand(index > previous, 'out-of-order', place)
+    ensure(index > previous, 'out-of-order', place)
     previous = index
     const { id, message } = readMessage(trust, read.message, `${place}.message`)
-    demand(message.namespace === namespace, 'other-namespace', place)
+    ensure(message.namespace === namespace, 'other-namespace', place)
     return { index, id, message }
   })
   const root = namespaceRoot(messages, trust.sha256)
   const leaf = encodeNamespaceLeaf({ namespace, count: messages.length, root })
-  demand(isInTree({ trust, header, leaves: [leaf], position, path }), 'not-in-namespaces', at)
+  ensure(isInTree({ trust, header, leaves: [leaf], position, path }), 'not-in-namespaces', at)
   return messages
 }
 
-function demandAbsent({ trust, header, namespace, at }: Place, value: unknown): void {
+function requireAbsent({ trust, header, namespace, at }: Place, value: unknown): void {
   const fields = fieldsOf(value, ['position', 'neighbours', 'path'], at)
   const position = u32Of(fields.position, `${at}.position`)
   const path = pathOf(fields.path, `${at}.path`)
@@ -122,19 +122,19 @@ function demandAbsent({ trust, header, namespace, at }: Place, value: unknown): 
   const beforeCount = position > 0 ? 1 : 0
   const afterCount = position < namespaceCount ? 1 : 0
   const isWhole = position <= namespaceCount && neighbours.length === beforeCount + afterCount
-  demand(isWhole, 'not-between', at)
+  ensure(isWhole, 'not-between', at)
   const isBetween = neighbours.every((leaf, order) => {
     const comparison = compareNamespaces(leaf.namespace, namespace)
     return order < beforeCount ? comparison < 0 : comparison > 0
   })
-  demand(isBetween, 'not-between', at)
+  ensure(isBetween, 'not-between', at)
   if (namespaceCount === 0) {
-    demand(path.length === 0, 'other-neighbours', at)
+    ensure(path.length === 0, 'other-neighbours', at)
     return
   }
   const leaves = neighbours.map(encodeNamespaceLeaf)
   const isThere = isInTree({ trust, header, leaves, position: position - beforeCount, path })
-  demand(isThere, 'other-neighbours', at)
+  ensure(isThere, 'other-neighbours', at)
 }
 
 function readLeaf(value: unknown, at: string) {

@@ -6,7 +6,7 @@ import type { Height, MessageId, PublicKey, TimeMs, ValidatorIndex } from '../ty
 import { verdictOn } from './carried-sets.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf, hexOf, integerOf, listOf } from './json.ts'
-import { demand, type Verdict } from './refusals.ts'
+import { ensure, type Verdict } from './refusals.ts'
 import { newestOf, type Trust } from './trust.ts'
 
 /** Maximum ids in a receipt, which covers one request. */
@@ -47,7 +47,7 @@ export function verifyReceipt({
 }): Verdict<ProvenReceipt> {
   return verdictOn(trust, receipt, (known, value) => {
     const proven = readReceipt(known, value)
-    demand(node === undefined || node === proven.node, 'bad-node-key', 'it is from another node')
+    ensure(node === undefined || node === proven.node, 'bad-node-key', 'it is from another node')
     return proven
   })
 }
@@ -55,16 +55,16 @@ export function verifyReceipt({
 export function readReceipt(trust: Trust, value: unknown): ProvenReceipt {
   const names = ['type', 'node', 'time', 'finalHeight', 'ids', 'signature'] as const
   const fields = fieldsOf(value, names, 'the receipt')
-  demand(fields.type === proofTypes.receipt, 'other-type')
+  ensure(fields.type === proofTypes.receipt, 'other-type')
   const node = hexOf<PublicKey>(fields.node, 32, 'node')
   const time = integerOf(fields.time, Number.MAX_SAFE_INTEGER, 'time')
   const finalHeight = integerOf(fields.finalHeight, Number.MAX_SAFE_INTEGER, 'finalHeight')
   const ids = listOf(fields.ids, maxReceiptIds, 'ids').map((id, at) => hexOf<MessageId>(id, 32, `ids[${at}]`))
   const signature = hexToBytes(hexOf(fields.signature, 64, 'signature'))
-  demand(isValidPublicKey(node), 'bad-node-key')
+  ensure(isValidPublicKey(node), 'bad-node-key')
   const bytes = encodeReceiptBody({ time, finalHeight, ids })
   const message = signingInput({ kind: 'receipt', genesisHash: trust.genesis.hash, bytes })
-  demand(trust.verifySignature({ publicKey: node, message, signature }), 'bad-signature')
+  ensure(trust.verifySignature({ publicKey: node, message, signature }), 'bad-signature')
   const index = newestOf(trust).set.validators.findIndex(({ nodeKey }) => nodeKey === node)
   return { kind: 'receipt', node, time, finalHeight, ids, validator: index === -1 ? undefined : index }
 }

@@ -105,6 +105,6 @@ export function verdictOf<T extends object>(check: () => T): Verdict<T> {
 }
 
 /** Rejects the proof unless the condition holds. */
-export function demand(condition: boolean, reason: Refusal, detail?: string): asserts condition {
+export function ensure(condition: boolean, reason: Refusal, detail?: string): asserts condition {
   if (!condition) throw new ProofRefused(reason, detail)
 }

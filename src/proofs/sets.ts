@@ -5,7 +5,7 @@ import type { BlockId, Hash, ValidatorSet } from '../types/index.ts'
 import { decodedHeader, finalised, readHeader } from './final-header.ts'
 import { type CheckpointJson, checkpointType, proofTypes } from './formats.ts'
 import { base64Of, fieldsOf, hexOf, integerOf, jsonOf, listOf, toBase64 } from './json.ts'
-import { demand, type Verdict, verdictOf } from './refusals.ts'
+import { ensure, type Verdict, verdictOf } from './refusals.ts'
 import {
   newestOf,
   setAt,
@@ -38,26 +38,26 @@ export function verifySets({
 
 export function readSetChain(trust: Trust, value: unknown): ProvenSets {
   const fields = fieldsOf(value, ['type', 'links'], 'the proof')
-  demand(fields.type === proofTypes.sets, 'other-type')
+  ensure(fields.type === proofTypes.sets, 'other-type')
   const known = followLinks(trust, listOf(fields.links, maxSetLinks, 'links'), 0)
   return { kind: 'sets', sets: known.sets.slice(trust.sets.length), trust: known }
 }
 
 /** Verifies the links and extends the trust with their sets. @param from links below this height are skipped. */
 export function followLinks(trust: Trust, links: readonly unknown[], from: number): Trust {
-  demand(links.length > 0, 'malformed', 'links is empty')
+  ensure(links.length > 0, 'malformed', 'links is empty')
   let known = trust
   for (const [index, link] of links.entries()) {
     const { header, finalization, set } = fieldsOf(link, ['header', 'finalization', 'set'], `links[${index}]`)
     if (decodedHeader(trust, header).header.height < from) continue
     const last = readHeader(known, header)
     const { height, validatorsHash, nextValidatorsHash } = last.header
-    demand(
+    ensure(
       setAt(known, height) === newestOf(known) && height >= (trust.checkpoint?.height ?? 0),
       'other-validators',
       `links[${index}] is for an earlier set`,
     )
-    demand(validatorsHash !== nextValidatorsHash, 'other-set', `links[${index}] changes nothing`)
+    ensure(validatorsHash !== nextValidatorsHash, 'other-set', `links[${index}] changes nothing`)
     const next = readSet(known, set, nextValidatorsHash)
     finalised(known, last, finalization)
     known = withSets(known, [...known.sets, trustedSet(known.genesis, height + 1, next)])
@@ -77,9 +77,9 @@ export function trustCheckpoint({
   return verdictOf(() => {
     const names = ['type', 'genesis', 'height', 'id', 'time', 'from', 'set'] as const
     const fields = fieldsOf(jsonOf(checkpoint), names, 'the checkpoint')
-    demand(fields.type === checkpointType, 'other-type')
+    ensure(fields.type === checkpointType, 'other-type')
     const genesisHash = hexOf<Hash>(fields.genesis, 32, 'genesis')
-    demand(genesisHash === trust.genesis.hash, 'other-chain', `its genesis is ${genesisHash}`)
+    ensure(genesisHash === trust.genesis.hash, 'other-chain', `its genesis is ${genesisHash}`)
     const height = integerOf(fields.height, Number.MAX_SAFE_INTEGER, 'height')
     const time = integerOf(fields.time, Number.MAX_SAFE_INTEGER, 'time')
     const from = integerOf(fields.from, height + 1, 'from')
@@ -100,9 +100,9 @@ export function checkpointAt(trust: Trust, { height, id, time }: TrustedBlock): 
 function readSet({ genesis, sha256 }: Trust, value: unknown, expected?: Hash): ValidatorSet {
   const bytes = base64Of(value, maxSetBytes, 'set')
   const hash = bytesToHex(sha256(bytes))
-  demand(expected === undefined || hash === expected, 'other-set')
+  ensure(expected === undefined || hash === expected, 'other-set')
   if (expected === undefined && hash === genesis.validatorsHash) return setOfGenesis(genesis)
   const decoded = decodeSet(bytes, sha256)
-  demand(decoded.ok, 'bad-set', decoded.ok ? undefined : decoded.reason)
+  ensure(decoded.ok, 'bad-set', decoded.ok ? undefined : decoded.reason)
   return decoded.value
 }

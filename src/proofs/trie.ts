@@ -1,6 +1,6 @@
 // Verifies that data is present in or absent from the trie after a block. `trie/verify.ts` checks the paths; this file
 // binds their root to a final header.
-import { bytesToHex, demandBytes, hexToBytes } from '../codec/index.ts'
+import { bytesToHex, requireBytes, hexToBytes } from '../codec/index.ts'
 import { eraStart } from '../sequencing/eras.ts'
 import {
   checkAbsence,
@@ -16,7 +16,7 @@ import { verdictOn } from './carried-sets.ts'
 import { type FinalBlockHeader, finalised, readHeader } from './final-header.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf, hasField, hexOf } from './json.ts'
-import { demand, type Verdict } from './refusals.ts'
+import { ensure, type Verdict } from './refusals.ts'
 import { setAt, type Trust } from './trust.ts'
 
 export interface ProvenKey {
@@ -42,7 +42,7 @@ export interface ProvenKeyInRange {
 
 /** The trie key of `data`, in hex. @throws TypeError for anything but bytes. */
 export function dataKey(data: Uint8Array): Hash {
-  return bytesToHex(keyOfData(demandBytes(data))) as Hash
+  return bytesToHex(keyOfData(requireBytes(data))) as Hash
 }
 
 /** Verifies that a key is absent from the trie of a final header, or present with the returned data. `proof` may be
@@ -60,8 +60,8 @@ export function verifyTrie({
 }): Verdict<ProvenKey> {
   return verdictOn(trust, proof, (known, value) => {
     const proven = readTrieProof(known, value)
-    demand(key === undefined || key === proven.key, 'other-key', proven.key)
-    demand(height === undefined || height === proven.block.header.height, 'other-range')
+    ensure(key === undefined || key === proven.key, 'other-key', proven.key)
+    ensure(height === undefined || height === proven.block.header.height, 'other-range')
     return proven
   })
 }
@@ -84,12 +84,12 @@ export function verifyTrieRange({
 }): Verdict<ProvenKeyInRange> {
   return verdictOn(trust, proof, (known, value) => {
     const proven = readTrieRangeProof(known, value)
-    demand(key === undefined || key === proven.key, 'other-key', proven.key)
+    ensure(key === undefined || key === proven.key, 'other-key', proven.key)
     const covers = (height: Height | undefined) =>
       height === undefined || (proven.from <= height && height <= proven.to)
     const overlaps = proven.from <= (to ?? proven.from) && (from ?? proven.to) <= proven.to
     const fits = proven.data === undefined ? covers(from) && covers(to) : overlaps
-    demand(fits, 'other-range', `blocks ${proven.from} to ${proven.to}`)
+    ensure(fits, 'other-range', `blocks ${proven.from} to ${proven.to}`)
     return proven
   })
 }
@@ -113,24 +113,24 @@ function readKeyProof(
   kind: 'trie' | 'trieRange',
 ): Omit<ProvenKey, 'kind'> & { readonly tries: ProvenTries | undefined } {
   const fields = fieldsOf(value, ['type', 'header', 'finalization', 'key', 'proof'], 'the trie proof')
-  demand(fields.type === proofTypes[kind], 'other-type')
+  ensure(fields.type === proofTypes[kind], 'other-type')
   const key = hexOf<Hash>(fields.key, 32, 'key')
   const proven = readHeader(trust, fields.header)
   const final = () => finalised(trust, proven, fields.finalization)
   const walk = { rootHash: hexToBytes(proven.header.stateRoot), key: hexToBytes(key) }
   if (hasField(fields.proof, 'absent')) {
     const reading = readAbsenceProofValue(fields.proof)
-    demand(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
+    ensure(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
     const verdict = checkAbsence({ ...walk, proof: reading.proof, isPartial: kind === 'trieRange' })
-    demand(verdict.ok, 'not-absent', verdict.ok ? undefined : verdict.reason)
+    ensure(verdict.ok, 'not-absent', verdict.ok ? undefined : verdict.reason)
     return { key, data: undefined, block: final(), tries: verdict.tries }
   }
   const reading = readProofValue(fields.proof)
-  demand(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
+  ensure(reading.ok, 'malformed', reading.ok ? undefined : reading.reason)
   const data = dataOfLeaf(reading.proof)
-  demand(data !== undefined, 'not-in-trie', 'its last node is not a leaf with data')
+  ensure(data !== undefined, 'not-in-trie', 'its last node is not a leaf with data')
   const verdict = checkInclusion({ ...walk, data, proof: reading.proof })
-  demand(verdict.ok, 'not-in-trie', verdict.ok ? undefined : verdict.reason)
+  ensure(verdict.ok, 'not-in-trie', verdict.ok ? undefined : verdict.reason)
   return { key, data, block: final(), tries: verdict.tries }
 }
 

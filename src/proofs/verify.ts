@@ -9,7 +9,7 @@ import { type ProvenFork, type ProvenHeaders, readFork, readHeaderChain } from '
 import { hasField } from './json.ts'
 import { type ProvenNamespace, readNamespaceProof } from './namespace.ts'
 import { type ProvenReceipt, readReceipt } from './receipt.ts'
-import { demand, ProofRefused, type Verdict } from './refusals.ts'
+import { ensure, ProofRefused, type Verdict } from './refusals.ts'
 import { type ProvenSets, readSetChain } from './sets.ts'
 import { type ProvenKey, type ProvenKeyInRange, readTrieProof, readTrieRangeProof } from './trie.ts'
 import type { Trust } from './trust.ts'
@@ -50,7 +50,7 @@ export function verifyProof({
   readonly proof: unknown
 }): Verdict<Proven> {
   return verdictOn(trust, proof, (known, value) => {
-    demand(hasField(value, 'type'), 'malformed', 'the proof has no type')
+    ensure(hasField(value, 'type'), 'malformed', 'the proof has no type')
     const { type } = value as { readonly type: unknown }
     const kind = kinds.find((known) => proofTypes[known] === type)
     if (kind === undefined) throw new ProofRefused('other-type', 'unknown to this verifier')

@@ -179,7 +179,7 @@ export function partsOf(
           onStatus: (peer, status) => gossipRepair.takeStatus(peer, status),
           onChange: onSigningChange,
         })
-  options.store.mend = createBlockRepair(shared)
+  options.store.repair = createBlockRepair(shared)
   const synchrony: Synchrony | undefined =
     deltaMs === undefined
       ? undefined

@@ -180,7 +180,7 @@ export class Replica {
     evidence.restore(await store.loadEvidence())
     log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'loaded the chain')
     if (synchrony?.fork !== undefined || this.sets.isOutdated) return this.#halt()
-    poolWork.tell()
+    poolWork.notify()
     driver.start(this.#sendable(restored))
     for (const part of [gossipRepair, own, handover]) part.start()
     recovery?.start()
@@ -344,7 +344,7 @@ export class Replica {
     missing.settle(event.height)
     if (this.sets.isOutdated) this.#halt()
     else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
-    awaited.look()
+    awaited.poll()
     links.onHeight()
     this.attesting.lists.onFinal()
     submissions.onFinal(batchIds.length)
@@ -352,7 +352,7 @@ export class Replica {
     own.onFinal()
     handover.onFinal(event.final.batches)
     evidence.offer()
-    poolWork.tell()
+    poolWork.notify()
     for (const listener of this.#listeners) listener(event)
   }
 }

@@ -1,5 +1,5 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
-import { demandDuration, sleep } from '../client/durations.ts'
+import { requireDuration, sleep } from '../client/durations.ts'
 import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
 import { LightClient } from '../light/index.ts'
 import {
@@ -13,7 +13,7 @@ import {
 } from '../proofs/index.ts'
 import { type AuctionRules, Auctions, type Bid, type Round } from './auctions.ts'
 import type { X25519 } from './scheme.ts'
-import { committeeAt, demandTime } from './seal.ts'
+import { committeeAt, requireTime } from './seal.ts'
 
 export interface SealedReaderOptions extends ClientOptions {
   /** Trust in the network's genesis file (`trustGenesis`) or in a checkpoint. */
@@ -78,7 +78,7 @@ const timeouts = { busyTimeoutMs: 2_000, timeoutMs: 10_000 }
  *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
   const { trust, from, senders, signal } = options
-  const opensAt = demandTime('opensAt', options.opensAt)
+  const opensAt = requireTime('opensAt', options.opensAt)
   const first = trust.checkpoint ?? genesisBlock(trust)
   if (!Number.isSafeInteger(from) || from < 0 || (from <= first.height && first.height > 0))
     throw new RangeError(`from: expected a height of at least ${first.height + 1}, got ${String(from)}`)
@@ -103,7 +103,7 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
   for (const [name, ms] of Object.entries({ everyMs, windowMs }))
     if (!Number.isSafeInteger(ms) || ms < 1)
       throw new RangeError(`${name}: expected a positive integer, got ${ms}`)
-  const firstOpensAt = (Math.floor(demandTime('after', after) / everyMs) + 1) * everyMs
+  const firstOpensAt = (Math.floor(requireTime('after', after) / everyMs) + 1) * everyMs
   const client = new VerifiedClient({ ...timeouts, ...options })
   const start = await blockBefore(client, options, firstOpensAt - windowMs)
   // Without the window, a bid sent long ahead would count only for the readers that were already running.
@@ -126,15 +126,15 @@ export function verifyAuction({
 }): readonly Bid[] {
   const { namespace, opensAt, senders, x25519 } = options
   const auctions = new Auctions({ counts: (time) => time === opensAt, senders }, 0)
-  auctions.expect(demandTime('opensAt', opensAt))
+  auctions.expect(requireTime('opensAt', opensAt))
   let from = Math.max(1, options.from)
   for (const [at, proof] of proofs.entries()) {
-    const demand = <T extends object>(verdict: Verdict<T>): T => {
+    const ensure = <T extends object>(verdict: Verdict<T>): T => {
       if (verdict.ok) return verdict
       throw new RangeError(`proofs[${at}]: ${verdict.reason} ${verdict.detail ?? ''}`.trim())
     }
-    const { blocks } = demand(verifyNamespace({ trust: options.trust, proof, namespace, from }))
-    const { trust } = demand(trustOfProof({ trust: options.trust, proof }))
+    const { blocks } = ensure(verifyNamespace({ trust: options.trust, proof, namespace, from }))
+    const { trust } = ensure(trustOfProof({ trust: options.trust, proof }))
     for (const block of blocks) auctions.add({ ...trust, x25519 }, block, 0)
     from += blocks.length
   }
@@ -155,7 +155,7 @@ async function* read(
     now = () => performance.now(),
     sleep: pause = sleep,
   } = options
-  const waitTimeoutMs = demandDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
+  const waitTimeoutMs = requireDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
   if (options.trust.genesis.faultModel === 'synchronous')
     throw new RangeError(String(committeeAt(options.trust, Infinity)))
   const startedAt = Date.now()

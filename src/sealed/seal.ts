@@ -36,7 +36,7 @@ export async function seal({
   checkMessage(message)
   if (message.namespace === undefined) throw new RangeError('namespace: a sealed message needs one')
   // Anybody could open it at once. Seconds in place of milliseconds end here too.
-  if (demandTime('opensAt', opensAt) <= Date.now())
+  if (requireTime('opensAt', opensAt) <= Date.now())
     throw new RangeError(`the deadline ${new Date(opensAt).toISOString()} has passed`)
   if (sender !== undefined && !isHexOf(sender.publicKey, 32))
     throw new TypeError('sender.publicKey: expected 64 lower-case hex digits')
@@ -94,7 +94,7 @@ export function committeeAt({ sets, genesis }: Trust, height: number): Committee
 }
 
 /** @throws RangeError unless it is a time that `Date` can hold. */
-export function demandTime(name: string, time: number): number {
+export function requireTime(name: string, time: number): number {
   if (Number.isInteger(time) && time > 0 && time <= 8.64e15) return time
   throw new RangeError(`${name}: expected whole milliseconds since the Unix epoch, got ${String(time)}`)
 }

@@ -89,7 +89,7 @@ export class SignerClient {
 
   /** Reports signatures by the validator's key that were seen on the network. Best effort: if the connection drops,
    *  more will follow. */
-  tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
+  reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     this.#send(++this.#lastId, { ask: 'seen', signed, isEvidence })
   }
 

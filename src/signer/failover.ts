@@ -61,7 +61,7 @@ export class Failover<Node extends object> {
 
   /** Call after signing: other nodes may be waiting for the same signature. */
   settle(): void {
-    for (const look of [...this.#waiting]) look()
+    for (const poll of [...this.#waiting]) poll()
   }
 
   /** Call when a node disconnects. If it was active, the next node to make a request takes over. */
@@ -77,14 +77,14 @@ export class Failover<Node extends object> {
     return new Promise((resolve) => {
       const end = () => {
         cancel()
-        this.#waiting.delete(look)
+        this.#waiting.delete(poll)
         resolve()
       }
-      const look = () => {
+      const poll = () => {
         if (this.#first === undefined || this.#first === node || !isOpen()) end()
       }
       const cancel = this.#schedule(this.#patienceMs, end)
-      this.#waiting.add(look)
+      this.#waiting.add(poll)
     })
   }
 }

@@ -11,8 +11,8 @@ export interface SignerServerOptions extends SignerServiceOptions {
 
 /** Idle timeout. A node polls the state every second, so one that is silent for this many consecutive checks is dead,
  *  whatever the TCP state. */
-const lookEveryMs = 2_000
-const silentLooksMax = 5
+const pollIntervalMs = 2_000
+const silentPollsMax = 5
 
 export class SignerServer {
   readonly #options: SignerServerOptions
@@ -28,10 +28,10 @@ export class SignerServer {
   serve(stream: Duplex, name: string): void {
     const { log } = this.#options
     const client: Client = { name, isKnown: false }
-    let silentLooks = 0
+    let silentPolls = 0
     const looks = setInterval(() => {
-      if (++silentLooks > silentLooksMax) stream.destroy(new Error('idle timeout'))
-    }, lookEveryMs).unref()
+      if (++silentPolls > silentPollsMax) stream.destroy(new Error('idle timeout'))
+    }, pollIntervalMs).unref()
     let reason = 'it closed the connection'
     stream.on('error', (error) => {
       reason = error.message
@@ -42,7 +42,7 @@ export class SignerServer {
       if (client.isKnown) log.info({ node: name, reason }, 'node disconnected')
     })
     readLines(stream, (value) => {
-      silentLooks = 0
+      silentPolls = 0
       const { id, question } = readMethodCall(value)
       if (!client.isKnown && question.ask !== 'hello') throw new Error('it did not send a hello')
       this.#service.answer(question, client).then(

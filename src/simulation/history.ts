@@ -7,7 +7,7 @@ import type { Checkpoint, Genesis } from '../types/index.ts'
 import { type DiskImage, type DiskOptions, SimulatedDisk } from './world/disk.ts'
 
 /** Chains of a run are so short that block sync would soon have fetched them. */
-const lookEveryMs = 20
+const pollIntervalMs = 20
 
 export class SimulatedHistory {
   /** The option `history: eras`. */
@@ -90,7 +90,7 @@ export class SimulatedHistory {
     }
     new StateSync({
       ...{ ...options, openStore, onJoined: take, checkpoint: this.checkpoint },
-      ...{ isWanted: this.keepsEras, roundsMax: 3, lookEveryMs },
+      ...{ isWanted: this.keepsEras, roundsMax: 3, pollIntervalMs },
     }).start()
     if (this.keepsEras) new Pruning({ ...options, delay: 2 }).start()
     if (old === undefined) return

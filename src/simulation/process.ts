@@ -217,7 +217,7 @@ export class SimulatedProcess {
     replica.onFinal((event) => {
       if (this.#isAlive) events.onFinal(event)
     })
-    await this.#tellUntold(store)
+    await this.#reportPending(store)
     await replica.start()
     if (!this.#isAlive) return
     this.#replica = replica
@@ -247,7 +247,7 @@ export class SimulatedProcess {
   }
 
   /** Reports blocks that were written just before a crash: they are final, but the run did not hear of them. */
-  async #tellUntold(store: ChainStore): Promise<void> {
+  async #reportPending(store: ChainStore): Promise<void> {
     const { events } = this.#options
     for (let height = events.reportedHeight() + 1; height <= store.tip.height; height++) {
       const final = await store.readFinal(height)

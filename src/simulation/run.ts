@@ -374,7 +374,7 @@ class Run {
       for (const node of this.#nodes) {
         if (node.isUp) node.behaviours.onTick()
         if (node.replica !== undefined && !node.isByzantine)
-          this.#checks.onLook(node.number, node.replica, this.#scenario.settings)
+          this.#checks.onPoll(node.number, node.replica, this.#scenario.settings)
       }
       this.#everyTick()
     })

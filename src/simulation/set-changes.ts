@@ -21,7 +21,7 @@ interface SetChangesOptions {
 
 const retryMs = 400
 /** Shorter than a height. */
-const lookEveryMs = 10
+const pollIntervalMs = 10
 /** Tries for a wish after which operators send only each tenth: a full network would take longer for each. */
 const eagerTries = 10
 const weekMs = 7 * 24 * 3_600_000
@@ -61,7 +61,7 @@ export class SetChanges {
     const leftMs = Math.max(0, wish.atMs - scheduler.nowMs)
     if (wish.blocksBeforeEra === undefined || leftMs === 0) scheduler.after(leftMs, () => this.#try(wish))
     else if (this.#isEraWithin(wish.blocksBeforeEra)) this.#try(wish)
-    else scheduler.after(lookEveryMs, () => this.start())
+    else scheduler.after(pollIntervalMs, () => this.start())
   }
 
   #isEraWithin(blocks: number): boolean {

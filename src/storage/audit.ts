@@ -66,7 +66,7 @@ const derivedMeta: readonly Uint8Array[] = [
 export async function auditStore(options: AuditOptions): Promise<void> {
   const audit = new Audit(options)
   const [stored, rebuilt] = [checked(options.stored).raw, checked(options.rebuilt).raw]
-  for await (const entry of joined(stored, rebuilt)) audit.look(entry)
+  for await (const entry of joined(stored, rebuilt)) audit.visit(entry)
 }
 
 class Audit {
@@ -78,7 +78,7 @@ class Audit {
     this.#options = options
   }
 
-  look(entry: JoinedEntry): void {
+  visit(entry: JoinedEntry): void {
     const { key, stored } = entry
     const fault = this.#faultOf(entry, kindOf(key))
     if (fault !== undefined) this.#options.onProblem(`${describeKey(key)}: ${fault}`)

@@ -78,9 +78,9 @@ export class ChainReader {
   /** Height of the first complete block: 1, unless the node used state sync or prunes old blocks. */
   firstHeight: Height
   /** Refetches a corrupt block and returns whether it succeeded. If unset, corruption fails the read immediately. */
-  mend: ((height: Height) => Promise<boolean>) | undefined
+  repair: ((height: Height) => Promise<boolean>) | undefined
   /** Number of in-flight reads that repair corruption, by height. */
-  protected readonly mendedReads = new Map<Height, number>()
+  protected readonly repairedReads = new Map<Height, number>()
 
   constructor(store: KeyValueStore, genesis: Genesis) {
     this.store = checked(store)
@@ -111,20 +111,20 @@ export class ChainReader {
   }
 
   /** Runs a read of a block. If it throws `corrupted`, repairs the block and retries. */
-  async mended<T>(height: Height, read: () => Promise<T>): Promise<T> {
-    this.mendedReads.set(height, (this.mendedReads.get(height) ?? 0) + 1)
+  async withRepair<T>(height: Height, read: () => Promise<T>): Promise<T> {
+    this.repairedReads.set(height, (this.repairedReads.get(height) ?? 0) + 1)
     try {
-      return await this.readMending(height, read)
+      return await this.readRepairing(height, read)
     } finally {
-      const left = (this.mendedReads.get(height) ?? 1) - 1
-      if (left === 0) this.mendedReads.delete(height)
-      else this.mendedReads.set(height, left)
+      const left = (this.repairedReads.get(height) ?? 1) - 1
+      if (left === 0) this.repairedReads.delete(height)
+      else this.repairedReads.set(height, left)
     }
   }
 
-  protected async readMending<T>(height: Height, read: () => Promise<T>): Promise<T> {
+  protected async readRepairing<T>(height: Height, read: () => Promise<T>): Promise<T> {
     let failure: unknown
-    const remedies = [() => true, () => this.rebuild(height), () => this.mend?.(height)]
+    const remedies = [() => true, () => this.rebuild(height), () => this.repair?.(height)]
     for (const remedy of remedies) {
       if ((await remedy()) !== true) continue
       try {
@@ -139,8 +139,8 @@ export class ChainReader {
   }
 
   /** Whether an in-flight read will repair this block. */
-  protected isMending(height: Height): boolean {
-    return this.mendedReads.has(height)
+  protected isRepairing(height: Height): boolean {
+    return this.repairedReads.has(height)
   }
 
   /** Rebuilds a block's indexes from the block itself. A plain reader cannot.
@@ -153,7 +153,7 @@ export class ChainReader {
   async #kept<T>(height: Height, read: () => Promise<T | undefined>): Promise<T | undefined> {
     if (height < this.firstHeight) return undefined
     try {
-      return await this.mended(height, read)
+      return await this.withRepair(height, read)
     } catch (error) {
       if (height < this.firstHeight) return undefined
       throw error
@@ -177,7 +177,7 @@ export class ChainReader {
   readOutline(
     height: Height,
   ): Promise<{ readonly block: Block; readonly batchIds: readonly BatchId[] } | undefined> {
-    return this.mended(height, () => this.#readOutline(height))
+    return this.withRepair(height, () => this.#readOutline(height))
   }
 
   async #readOutline(height: Height) {

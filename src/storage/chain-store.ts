@@ -269,9 +269,9 @@ export class ChainStore extends ChainReader {
       this.onLost?.(corrupted(describeKey(key), 'checksum mismatch'))
       return
     }
-    if (this.isMending(height)) return
+    if (this.isRepairing(height)) return
     // The read that detected the corruption may fail; later reads succeed. The block fetcher reports its own failures.
-    this.mended(height, async () => {
+    this.withRepair(height, async () => {
       if ((await this.readWhole(height)) !== undefined) await this.rebuild(height)
     }).catch(() => undefined)
   }

@@ -192,11 +192,11 @@ export class BlockSync {
     this.#ranges = ranges
     const waiting = ranges.flatMap((range) => range.waiting)
     this.#waitingBytes = waiting.reduce((sum, { received }) => sum + sizeOf(received), 0)
-    this.#tellOfRoom()
+    this.#notifyOfRoom()
   }
 
-  #tellOfRoom(): void {
-    for (const tell of this.#onRoom) tell()
+  #notifyOfRoom(): void {
+    for (const notify of this.#onRoom) notify()
     this.#onRoom.clear()
   }
 
@@ -350,7 +350,7 @@ export class BlockSync {
     const done = range.waiting.shift()
     if (done !== undefined) this.#waitingBytes -= sizeOf(done.received)
     range.from += 1
-    this.#tellOfRoom()
+    this.#notifyOfRoom()
   }
 
   /** Drops all downloaded blocks and penalizes the peer. Sync restarts at the tip, from another peer. */

@@ -25,11 +25,11 @@ export function readAbsenceProofValue(value: unknown): Reading<AbsenceProof> {
   return readingOf(() => {
     const names = isObject(value) && Object.hasOwn(value, 'earlier') ? ['earlier'] : []
     const { absent, key, nodes, earlier } = fieldsOf(value, ['absent', 'key', 'nodes', ...names], 'the proof')
-    demand(absent === true, 'absent must be true')
+    ensure(absent === true, 'absent must be true')
     const proof: AbsenceProof = { absent, key: readBytes(key, 'the key'), nodes: readSteps(nodes) }
     if (names.length === 0) return proof
     const isList = Array.isArray(earlier) && earlier.length > 0 && earlier.length < PROOF_TRIES_MAX
-    demand(isList, `earlier must be a list of 1 to ${PROOF_TRIES_MAX - 1} paths`)
+    ensure(isList, `earlier must be a list of 1 to ${PROOF_TRIES_MAX - 1} paths`)
     return { ...proof, earlier: Array.from(earlier, readSteps) }
   })
 }
@@ -37,7 +37,7 @@ export function readAbsenceProofValue(value: unknown): Reading<AbsenceProof> {
 /** Reason why a value is not a proof. Thrown and caught inside this file. */
 class Malformed extends Error {}
 
-function demand(condition: boolean, reason: string): asserts condition {
+function ensure(condition: boolean, reason: string): asserts condition {
   if (!condition) throw new Malformed(reason)
 }
 
@@ -51,13 +51,13 @@ function readingOf<T>(read: () => T): Reading<T> {
 }
 
 function readSteps(value: unknown): ProofStep[] {
-  demand(Array.isArray(value), 'nodes must be a list')
-  demand(value.length <= PROOF_NODES_MAX, `more than ${PROOF_NODES_MAX} nodes`)
+  ensure(Array.isArray(value), 'nodes must be a list')
+  ensure(value.length <= PROOF_NODES_MAX, `more than ${PROOF_NODES_MAX} nodes`)
   return Array.from(value, (pair: unknown, index) => {
     const where = `node ${index}`
-    demand(Array.isArray(pair) && pair.length === 2, `${where} is not a pair`)
+    ensure(Array.isArray(pair) && pair.length === 2, `${where} is not a pair`)
     const [isRight, node]: unknown[] = pair
-    demand(typeof isRight === 'boolean', `the first item of ${where} is not a boolean`)
+    ensure(typeof isRight === 'boolean', `the first item of ${where} is not a boolean`)
     return [isRight, readNode(node, where)]
   })
 }
@@ -71,7 +71,7 @@ const NODE_FIELDS = {
 
 function readNode(value: unknown, where: string): ProofNode {
   const [kind] = isObject(value) ? Object.keys(value) : []
-  demand(
+  ensure(
     kind === 'Root' || kind === 'Branch' || kind === 'Leaf',
     `${where} is neither Root nor Branch nor Leaf`,
   )
@@ -89,9 +89,9 @@ type Fields = Readonly<Record<string, unknown>>
 
 /** The value, if it is an object with exactly these fields. */
 function fieldsOf(value: unknown, names: readonly string[], where: string): Fields {
-  demand(isObject(value), `${where} is not an object`)
-  for (const name of names) demand(Object.hasOwn(value, name), `${where} lacks ${name}`)
-  demand(Object.keys(value).length === names.length, `${where} has more fields than ${names.join(', ')}`)
+  ensure(isObject(value), `${where} is not an object`)
+  for (const name of names) ensure(Object.hasOwn(value, name), `${where} lacks ${name}`)
+  ensure(Object.keys(value).length === names.length, `${where} has more fields than ${names.join(', ')}`)
   return value
 }
 
@@ -101,7 +101,7 @@ function isObject(value: unknown): value is Fields {
 
 function readBytes(value: unknown, where: string): JsonBytes {
   // `every` skips the holes of a sparse array.
-  demand(Array.isArray(value) && [...value].every(isByte), `${where} is not a list of bytes`)
+  ensure(Array.isArray(value) && [...value].every(isByte), `${where} is not a list of bytes`)
   return value
 }
 

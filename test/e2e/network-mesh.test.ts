@@ -79,7 +79,7 @@ test('a node that only follows gets batches and final blocks, and no votes, thro
     const block = chain.block()
     const finalize = { kind: 'finalize', height: 1, view: 0, blockId: block.id } as const
     const tell = () => {
-      nodeAt(0).network.tellFollowers([
+      nodeAt(0).network.notifyFollowers([
         { kind: 'proposal', proposal: chain.proposal({ block }) },
         { kind: 'certificate', certificate: chain.certificate(finalize) },
       ])

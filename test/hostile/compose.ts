@@ -16,7 +16,7 @@ import type { FaultKind, Manifest } from './manifest.ts'
 const [httpPort, p2pPort] = [8080, 9080]
 const startTimeoutMs = 60_000
 const stopTimeoutS = 20
-const lookEveryMs = 500
+const pollIntervalMs = 500
 const table = 'hostile'
 
 /** Reason why containers cannot run here. */
@@ -79,7 +79,7 @@ class Containers implements Ground {
     if (fakeTimeLibrary() === undefined) this.missing.set('clock', 'libfaketime is not installed')
     this.#timer = setInterval(() => {
       for (const node of this.nodes) node.look()
-    }, lookEveryMs)
+    }, pollIntervalMs)
   }
 
   async setLinks(rules: readonly LinkRule[]): Promise<void> {

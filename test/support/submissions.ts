@@ -83,7 +83,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     verifySigned: () => false,
     transport: { publish: (frame: Frame) => frame.kind === 'batch' && published.push(frame.batch) },
     pendingWrites: { markStored: () => {} },
-    poolWork: { tell: () => {} },
+    poolWork: { notify: () => {} },
     onFatal: (error: unknown) => assert.fail(String(error)),
     ...overrides,
   }

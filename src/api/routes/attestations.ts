@@ -24,8 +24,8 @@ import {
   objectOf,
   validatorIndex,
 } from '../schemas/shared.ts'
-import { demandNamespace, namespaceParam } from './proofs.ts'
-import { demandKept } from './pruned.ts'
+import { requireNamespace, namespaceParam } from './proofs.ts'
+import { requireKept } from './pruned.ts'
 import { heightOf, numberText, sendJson } from './replies.ts'
 
 const tags = ['proofs']
@@ -97,8 +97,8 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
     { schema },
     async (request, reply) => {
       const height = heightOf(request.params.height)
-      demandKept(ports, height)
-      const found = demandAnswer(await ports.attestations(height), height)
+      requireKept(ports, height)
+      const found = requireAnswer(await ports.attestations(height), height)
       const block = { height, id: found.id, header: base64Of(found.header) }
       return sendJson(reply, JSON.stringify({ ...block, ...attestedJson(found) }))
     },
@@ -135,10 +135,10 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
     const { namespace } = query
     const from = heightOf(query.from)
     const to = query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(query.to)
-    demandNamespace(namespace)
+    requireNamespace(namespace)
     if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it starts.')
-    demandKept(ports, from)
-    const found = demandAnswer(await ports.rangeAttestations({ namespace, from, to }), from)
+    requireKept(ports, from)
+    const found = requireAnswer(await ports.rangeAttestations({ namespace, from, to }), from)
     const range = base64Of(encodeRange(found.range))
     return sendJson(reply, JSON.stringify({ ...found.range, range, ...attestedJson(found) }))
   })
@@ -172,7 +172,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
   }
   scope.get<{ Querystring: { after?: string } }>('/v1/attesters', { schema }, async ({ query }, reply) => {
     const after = heightOf(query.after ?? '0')
-    const { newest, cards, lists } = demandAnswer(await ports.attesters(), after)
+    const { newest, cards, lists } = requireAnswer(await ports.attesters(), after)
     const later = lists.filter(({ height }) => height > after)
     const last = later[changesMax - 1]?.height ?? Number.POSITIVE_INFINITY
     const changes = later.filter(({ height }) => height <= last).map(listJson)
@@ -182,7 +182,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
   })
 }
 
-function demandAnswer<T extends object>(found: T | NotAttested, height: number): T {
+function requireAnswer<T extends object>(found: T | NotAttested, height: number): T {
   if (found === undefined) throw new ApiError('not-found', `Block ${height} is not final yet.`)
   if (typeof found === 'object') return found
   const sentences = {

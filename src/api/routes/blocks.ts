@@ -4,7 +4,7 @@ import type { BlockId } from '../../types/index.ts'
 import { blockText, idOfBlock, orderText } from '../block-json.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { demandKept, sinceKept } from './pruned.ts'
+import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref } from '../schemas/shared.ts'
@@ -49,7 +49,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
       : isLatest
         ? ports.tipHeight()
         : heightOf(wanted)
-    if (named !== undefined) demandKept(ports, named)
+    if (named !== undefined) requireKept(ports, named)
     const block = named === undefined ? undefined : await ports.block(named)
     if (block === undefined)
       throw new ApiError(
@@ -94,7 +94,7 @@ function addPage(scope: FastifyInstance, { ports }: ApiContext): void {
       const latest = Math.max(0, tip - limit + 1)
       const fallback = ports.firstHeight() === 1 ? latest : Math.max(latest, ports.firstHeight())
       const from = numberOf(request.query.from, { fallback, max: Number.MAX_SAFE_INTEGER })
-      demandKept(ports, from)
+      requireKept(ports, from)
       const texts: string[] = []
       let length = 0
       for (let height = from; height <= tip && texts.length < limit && length < maxPageLength; height += 1) {
@@ -132,7 +132,7 @@ function addOrder(scope: FastifyInstance, { ports }: ApiContext): void {
     { schema },
     async (request, reply) => {
       const height = heightOf(request.params.height)
-      demandKept(ports, height)
+      requireKept(ports, height)
       const order = await ports.blockOrder(height)
       if (order === undefined) throw new ApiError('not-found', `Block ${height} is not final yet.`)
       const { id } = order.block

@@ -6,7 +6,7 @@ import type { MessageId } from '../../types/index.ts'
 import { jsonType, linesType } from '../body-type.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
-import { demandKept, sinceKept } from './pruned.ts'
+import { requireKept, sinceKept } from './pruned.ts'
 import { type MessageInput, messageOfInput, messageToJson } from '../message-input.ts'
 import type { Accepted, MessagePosition, MessageState } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
@@ -177,7 +177,7 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
       request.query.data === 'true' ? contentOf(ports, place) : {}
     if (request.query.height !== undefined) {
       const height = heightOf(request.query.height)
-      demandKept(ports, height)
+      requireKept(ports, height)
       const [place] = height > ports.tipHeight() ? [] : await ports.messagePositions([id], height)
       if (place?.height !== height)
         throw new ApiError('not-found', `No final message with this id was found in block ${height}.`)
@@ -195,6 +195,6 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
 /** @throws ApiError `pruned` if only the message's position is still known. */
 async function contentOf(ports: ApiContext['ports'], place: MessagePosition): Promise<object> {
   const [message, time] = await Promise.all([ports.messageAt(place), ports.blockTime(place.height)])
-  demandKept(ports, place.height)
+  requireKept(ports, place.height)
   return { time, ...(message && messageToJson(message)) }
 }

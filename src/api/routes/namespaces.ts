@@ -8,8 +8,8 @@ import type { ApiPorts, LogQuery, MessagePosition } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, text } from '../schemas/shared.ts'
-import { demandNamespace, namespaceParam } from './proofs.ts'
-import { demandKept } from './pruned.ts'
+import { requireNamespace, namespaceParam } from './proofs.ts'
+import { requireKept } from './pruned.ts'
 import { heightOf, numberOf, numberText, sendJson, sinceParam, timeOf } from './replies.ts'
 
 const tags = ['messages']
@@ -104,7 +104,7 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
 
 async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQuery> {
   const { namespace = '', from, to, since } = parameters
-  demandNamespace(namespace)
+  requireNamespace(namespace)
   const isReverse = parameters.order === 'desc'
   const [lowest, highest] = isReverse ? [to, from] : [from, to]
   const high = positionOf(highest ?? String(Number.MAX_SAFE_INTEGER), lastIndex)
@@ -117,7 +117,7 @@ async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQ
   let low = positionOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
   if (sinceHeight !== undefined && sinceHeight > low.height) low = { height: sinceHeight, index: 0 }
   // Genesis has no messages.
-  demandKept(ports, Math.max(1, Math.min(low.height, high.height)))
+  requireKept(ports, Math.max(1, Math.min(low.height, high.height)))
   return { namespace, low, high, isReverse, limit: Math.max(1, numberOf(parameters.limit, limits)) }
 }
 

@@ -16,7 +16,7 @@ const logLevel = { type: 'string', enum: logLevels } as const
 export function registerOperatorRoutes(scope: FastifyInstance, context: ApiContext): void {
   const { ports } = context
   readJsonBodies(scope, context)
-  scope.addHook('onRequest', async (request) => demandOperator(request))
+  scope.addHook('onRequest', async (request) => requireOperator(request))
   const view = {
     operationId: 'getOperatorView',
     summary: 'Get alarms with their remedies, unreachable peers and disk usage (local clients only)',
@@ -70,7 +70,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
 
 /** A proxy on this machine speaks for strangers, and a page of another origin for its author. Anybody may own a name
  *  that resolves to this machine. */
-function demandOperator({ raw, headers }: FastifyRequest): void {
+function requireOperator({ raw, headers }: FastifyRequest): void {
   const host = hostOf(`http://${headers.host ?? ''}`)
   const isLocal = isLoopback(raw.socket.remoteAddress ?? '') && (host === 'localhost' || isLoopback(host))
   const isForwarded =

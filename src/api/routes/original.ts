@@ -4,7 +4,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { ApiContext } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
-import { demandKept } from './pruned.ts'
+import { requireKept } from './pruned.ts'
 import { debugMessage, jsonBlock, jsonMessage, jsonStateRoot } from '../original-text.ts'
 import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'
@@ -97,7 +97,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
         `The height ${JSON.stringify(text)} is not an integer from 0 to ${maxU32}.`,
       )
     }
-    demandKept(ports, height)
+    requireKept(ports, height)
     const block = await ports.block(height)
     if (block === undefined) return sendText(reply, '[Warning] Requested Block that does not exist')
     const votingKeys = ports.validators().validators.map(({ votingKey }) => votingKey)

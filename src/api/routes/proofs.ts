@@ -7,7 +7,7 @@ import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.t
 import type { MessageId } from '../../types/index.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { demandKept, sinceKept } from './pruned.ts'
+import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { hexHash, objectOf, ref, type Schema } from '../schemas/shared.ts'
@@ -76,12 +76,12 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
     async (request, reply) => {
       const { trie, height } = request.query
       const at = height === undefined ? {} : { height: heightOf(height) }
-      if (at.height !== undefined) demandKept(ports, at.height)
+      if (at.height !== undefined) requireKept(ports, at.height)
       const options = { withTrie: trie === 'true', ...at }
       const id = request.params.id as MessageId
       const text = await withSets(ports, request, await ports.finalityProof(id, options))
       const [place] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
-      if (place?.state === 'final') demandKept(ports, place.height)
+      if (place?.state === 'final') requireKept(ports, place.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`
       const absent = `No final message with this id was found on this node${where}.`
       return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(request, reply, text, absent)
@@ -103,7 +103,7 @@ interface NamespaceRoute {
 
 function namespaceOf({ params, query }: FastifyRequest<NamespaceRoute>): string {
   const namespace = params.namespace ?? query.namespace ?? ''
-  demandNamespace(namespace)
+  requireNamespace(namespace)
   return namespace
 }
 
@@ -123,7 +123,7 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
     }
     scope.get<NamespaceRoute>(`${path}/:height`, { schema }, async (request, reply) => {
       const { height } = request.params
-      demandKept(ports, heightOf(height))
+      requireKept(ports, heightOf(height))
       const text = await ports.namespaceProof(namespaceOf(request), { from: heightOf(height), count: 1 })
       return sendFixedProof(
         request,
@@ -160,7 +160,7 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
     scope.get<NamespaceRoute>(path, { schema }, async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxNamespaceBlocks })
       const from = heightOf(request.query.from)
-      demandKept(ports, from)
+      requireKept(ports, from)
       const text = await ports.namespaceProof(namespaceOf(request), { from, count: Math.max(1, count) })
       return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     })
@@ -274,7 +274,7 @@ function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
     async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxHeaders })
       const from = heightOf(request.query.from)
-      demandKept(ports, from)
+      requireKept(ports, from)
       const text = await ports.headers({ from, count: Math.max(1, count) })
       return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     },
@@ -319,7 +319,7 @@ function sendProof(reply: FastifyReply, text: string | undefined, absent: string
   return sendJson(reply, text)
 }
 
-export function demandNamespace(namespace: string): void {
+export function requireNamespace(namespace: string): void {
   if (namespace.isWellFormed() && Buffer.byteLength(namespace) <= maxNamespaceBytes) return
   throw new ApiError('invalid-parameter', `A namespace must be 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
 }

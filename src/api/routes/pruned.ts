@@ -3,7 +3,7 @@ import { ApiError } from '../errors.ts'
 import type { ChainPort } from '../ports.ts'
 
 /** @throws ApiError `pruned` if this node had the block of a height and has it no more. */
-export function demandKept(ports: Pick<ChainPort, 'firstHeight'>, height: number): void {
+export function requireKept(ports: Pick<ChainPort, 'firstHeight'>, height: number): void {
   const firstHeight = ports.firstHeight()
   if (height === 0 || height >= firstHeight) return
   const sentence = `This node only has blocks from height ${firstHeight}; request block ${height} from a node that keeps all blocks.`

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { demandKept } from './pruned.ts'
+import { requireKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { noContent, problems } from '../schemas/routes.ts'
 import { hexHash, objectOf } from '../schemas/shared.ts'
@@ -75,14 +75,14 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
   scope.get<{ Querystring: Query }>('/v1/stream', options, async (request, reply) => {
     const { from, since, lastEventId, genesisHash } = request.query
     const namespaces = namespacesOf(request.query)
-    demandChain(genesisHash, ports.status().genesisHash)
+    requireChain(genesisHash, ports.status().genesisHash)
     const last = request.headers['last-event-id'] || lastEventId
     const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
     const start = Math.max(startOf(last, from) ?? sinceHeight ?? ports.tipHeight() + 1, sinceHeight ?? 0)
     const to = request.query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(request.query.to)
     if (start > to) return reply.code(204).send()
     // Every node has genesis, but a stream from there needs block 1 too.
-    demandKept(ports, Math.max(1, start))
+    requireKept(ports, Math.max(1, start))
     if (!readers.hasRoom()) {
       const sentence = 'This node has too many stream clients; try another node, or retry later.'
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
@@ -117,7 +117,7 @@ function namespacesOf({ namespace }: Query): readonly string[] | undefined {
 }
 
 /** Refuses a height of another chain. A client that continued from it would join two chains. */
-function demandChain(wanted: string | undefined, own: string): void {
+function requireChain(wanted: string | undefined, own: string): void {
   if (wanted === undefined || wanted === own) return
   throw new ApiError(
     'other-chain',

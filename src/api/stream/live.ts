@@ -12,13 +12,13 @@ export interface LiveOptions {
 }
 
 /** Interval at which the view is checked. A network makes a block in some tens of milliseconds. */
-const lookMs = 200
+const pollMs = 200
 
 interface LiveClient {
   readonly sink: StreamSink
   isBusy: boolean
   told: string | undefined
-  toldAt: number
+  reportedAt: number
 }
 
 export class LiveClients {
@@ -40,10 +40,10 @@ export class LiveClients {
 
   /** Sends the view to the client at once, and then after each change. The returned function ends that. */
   add(sink: StreamSink): () => void {
-    const client: LiveClient = { sink, isBusy: false, told: undefined, toldAt: 0 }
+    const client: LiveClient = { sink, isBusy: false, told: undefined, reportedAt: 0 }
     this.#clients.add(client)
-    this.#timer ??= setInterval(() => this.#look(), lookMs).unref()
-    this.#tell(client, this.#options.view())
+    this.#timer ??= setInterval(() => this.#poll(), pollMs).unref()
+    this.#notify(client, this.#options.view())
     return () => this.#forget(client)
   }
 
@@ -54,19 +54,19 @@ export class LiveClients {
     }
   }
 
-  #look(): void {
+  #poll(): void {
     const view = this.#options.view()
-    for (const client of this.#clients) this.#tell(client, view)
+    for (const client of this.#clients) this.#notify(client, view)
   }
 
-  #tell(client: LiveClient, view: string): void {
+  #notify(client: LiveClient, view: string): void {
     const now = this.#options.now()
     if (client.isBusy) return
     const isNew = view !== client.told
-    if (!isNew && now - client.toldAt < this.#options.heartbeatMs) return
+    if (!isNew && now - client.reportedAt < this.#options.heartbeatMs) return
     client.isBusy = true
     client.told = view
-    client.toldAt = now
+    client.reportedAt = now
     const text = isNew ? `event: live\ndata: ${view}\n\n` : ':\n\n'
     client.sink.write(Buffer.from(text), () => {
       client.isBusy = false

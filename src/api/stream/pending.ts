@@ -30,7 +30,7 @@ export class PendingReaders {
     const reader: PendingReader = { sink, namespaces, isBusy: false, missedCount: 0 }
     this.#readers.add(reader)
     this.#unsubscribe ??= this.#subscribe((messages) => {
-      for (const each of this.#readers) this.#tell(each, messages)
+      for (const each of this.#readers) this.#notify(each, messages)
     })
     return () => {
       this.#readers.delete(reader)
@@ -40,7 +40,7 @@ export class PendingReaders {
     }
   }
 
-  #tell(reader: PendingReader, messages: readonly PoolMessage[]): void {
+  #notify(reader: PendingReader, messages: readonly PoolMessage[]): void {
     const { namespaces } = reader
     const wanted = messages.filter(
       ({ message: { namespace } }) =>

@@ -25,7 +25,7 @@ import {
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import type { Terminal } from '../terminal.ts'
-import { tellUnready } from '../unready-notes.ts'
+import { reportUnready } from '../unready-notes.ts'
 import { BenchNetwork } from './bench/bench-network.ts'
 
 interface Options extends CommonOptions {
@@ -118,7 +118,7 @@ async function bench(options: Options, { terminal }: Context): Promise<void> {
           profileTo: options.profile,
           env: terminal.env,
         })
-  const endNotes = tellUnready(options.node ?? [], terminal)
+  const endNotes = reportUnready(options.node ?? [], terminal)
   try {
     const stages = await runStages(options, { workload, network, terminal })
     report(options, stages, terminal)

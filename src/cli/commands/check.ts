@@ -4,7 +4,7 @@ import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { exitCodes } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
-import { demandHome } from '../home-folder.ts'
+import { requireHome } from '../home-folder.ts'
 
 /** The same steps that a node takes when it detects corruption. If the database is a symlink, rename its target. */
 function repairHint(home: string): string {
@@ -24,7 +24,7 @@ export function addCheckCommand(program: Command, context: Context): void {
 
 async function check({ home, json }: Options, context: Context): Promise<void> {
   const { terminal } = context
-  demandHome(home)
+  requireHome(home)
   const { checkHome } = await import('../../check/check.ts')
   const { problems, height } = await checkHome({
     home,

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { type CommonOptions, type Context, homeOption, newCommand, nodeAddress } from '../command.ts'
 import { UsageError } from '../errors.ts'
-import { demandHome } from '../home-folder.ts'
+import { requireHome } from '../home-folder.ts'
 import { makeDump } from './debug/debug-dump.ts'
 
 interface Options extends CommonOptions {
@@ -24,7 +24,7 @@ export function addDebugCommand(program: Command, context: Context): void {
 }
 
 async function dump({ home, output, node, heap, json }: Options, { terminal }: Context): Promise<void> {
-  demandHome(home)
+  requireHome(home)
   const folder = output ?? `diseq-dump-${new Date().toISOString().replace(/[:.]/g, '-')}`
   if (existsSync(folder)) throw new UsageError(`${folder}: already exists; use another --output`)
   const { files, missing, heapFile } = await makeDump({

@@ -18,7 +18,7 @@ import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace } from '../format.ts'
 import { SenderFilter, trustOfNode } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
-import { tellUnready } from '../unready-notes.ts'
+import { reportUnready } from '../unready-notes.ts'
 import { followLight } from './follow/light-follow.ts'
 
 interface Options extends CommonOptions {
@@ -103,7 +103,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
     if (options.senders !== undefined && namespace === undefined)
       throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
     const { from, to } = await rangeOf(options, client, terminal)
-    const endNotes = tellUnready(nodes, terminal)
+    const endNotes = reportUnready(nodes, terminal)
     try {
       await followLight({
         filter,
@@ -140,7 +140,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   })
   let trust: SenderTrust | undefined
   let left = count ?? Number.POSITIVE_INFINITY
-  const endNotes = tellUnready(nodes, terminal)
+  const endNotes = reportUnready(nodes, terminal)
   try {
     for await (const block of blocks) {
       trust ??= await trustOfNode(client, block.genesisHash)

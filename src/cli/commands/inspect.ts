@@ -4,7 +4,7 @@ import type { HomeView } from '../../check/inspect.ts'
 import { type CommonOptions, type Context, homeOption, integerOption, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatBytes, formatData, formatNamespace, formatTime, plural, table } from '../format.ts'
-import { demandHome } from '../home-folder.ts'
+import { requireHome } from '../home-folder.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -23,7 +23,7 @@ export function addInspectCommand(program: Command, context: Context): void {
 }
 
 async function inspect({ home, block, json }: Options, { terminal }: Context): Promise<void> {
-  demandHome(home)
+  requireHome(home)
   if (block !== undefined) return printBlock(home, block, json === true, terminal)
   const { inspectHome } = await import('../../check/inspect.ts')
   const view = await inspectHome(home)

@@ -138,7 +138,7 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     const found = await client.setChain({ after: (height ?? 1) - 1 })
     return found ?? fail(`--sets: ${node} knows of no validator set change since block ${height ?? 1}`)
   }
-  const range = { from: height ?? demandHeight(options), limit: blocks ?? 1 }
+  const range = { from: height ?? requireHeight(options), limit: blocks ?? 1 }
   const found = await (namespace === undefined
     ? client.headerChain(range)
     : client.namespaceProof(namespace, range))
@@ -147,7 +147,7 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
   )
 }
 
-function demandHeight({ namespace }: Options): never {
+function requireHeight({ namespace }: Options): never {
   throw new UsageError(
     namespace === undefined
       ? '--headers requires --height'

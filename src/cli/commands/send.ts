@@ -14,7 +14,7 @@ import {
 } from '../command.ts'
 import { exitCodes, UsageError } from '../errors.ts'
 import { formatText, plural } from '../format.ts'
-import { tellUnready } from '../unready-notes.ts'
+import { reportUnready } from '../unready-notes.ts'
 import { arrivalsOf, groupsOf } from './send/message-input.ts'
 import { Named, PatientClient } from './send/patient-client.ts'
 
@@ -132,7 +132,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   const open = new Named()
   let count = 0
   let lost = 0
-  const endNotes = isFinalAwaited ? tellUnready(nodes, terminal) : () => undefined
+  const endNotes = isFinalAwaited ? reportUnready(nodes, terminal) : () => undefined
   try {
     for await (const states of client.sendMany(groups, { isFinalAwaited, waitTimeoutMs })) {
       for (const state of states) {

@@ -14,7 +14,7 @@ import { exitCodes, Failure, lineOf } from '../errors.ts'
 import { shellWord } from '../format.ts'
 import { answerHeapRequests } from '../heap-requests.ts'
 import { applyHeapSettings } from '../heap-settings.ts'
-import { demandHome } from '../home-folder.ts'
+import { requireHome } from '../home-folder.ts'
 import type { Terminal } from '../terminal.ts'
 
 /** Maximum database repairs per process. A disk that corrupts data more often is failing. */
@@ -33,7 +33,7 @@ export function addStartCommand(program: Command, context: Context): void {
 async function runNode(options: Options, context: Context): Promise<void> {
   const { home } = options
   const { terminal } = context
-  demandHome(home, `; create one with "diseq init --home ${shellWord(home)} --genesis FILE"`)
+  requireHome(home, `; create one with "diseq init --home ${shellWord(home)} --genesis FILE"`)
   const config = loadConfig({ home, flags: flagsGiven(options), env: terminal.env })
   const log = createLogger(config)
   const { config: configPath } = homePaths(home)

@@ -28,7 +28,7 @@ import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { differenceLines } from './validators/difference-lines.ts'
-import { askOwnNode, demandPossible, ownIndexOf, readRequest } from './validators/own-node.ts'
+import { askOwnNode, requirePossible, ownIndexOf, readRequest } from './validators/own-node.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
 
 interface NodeOptions extends CommonOptions {
@@ -177,7 +177,7 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
   const file = readRequest(path)
   const own = await retryWhileLagging(node, terminal, async () => {
     const asked = await askOwnNode(node)
-    demandPossible(path, file, asked)
+    requirePossible(path, file, asked)
     return asked
   })
   const { votingSeed } = readVotingKeys(home)

@@ -71,7 +71,7 @@ export class Outgoing {
   }
 
   /** Sends frames to followers in one message, unless gossip brings them all frames. Never throws. */
-  tellFollowers(frames: readonly SentFrame[]): void {
+  notifyFollowers(frames: readonly SentFrame[]): void {
     const { gossip, isSynchronous } = this.#options
     const followers = this.#options.followers()
     if (followers.length === 0 || isSynchronous || !this.#isCovered || this.#needFullGossip(followers)) return

@@ -65,7 +65,7 @@ export class BootstrapLog {
     const now = this.#options.now()
     for (const known of this.#at(dialled)) {
       known.failingSince ??= failure.startedAt
-      if (now - known.failingSince >= patienceMs) this.#tell(known, failure.reason)
+      if (now - known.failingSince >= patienceMs) this.#notify(known, failure.reason)
     }
   }
 
@@ -73,7 +73,7 @@ export class BootstrapLog {
    *  told. */
   refused(peer: PeerId, reason: string): boolean {
     const known = this.#configured.filter((each) => each.peer === peer)
-    for (const each of known) this.#tell(each, reason)
+    for (const each of known) this.#notify(each, reason)
     return known.length > 0
   }
 
@@ -86,7 +86,7 @@ export class BootstrapLog {
       told: new Set(),
     }
     this.#unresolved.set(address, known)
-    this.#tell(known, reason)
+    this.#notify(known, reason)
   }
 
   /** Call when a connected peer belongs to this chain. */
@@ -106,7 +106,7 @@ export class BootstrapLog {
     )
   }
 
-  #tell({ address, peer, told }: Configured, reason: string): void {
+  #notify({ address, peer, told }: Configured, reason: string): void {
     if (told.has(reason)) return
     told.add(reason)
     const who = peer === undefined ? {} : { peer }

@@ -40,7 +40,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   const { home, basis, log, maxOpenFiles, onWrite, onFailure, onOpen } = options
   const { genesis } = basis
   const paths = homePaths(home)
-  demandDisk(home, paths)
+  requireDisk(home, paths)
   await takeJoinedDatabase({ paths, genesis, log })
   const level = await LevelStore.open(paths.database, onFailure, { maxOpenFiles })
   onOpen(() => level.close())
@@ -71,7 +71,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
 
 /** Rejects a symlink to an unmounted disk, which would otherwise start a new chain on the underlying file system.
  *  @throws StorageError 'open-failed'. */
-function demandDisk(home: string, paths: HomePaths): void {
+function requireDisk(home: string, paths: HomePaths): void {
   const { database, damagedDatabase, joiningDatabase } = paths
   const link = join(home, 'database')
   if (database === link || [database, damagedDatabase, joiningDatabase].some(existsSync)) return

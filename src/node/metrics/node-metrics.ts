@@ -80,7 +80,7 @@ export class NodeMetrics {
 
   /** Renders the body of `/metrics`. */
   async text(): Promise<string> {
-    if (this.#sources !== undefined) await this.#look(this.#sources)
+    if (this.#sources !== undefined) await this.#poll(this.#sources)
     return this.registry.metrics()
   }
 
@@ -158,7 +158,7 @@ export class NodeMetrics {
     }
   }
 
-  async #look(sources: MetricsSources): Promise<void> {
+  async #poll(sources: MetricsSources): Promise<void> {
     const { replica } = sources
     const { state } = replica.head
     const { core } = replica
@@ -178,10 +178,10 @@ export class NodeMetrics {
     set.height.set(core.context.height)
     set.view.set(core.view)
     set.convicted.set(replica.evidence.length)
-    this.#lookAtDelays(sources)
-    this.#lookAtPool(sources)
-    this.#lookAtPeers(sources)
-    this.#lookAtNetwork(sources.network.counters())
+    this.#checkDelays(sources)
+    this.#pollPool(sources)
+    this.#pollPeers(sources)
+    this.#pollNetwork(sources.network.counters())
     const streams = sources.streamFigures()
     set.streamReaders.set(streams.readers)
     set.streamBuffered.set(streams.bufferedBytes)
@@ -192,7 +192,7 @@ export class NodeMetrics {
     set.databaseBytes.set(await this.#databaseBytes(sources.databasePath))
   }
 
-  #lookAtDelays({ replica, synchrony }: MetricsSources): void {
+  #checkDelays({ replica, synchrony }: MetricsSources): void {
     if (synchrony === undefined) return
     const set = this.#instruments
     const { deltaMs, reachedPower, longestPauseMs, timesAway } = synchrony.view()
@@ -207,7 +207,7 @@ export class NodeMetrics {
     }
   }
 
-  #lookAtPool({ replica, poolMaxBytes }: MetricsSources): void {
+  #pollPool({ replica, poolMaxBytes }: MetricsSources): void {
     const set = this.#instruments
     const { mempool } = replica
     const { batches, messages, bytes, refused } = mempool.stats()
@@ -225,7 +225,7 @@ export class NodeMetrics {
     setTotal(set.signaturesRefused, signaturesRefused)
   }
 
-  #lookAtPeers({ network, replica }: MetricsSources): void {
+  #pollPeers({ network, replica }: MetricsSources): void {
     const { validator } = replica
     const { next } = replica.sets
     const set = this.#instruments
@@ -252,7 +252,7 @@ export class NodeMetrics {
     }
   }
 
-  #lookAtNetwork({
+  #pollNetwork({
     signatures_verified = 0,
     gossip_queued_bytes = 0,
     ...counters

@@ -56,7 +56,7 @@ export class HeightLog {
 
   /** Summarizes up to `count` final blocks starting at `from` (at least 1), skipping pruned ones. */
   async summaries(
-    store: Pick<ChainReader, 'firstHeight' | 'mended' | 'readCertified'>,
+    store: Pick<ChainReader, 'firstHeight' | 'withRepair' | 'readCertified'>,
     { from, count }: { readonly from: Height; readonly count: number },
   ): Promise<HeightSummary[]> {
     const found: HeightSummary[] = []
@@ -64,7 +64,7 @@ export class HeightLog {
     for (let height = Math.max(from, store.firstHeight); height < from + count; height += 1) {
       const known = this.#summaries.get(height)
       if (known === undefined && reads++ % readsPerTurn === readsPerTurn - 1) await nextTurn()
-      const summary = known ?? (await store.mended(height, async () => readSummary(store, height)))
+      const summary = known ?? (await store.withRepair(height, async () => readSummary(store, height)))
       if (summary === undefined) break
       found.push({ ...summary, phases: this.#times.get(height) ?? null })
     }

@@ -72,12 +72,12 @@ export class OperatorLog {
 
   start(): void {
     this.#summaryAtMs = this.#options.clock.elapsedMs() + summaryMs
-    this.#look()
+    this.#poll()
   }
 
   stop(): void {
     this.#cancel?.()
-    this.#tellSummary()
+    this.#reportSummary()
   }
 
   /** Call when a block is finalized. @param failedViews number of views that failed at its height. */
@@ -87,25 +87,25 @@ export class OperatorLog {
     this.#failedViews += failedViews
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock, glance } = this.#options
     const nowMs = clock.elapsedMs()
     const now = glance()
-    this.#tellPeers(now)
-    this.#tellReadiness(now)
-    this.#tellHealth(now)
-    this.#tellWarnings(now)
-    this.#tellAlarms(now)
-    this.#tellMembership(now)
-    this.#tellProgress(now, nowMs)
+    this.#notifyPeers(now)
+    this.#reportReadiness(now)
+    this.#reportHealth(now)
+    this.#reportWarnings(now)
+    this.#reportAlarms(now)
+    this.#reportMembership(now)
+    this.#reportProgress(now, nowMs)
     if (nowMs >= this.#summaryAtMs) {
       this.#summaryAtMs = nowMs + summaryMs
-      this.#tellSummary()
+      this.#reportSummary()
     }
-    this.#cancel = clock.schedule(glanceMs, () => this.#look())
+    this.#cancel = clock.schedule(glanceMs, () => this.#poll())
   }
 
-  #tellPeers({ connected }: NodeGlance): void {
+  #notifyPeers({ connected }: NodeGlance): void {
     const { log } = this.#options
     const before = this.#connected
     this.#connected = new Set(connected)
@@ -118,7 +118,7 @@ export class OperatorLog {
     }
   }
 
-  #tellReadiness({ readiness, finalHeight }: NodeGlance): void {
+  #reportReadiness({ readiness, finalHeight }: NodeGlance): void {
     const { log } = this.#options
     const { isReady } = readiness
     this.#differsFor = isReady === this.#isReady ? 0 : this.#differsFor + 1
@@ -130,7 +130,7 @@ export class OperatorLog {
   }
 
   /** Skips the `behind` state, which the readiness message already covers. */
-  #tellHealth({ health, absent, finalHeight }: NodeGlance): void {
+  #reportHealth({ health, absent, finalHeight }: NodeGlance): void {
     const { state, sentence } = health
     const news = [state, ...absent].join()
     this.#healthDiffersFor = news === this.#health || state === 'behind' ? 0 : this.#healthDiffersFor + 1
@@ -142,7 +142,7 @@ export class OperatorLog {
   }
 
   /** Logs each persistent alarm once, with the same text as the status. */
-  #tellAlarms({ alarms }: NodeGlance): void {
+  #reportAlarms({ alarms }: NodeGlance): void {
     const { log } = this.#options
     const before = this.#alarms
     this.#alarms = new Map(alarms.map(({ name }) => [name, (before.get(name) ?? 0) + 1]))
@@ -154,7 +154,7 @@ export class OperatorLog {
         log.info({ alarm: name }, `${name} resolved`)
   }
 
-  #tellWarnings({ warnings }: NodeGlance): void {
+  #reportWarnings({ warnings }: NodeGlance): void {
     const { log } = this.#options
     const codes = new Set(warnings.map(({ code }) => code))
     for (const { code, reason } of warnings) {
@@ -166,7 +166,7 @@ export class OperatorLog {
     this.#warned = codes
   }
 
-  #tellMembership({ membership, finalHeight }: NodeGlance): void {
+  #reportMembership({ membership, finalHeight }: NodeGlance): void {
     if (membership === undefined) {
       this.#toldOfMembership.clear()
       return
@@ -178,7 +178,7 @@ export class OperatorLog {
     this.#options.log.info({ height: finalHeight }, `this node ${reason}`)
   }
 
-  #tellProgress({ finalHeight, view, isUnderWay, unheard }: NodeGlance, nowMs: number): void {
+  #reportProgress({ finalHeight, view, isUnderWay, unheard }: NodeGlance, nowMs: number): void {
     const { log } = this.#options
     const wasStuck = this.#warnAfterMs > stuckAfterMs
     const hasMoved = finalHeight !== this.#height
@@ -202,7 +202,7 @@ export class OperatorLog {
     log.warn(about, 'consensus is stalled at the current height')
   }
 
-  #tellSummary(): void {
+  #reportSummary(): void {
     const { log } = this.#options
     if (this.#blocks === 0) return
     log.info(

@@ -24,7 +24,7 @@ export type Contact =
   /** Occurs only on a follower. */
   | { readonly kind: 'unseen' }
 
-const lookMs = 1_000
+const pollMs = 1_000
 /** Cache lifetime of a poll, since many validators are looked up at once. */
 const freshMs = 100
 /** Votes that arrive this long after a disconnect must have been relayed. */
@@ -53,7 +53,7 @@ export class Presence {
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.look(), lookMs)
+    this.#timer = setInterval(() => this.poll(), pollMs)
     this.#timer.unref()
   }
 
@@ -62,7 +62,7 @@ export class Presence {
   }
 
   /** Call about once per second. */
-  look(): void {
+  poll(): void {
     this.#lookedAt = this.#options.elapsedMs()
     const since = (validator: ValidatorIndex) => this.#connected.get(validator) ?? this.#options.finalHeight()
     this.#connected = new Map([...this.#options.connected()].map((each) => [each, since(each)]))
@@ -112,7 +112,7 @@ export class Presence {
    *  online or this node cannot know. */
   awayMs(validator: ValidatorIndex): number | undefined {
     const { isValidator, elapsedMs } = this.#options
-    if (elapsedMs() - this.#lookedAt > freshMs) this.look()
+    if (elapsedMs() - this.#lookedAt > freshMs) this.poll()
     if (this.#connected.has(validator) || this.#reachedByOthers.has(validator)) return undefined
     if (this.#freshBeatOf(validator) !== undefined) return undefined
     const heardAt = this.#beats.get(validator)?.atMs ?? this.#lastSeen.get(validator)

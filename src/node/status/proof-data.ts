@@ -5,13 +5,13 @@ import { type ChainReader, corrupted } from '../../storage/index.ts'
 import { keyOf, type LeafNode } from '../../trie/index.ts'
 import type { BlockId, Finalization, Header, Height } from '../../types/index.ts'
 
-export type ProofStore = Pick<ChainReader, 'mended' | 'dataOf' | 'readHeaders' | 'readFinalization'>
+export type ProofStore = Pick<ChainReader, 'withRepair' | 'dataOf' | 'readHeaders' | 'readFinalization'>
 
 /** Returns the data of the message that a trie leaf references, checked against the leaf's key.
  *  @throws StorageError `corrupted` if no peer has the block. */
 export function leafData(store: ProofStore, leaf: LeafNode, sha256: Sha256): Promise<Uint8Array> {
   const { height } = leaf.reference
-  return store.mended(height, async () => {
+  return store.withRepair(height, async () => {
     const data = store.dataOf(leaf.reference)
     if (data !== undefined && Buffer.compare(keyOf(data, sha256), leaf.key) === 0) return data
     throw corrupted(`block ${height}`, 'one of its messages does not match its stored hash')
@@ -20,7 +20,7 @@ export function leafData(store: ProofStore, leaf: LeafNode, sha256: Sha256): Pro
 
 /** Finalization of a final block's header. @throws StorageError `corrupted` if no peer has the block. */
 export function finalizationAt(store: ProofStore, height: Height): Promise<Finalization> {
-  return store.mended(height, async () => {
+  return store.withRepair(height, async () => {
     const finalization = store.readFinalization(height)
     const [own] = await store.readHeaders(height, 1)
     if (finalization !== undefined && finalization.blockId === own?.id) return finalization
@@ -50,7 +50,7 @@ export async function headersAt(
 }
 
 function headerOf(store: ProofStore, height: Height, blockId: BlockId): Promise<Header> {
-  return store.mended(height, async () => {
+  return store.withRepair(height, async () => {
     const [found] = await store.readHeaders(height, 1)
     if (found?.id === blockId) return found.header
     throw corrupted(`block ${height}`, 'its header does not match its stored hash')

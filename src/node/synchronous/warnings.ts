@@ -20,7 +20,7 @@ interface NodeSynchronyOptions {
 }
 
 /** Polling interval for this process's pauses. */
-const lookMs = 1_000
+const pollMs = 1_000
 
 export class NodeSynchrony {
   readonly delays: Delays
@@ -74,7 +74,7 @@ export class NodeSynchrony {
 
   start(): void {
     this.delays.start()
-    this.#look()
+    this.#poll()
   }
 
   stop(): void {
@@ -101,9 +101,9 @@ export class NodeSynchrony {
     }
   }
 
-  #look(): void {
+  #poll(): void {
     const pauseMs = this.#options.replica()?.synchrony?.away?.takeLongestPause()
     if (pauseMs !== undefined) this.delays.onPause(pauseMs)
-    this.#cancel = systemClock.schedule(lookMs, () => this.#look())
+    this.#cancel = systemClock.schedule(pollMs, () => this.#poll())
   }
 }

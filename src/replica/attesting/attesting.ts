@@ -21,7 +21,7 @@ import { pause, spaced, Turns } from './waiting.ts'
 /** How long to wait for a block that peers already have. */
 const awaitedMs = 2_000
 const awaitedBlocksMax = 8
-const lookEveryMs = 50
+const pollIntervalMs = 50
 /** Rate limit for queries to all validators. Without it, clients could make this node appear to flood its peers. */
 const questionEveryMs = 50
 /** How long a reply is cached. Validators cache their signatures for much longer. */
@@ -153,7 +153,7 @@ export class Attesting {
     const untilMs = clock.elapsedMs() + awaitedMs
     while (head.state.height < height) {
       if (height > head.state.height + awaitedBlocksMax || clock.elapsedMs() >= untilMs) return false
-      await pause(clock, lookEveryMs)
+      await pause(clock, pollIntervalMs)
     }
     return true
   }

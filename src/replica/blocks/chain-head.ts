@@ -24,7 +24,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import { BatchesInHand } from './batches-in-hand.ts'
 import type { Executed } from './execution.ts'
 import { refusedWith } from './useless-messages.ts'
-import { demandTrusted } from './trusted-block.ts'
+import { requireTrusted } from './trusted-block.ts'
 
 /** A final block and its effects, as delivered to the chain's subscribers. */
 export interface FinalEvent {
@@ -110,7 +110,7 @@ export class ChainHead {
    *  @throws OtherHistory if the block conflicts with the checkpoint. */
   async append(final: FinalBlock, executed: Executed): Promise<FinalEvent> {
     const { height } = executed.header
-    demandTrusted(this.#checkpoint, { height, id: final.block.id })
+    requireTrusted(this.#checkpoint, { height, id: final.block.id })
     const { content, state } = executed
     const trie = await this.#appendToTrie(executed)
     const messageIds = content.messages.map(({ id }) => id)

@@ -17,7 +17,7 @@ export class OtherHistory extends Error {
 
 /** Call before appending a final block.
  *  @throws OtherHistory if the checkpoint has a different block at its height. */
-export function demandTrusted(
+export function requireTrusted(
   checkpoint: Checkpoint | undefined,
   { height, id }: { readonly height: Height; readonly id: BlockId },
 ): void {
@@ -28,7 +28,7 @@ export function demandTrusted(
 
 /** Call before verifying the next block, because another history's validator set would reject it.
  *  @throws OtherHistory if it is the checkpoint's block but does not extend the local tip. */
-export function demandSameHistory(
+export function requireSameHistory(
   checkpoint: Checkpoint | undefined,
   { id, header }: Pick<Block, 'id' | 'header'>,
   tip: { readonly height: Height; readonly blockId: BlockId },

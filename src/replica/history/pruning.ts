@@ -30,8 +30,8 @@ export class Pruning {
 
   start(): void {
     // The last run may have been interrupted.
-    this.#look({ mayBeUnfinished: true })
-    this.#end = this.#options.replica.onFinal(() => this.#look())
+    this.#poll({ mayBeUnfinished: true })
+    this.#end = this.#options.replica.onFinal(() => this.#poll())
   }
 
   async stop(): Promise<void> {
@@ -40,7 +40,7 @@ export class Pruning {
     await this.#running
   }
 
-  #look({ mayBeUnfinished = false } = {}): void {
+  #poll({ mayBeUnfinished = false } = {}): void {
     const { replica, store, delay, onFatal } = this.#options
     const { set, height } = replica.head.state
     const kept = keptAt(set, height, delay)

@@ -20,14 +20,14 @@ export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
   /** The database under repair. If it starts at an era, the new one must too. */
   readonly old?: OldDatabase | undefined
   /** Interval for polling the peers' height. Only the simulator sets it. */
-  readonly lookEveryMs?: number
+  readonly pollIntervalMs?: number
   /** Called with the last block's height when the database is complete. The node must then stop. */
   readonly onJoined: (height: Height) => void
   readonly onFatal: (error: unknown) => void
 }
 
 /** A node learns its peers' heights within a second or two of starting. */
-const defaultLookEveryMs = 500
+const defaultPollIntervalMs = 500
 /** Retry delay. */
 const againMs = 2_000
 
@@ -55,9 +55,9 @@ export class StateSync {
   }
 
   async #run(): Promise<void> {
-    const { replica, onJoined, isWanted, lookEveryMs = defaultLookEveryMs } = this.#options
+    const { replica, onJoined, isWanted, pollIntervalMs = defaultPollIntervalMs } = this.#options
     while (!this.#isBehind()) {
-      await this.#pauses.pause(lookEveryMs)
+      await this.#pauses.pause(pollIntervalMs)
       if (this.#pauses.isStopped) return
     }
     replica.stopSync()

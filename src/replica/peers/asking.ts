@@ -33,7 +33,7 @@ export async function askPeer<T>(
 }
 
 /** Requests the block at one height and verifies its finalization and signatures, but not that its batches match the
- *  header (`demandWhole`). Resolves to undefined if the peer does not have the block.
+ *  header (`requireWhole`). Resolves to undefined if the peer does not have the block.
  *  @throws WrongAnswer
  *  @param rules as in `verifyFinalBlock`. */
 export async function askForBlock(
@@ -55,7 +55,7 @@ export async function askForBlock(
 }
 
 /** @throws WrongAnswer if the block's batches do not match its header. */
-export function demandWhole(final: FinalBlock): void {
+export function requireWhole(final: FinalBlock): void {
   if (!isWhole(final)) throw new WrongAnswer('its batches are not those of its header')
 }
 

@@ -43,7 +43,7 @@ export interface PoolAdmissionOptions extends AdmissionContext {
   readonly clock: Clock
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
   readonly batches: Pick<BatchesInHand, 'offer' | 'answered'>
-  readonly poolWork: Pick<PoolWork, 'tell'>
+  readonly poolWork: Pick<PoolWork, 'notify'>
   readonly onFatal: (error: unknown) => void
 }
 
@@ -213,7 +213,7 @@ export class PoolAdmission {
   }
 
   #announce(added: readonly BatchId[]): void {
-    this.#options.poolWork.tell()
+    this.#options.poolWork.notify()
     for (const listener of this.#listeners) listener(added)
   }
 

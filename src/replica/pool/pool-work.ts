@@ -13,7 +13,7 @@ export class PoolWork {
   }
 
   /** Call when the pool may have changed. */
-  tell(): void {
+  notify(): void {
     const hasWork = this.#mempool.held().size > 0
     if (hasWork === this.#hasWork) return
     this.#hasWork = hasWork

@@ -35,7 +35,7 @@ export class AwaitedBlocks {
     if (validator === undefined || (next.powers[validator] ?? 0) === 0) return
     if (holding.height > finalHeight + 1) this.#from.set(validator, holding.height)
     else this.#from.delete(validator)
-    this.look()
+    this.poll()
   }
 
   /** The future height that a validator claims to be waiting for, if any. */
@@ -45,7 +45,7 @@ export class AwaitedBlocks {
   }
 
   /** Call at the start of each height. */
-  look(): void {
+  poll(): void {
     const { head, inputs, clock, blocksMax } = this.#options
     const [height, nowMs] = [head.state.height + 1, clock.elapsedMs()]
     for (const [validator, from] of this.#from) {

@@ -41,7 +41,7 @@ export interface SharedSigner {
       | { readonly refused: RefusalCode | 'record-older'; readonly signed?: SignedPayload }
     )[]
   >
-  tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void
+  reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void
   finishRecovery(end: RecoveryEnd): Promise<void>
   discardCommitment(signature: Uint8Array): Promise<void>
   settle(height: Height): void
@@ -72,7 +72,7 @@ export class SharedSigning implements AnySigning {
   readonly #watch = new DoppelgangerDetector({
     validator: () => this.#validator,
     onSigned: (signed) => this.#noticeSigned(signed),
-    onEvidence: ({ first, second }) => this.#options.signer.tellSeen([first, second], true),
+    onEvidence: ({ first, second }) => this.#options.signer.reportSeen([first, second], true),
   })
 
   constructor(options: SharedSigningOptions) {
@@ -189,7 +189,7 @@ export class SharedSigning implements AnySigning {
   #noticeSigned(signed: readonly SignedPayload[]): void {
     if (this.#collected.collect(this.gap, signed)) return
     const unknown = signed.filter(({ signature }) => this.#remember(signature))
-    if (unknown.length > 0) this.#options.signer.tellSeen(unknown, false)
+    if (unknown.length > 0) this.#options.signer.reportSeen(unknown, false)
   }
 
   /** Returns whether the signature is new to this node. */

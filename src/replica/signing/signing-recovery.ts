@@ -83,7 +83,7 @@ export class SigningRecovery {
 
   start(): void {
     const { signingGate, signing, head } = this.#options
-    this.#look()
+    this.#poll()
     // Each request also announces the height that this validator is waiting for. Until the chain reaches it, no other
     // validator may fail (D7).
     if (!signingGate.maySign || signing.firstHeight > head.state.height + 1)
@@ -140,7 +140,7 @@ export class SigningRecovery {
     return this.#options.heights.believable > this.#options.head.state.height
   }
 
-  #look(): void {
+  #poll(): void {
     const { signing, signingGate, head, clock, onChange } = this.#options
     const { gap } = signing
     const { height } = head.state
@@ -199,7 +199,7 @@ export class SigningRecovery {
       this.#asking.delete(peerId)
     }
     try {
-      this.#look()
+      this.#poll()
     } catch (error) {
       onFatal(error)
     }

@@ -6,7 +6,7 @@ import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
 import { storedRules } from '../validator-sets.ts'
-import { askForBlock, askPeer, demandWhole } from '../peers/asking.ts'
+import { askForBlock, askPeer, requireWhole } from '../peers/asking.ts'
 
 export interface BlockRepairOptions {
   readonly genesis: Genesis
@@ -19,10 +19,10 @@ export interface BlockRepairOptions {
 /** Maximum number of peers to try for one block, because the reader is waiting. */
 const peersMax = 4
 
-/** For `ChainReader.mend`. */
+/** For `ChainReader.repair`. */
 export function createBlockRepair(options: BlockRepairOptions): (height: Height) => Promise<boolean> {
-  const mender = new BlockRepair(options)
-  return (height) => mender.mend(height)
+  const blockRepair = new BlockRepair(options)
+  return (height) => blockRepair.repair(height)
 }
 
 class BlockRepair {
@@ -34,23 +34,23 @@ class BlockRepair {
   }
 
   /** Returns whether the block was restored. Concurrent readers of a block share one request. */
-  mend(height: Height): Promise<boolean> {
+  repair(height: Height): Promise<boolean> {
     const known = this.#underWay.get(height)
     if (known !== undefined) return known
     mark('a running node asked peers for a damaged block')
-    const mending = this.#mend(height).finally(() => this.#underWay.delete(height))
-    this.#underWay.set(height, mending)
-    return mending
+    const repairing = this.#repair(height).finally(() => this.#underWay.delete(height))
+    this.#underWay.set(height, repairing)
+    return repairing
   }
 
-  async #mend(height: Height): Promise<boolean> {
+  async #repair(height: Height): Promise<boolean> {
     const { genesis, transport, store, log } = this.#options
     // The block's validators may have left the set long ago.
     const rules = (await storedRules(genesis, store))(height)
     for (const { peerId: peer } of transport.peers().slice(0, peersMax)) {
       const final = await askPeer(this.#options, { peer, what: `block ${height} again` }, async () => {
         const received = await askForBlock(this.#options, { peer, height, rules })
-        if (received !== undefined) demandWhole(received)
+        if (received !== undefined) requireWhole(received)
         return received
       })
       if (final === undefined) continue

@@ -25,9 +25,9 @@ import type {
   Message,
   ValidatorSet,
 } from '../../types/index.ts'
-import { demandTrusted } from '../blocks/trusted-block.ts'
+import { requireTrusted } from '../blocks/trusted-block.ts'
 import type { Clock, Log, Transport, Verifier } from '../ports.ts'
-import { demandWhole, WrongAnswer } from '../peers/asking.ts'
+import { requireWhole, WrongAnswer } from '../peers/asking.ts'
 import { EraSource, SourceEnded } from './era-source.ts'
 import { readLink } from '../peers/set-links.ts'
 
@@ -129,7 +129,7 @@ export class EraJoin {
         after = this.#newest.from - 1
         const { links } = await transport.ask(peer, 'sets', after)
         for (const link of links) this.#takeLink(link)
-        this.#demandTrustedSet()
+        this.#requireTrustedSet()
       }
       return true
     })
@@ -149,7 +149,7 @@ export class EraJoin {
   }
 
   /** Guards against a long-range attack: former validators could sign links to other sets. */
-  #demandTrustedSet(): void {
+  #requireTrustedSet(): void {
     const { checkpoint, genesis } = this.#options
     if (checkpoint === undefined || this.#newest.from < checkpoint.from) return
     if (this.#setAt(checkpoint.height + 1).hash === checkpoint.set.hash) return
@@ -176,8 +176,8 @@ export class EraJoin {
       throw new Error('it names validators that are not known')
     const verified = verifier.verifyFinalBlock(final, this.#rulesAt(height))
     if (!verified.ok) throw new WrongAnswer(verified.detail)
-    demandWhole(final)
-    demandTrusted(checkpoint, { height, id })
+    requireWhole(final)
+    requireTrusted(checkpoint, { height, id })
     return final
   }
 
@@ -194,7 +194,7 @@ export class EraJoin {
         const count = Math.min(maxRequestedIds, next.height - to + 1)
         for await (const record of transport.ask(peer, 'ids', { from: next.height, count })) {
           const { height } = next
-          demandTrusted(checkpoint, next)
+          requireTrusted(checkpoint, next)
           const header = verifiedHeader(record, next)
           await target.addIds({ height, header: record.header, ids: record })
           next = { height: height - 1, id: header.previousBlockId }

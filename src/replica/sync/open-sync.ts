@@ -3,7 +3,7 @@ import { BlockSync, type SyncPorts } from '../../sync/index.ts'
 import type { BlockId, Checkpoint, Genesis, Height } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
-import { demandSameHistory } from '../blocks/trusted-block.ts'
+import { requireSameHistory } from '../blocks/trusted-block.ts'
 import type { Clock, Transport, Verifier } from '../ports.ts'
 import { type OldBlocks, oldBlocksSource, withOldBlocks } from './old-blocks.ts'
 
@@ -38,7 +38,7 @@ export function openSync(options: OpenSyncOptions): BlockSync {
     downloadBlocks: old === undefined ? fromPeer : withOldBlocks({ genesis, old, verifier }, fromPeer),
     applyBlock: async (received) => {
       try {
-        demandSameHistory(checkpoint, received.block, head.state)
+        requireSameHistory(checkpoint, received.block, head.state)
         const verified = verifier.verifyFinalBlock(received)
         if (!verified.ok) return { refused: verified.detail }
         const { header, id } = received.block

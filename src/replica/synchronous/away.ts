@@ -96,13 +96,13 @@ export class Away {
 
   /** Filters out statements that must not be signed while offline. Call immediately before signing. */
   allowed<T extends Unsigned>(wanted: readonly T[]): readonly T[] {
-    this.#lookAtClocks()
+    this.#checkClocks()
     return this.#reason === undefined ? wanted : wanted.filter((item) => !isVote(item))
   }
 
   #beat(): void {
     const { deltaMs, clock, reachesQuorum, mayVote, onFatal } = this.#options
-    this.#lookAtClocks()
+    this.#checkClocks()
     this.#beatAt = this.#read()
     const { elapsedMs } = this.#beatAt
     if (reachesQuorum()) {
@@ -120,7 +120,7 @@ export class Away {
   }
 
   /** Detects an overdue tick, by either clock. */
-  #lookAtClocks(): void {
+  #checkClocks(): void {
     const { deltaMs } = this.#options
     const { elapsedMs, nowMs } = this.#read()
     const passedMs = Math.max(elapsedMs - this.#beatAt.elapsedMs, nowMs - this.#beatAt.nowMs)
@@ -155,7 +155,7 @@ export class Away {
     await Promise.race([askAll(), late.promise])
     cancel()
     this.#isReturning = false
-    this.#lookAtClocks()
+    this.#checkClocks()
     if (turn !== this.#turn) return
     if (this.#isLogged) log.info({ after: this.#reason }, 'voting resumed')
     this.#reason = undefined

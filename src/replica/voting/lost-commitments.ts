@@ -26,7 +26,7 @@ export interface LostCommitmentsOptions {
 
 /** Quiet period: no frame with the commitment is still in flight after this long. */
 const quietMs = 60_000
-const lookEveryMs = 500
+const pollIntervalMs = 500
 
 /** Implements the two predicates of `LostCommitmentsOptions` from the core's state and the connections. */
 export function waitingOf(
@@ -114,6 +114,6 @@ export class LostCommitments {
         signing.discardCommitment(commitment.signature).then(onChange, onFatal)
       }
     }
-    if (this.#isWatching) clock.schedule(lookEveryMs, () => this.#watch())
+    if (this.#isWatching) clock.schedule(pollIntervalMs, () => this.#watch())
   }
 }

@@ -19,23 +19,23 @@ export class BoundsCheck {
     return this.#checkedCount
   }
 
-  onLook(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
+  onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
     const { core, mempool } = replica
     const validators = this.#context.sets.keysAt(Number.MAX_SAFE_INTEGER).length
     this.#checkedCount += 1
     const withTallies = [...core.views.values()].filter(
       ({ notarizes, nullifies, finalizes }) => notarizes.size + nullifies.size + finalizes.size > 0,
     )
-    this.#demand(node, 'views with votes', withTallies.length, viewsAhead + viewsBehind + 2)
-    this.#demand(node, 'blocks', core.blocks.size, 2 * (viewsAhead + viewsBehind) + 4)
-    this.#demand(node, 'commitments', core.commitments.size, validators)
+    this.#ensure(node, 'views with votes', withTallies.length, viewsAhead + viewsBehind + 2)
+    this.#ensure(node, 'blocks', core.blocks.size, 2 * (viewsAhead + viewsBehind) + 4)
+    this.#ensure(node, 'commitments', core.commitments.size, validators)
     for (const kept of core.next.values())
-      this.#demand(node, 'inputs of the next height', kept.length, nextHeightInputsPerValidator)
-    this.#demand(node, 'senders of the next height', core.next.size, validators + 1)
-    this.#demand(node, 'batches of the pool', mempool.held().size, 4 * limits.poolMaxBatches)
+      this.#ensure(node, 'inputs of the next height', kept.length, nextHeightInputsPerValidator)
+    this.#ensure(node, 'senders of the next height', core.next.size, validators + 1)
+    this.#ensure(node, 'batches of the pool', mempool.held().size, 4 * limits.poolMaxBatches)
   }
 
-  #demand(node: number, what: string, count: number, max: number): void {
+  #ensure(node: number, what: string, count: number, max: number): void {
     if (count > max)
       this.#context.report('bounds', `node ${node} keeps ${count} ${what}, at most ${max} are allowed`)
   }

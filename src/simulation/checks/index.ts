@@ -145,8 +145,8 @@ export class Checks {
     if (time !== undefined) this.promises.voidPromisesOf(node, time)
   }
 
-  onLook(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
-    this.#bounds.onLook(node, replica, limits)
+  onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
+    this.#bounds.onPoll(node, replica, limits)
   }
 
   onSettled(heights: readonly { node: number; height: number | undefined }[], chainHeight: Height): void {

@@ -38,7 +38,7 @@ export class Resuming {
   async onTick(): Promise<void> {
     if (this.#isBusy) return
     this.#isBusy = true
-    await this.#look()
+    await this.#poll()
     this.#isBusy = false
   }
 
@@ -46,7 +46,7 @@ export class Resuming {
     return this.#options.nodes().find((node) => !signs(node))
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { scenario, violate, sendLast } = this.#options
     const nodes = this.#options.nodes()
     const stopped = nodes.find(

@@ -60,7 +60,7 @@ export class SignerLink implements SharedSigner {
     )
   }
 
-  tellSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
+  reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     const first = this.#connection
     void this.#ask(async ({ service, client }) => {
       // Lost with its connection.

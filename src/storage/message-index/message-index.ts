@@ -146,7 +146,7 @@ export class MessageIndex {
         const page = pages[position]
         // A concurrent merge or pruning deleted the page. The write that retires a run deletes none of its pages.
         if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo)
-        searchPage(this.#demand(key, page), { wanted, idsAt, onFound })
+        searchPage(this.#ensure(key, page), { wanted, idsAt, onFound })
       }
     } while (candidates.length > 0)
     return places
@@ -164,17 +164,17 @@ export class MessageIndex {
       const length = Math.min(readPagesMax, pageCount - first)
       const keys = Array.from({ length }, (_, at) => pageKey(segment, first + at))
       const pages = await this.#store.getMany(keys)
-      for (const [at, key] of keys.entries()) yield this.#demand(key, pages[at])
+      for (const [at, key] of keys.entries()) yield this.#ensure(key, pages[at])
     }
   }
 
   #readPage(segment: Segment, page: number): Entries {
     const key = pageKey(segment, page)
-    return this.#demand(key, this.#store.get(key))
+    return this.#ensure(key, this.#store.get(key))
   }
 
   /** A missing page must never be treated as a miss, or the node would sequence a message twice. */
-  #demand(key: Uint8Array, page: Uint8Array | undefined): Entries {
+  #ensure(key: Uint8Array, page: Uint8Array | undefined): Entries {
     if (page !== undefined) return viewOf(page)
     this.#store.onDamage?.(key)
     throw corrupted(describeKey(key), 'it is missing')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { headlinesOf, rowsOf } from '../../../src/cli/commands/status.ts'
-import { tellUnready, unreadyHint } from '../../../src/cli/unready-notes.ts'
+import { reportUnready, unreadyHint } from '../../../src/cli/unready-notes.ts'
 import { ClientError, type NodeStatus } from '../../../src/client/index.ts'
 
 const status = {
@@ -73,7 +73,7 @@ test('a command that waits tells once why its node is not ready, and that it is 
       if (notes.length > 1) resolve()
       return status
     }
-    ended = tellUnready(['a'], { note: (line) => notes.push(line) }, { everyMs: 1, statusOf })
+    ended = reportUnready(['a'], { note: (line) => notes.push(line) }, { everyMs: 1, statusOf })
   })
   ended()
   assert.deepEqual(notes, ['a: not ready: catching up: 8 blocks behind', 'a: ready again'])
@@ -82,7 +82,7 @@ test('a command that waits tells once why its node is not ready, and that it is 
 test('a node that does not answer is told as such', async () => {
   const note = await new Promise<string>((resolve) => {
     const statusOf = () => Promise.reject(new ClientError('unreachable', 'a does not answer', { node: 'a' }))
-    ended = tellUnready(['a'], { note: resolve }, { everyMs: 1, statusOf })
+    ended = reportUnready(['a'], { note: resolve }, { everyMs: 1, statusOf })
   })
   ended()
   assert.equal(note, 'a: not responding')

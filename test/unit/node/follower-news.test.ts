@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { tellFollowers } from '../../../src/node/follower-news.ts'
+import { notifyFollowers } from '../../../src/node/follower-news.ts'
 import { aChain } from '../network/signed-frames.ts'
 
 const chain = aChain()
@@ -12,9 +12,9 @@ function aValidator({ self = 0, hasVote = true, bestKnownHeight = 1 }) {
   let timers: { readonly atMs: number; readonly action: () => void }[] = []
   let nowMs = 0
   let listener = (_event: object) => {}
-  const end = tellFollowers({
+  const end = notifyFollowers({
     network: {
-      tellFollowers: (frames) => {
+      notifyFollowers: (frames) => {
         for (const frame of frames) assert.ok(chain.verifier().verifyFrame(frame).ok, frame.kind)
         told.push(frames.map(({ kind }) => kind))
       },

@@ -48,12 +48,12 @@ test('several nodes of one validator have one say about heights, the highest of 
   const { genesis } = await ChainBuilder.create()
   const sets = new ValidatorSets(genesis)
   const heights = new PeerHeights(sets)
-  const tell = (from: PeerId, finalHeight: number) =>
+  const notify = (from: PeerId, finalHeight: number) =>
     heights.note(from, { finalHeight, holding: { height: finalHeight + 1 } })
   for (const name of ['a', 'b', 'c']) sets.vouch(peer(name), { validator: 1, until: later })
-  for (const [at, name] of ['a', 'b', 'c'].entries()) tell(peer(name), 10 + at)
+  for (const [at, name] of ['a', 'b', 'c'].entries()) notify(peer(name), 10 + at)
   assert.equal(heights.believable, 0)
-  tell(genesis.validators[2]?.peerId ?? assert.fail(), 11)
+  notify(genesis.validators[2]?.peerId ?? assert.fail(), 11)
   assert.equal(heights.believable, 11)
 })
 

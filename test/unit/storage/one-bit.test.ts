@@ -114,7 +114,7 @@ async function afterChange([key, value]: readonly [Uint8Array, Uint8Array], at: 
   try {
     const store = await ChainStore.open({ store: disk, genesis: chain.genesis, partMessages })
     isOpen = true
-    store.mend = async (height) => store.restoreBlock(wholes.get(height) ?? assert.fail())
+    store.repair = async (height) => store.restoreBlock(wholes.get(height) ?? assert.fail())
     store.onLost = ({ message }) => lost.push(message)
     const damaged: string[] = []
     for (const [name, question] of Object.entries(questionsTo(store))) {

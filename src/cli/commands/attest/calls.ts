@@ -8,14 +8,14 @@ import {
 } from '../../../ethereum/index.ts'
 import { MaybeLagging } from '../../lagging-node.ts'
 import { whyNotFinal } from '../proof.ts'
-import { type AttestOptions, creationOf, demandThreshold, print } from './output.ts'
+import { type AttestOptions, creationOf, requireThreshold, print } from './output.ts'
 
 export async function printMessage(id: string, options: AttestOptions): Promise<void> {
   const { node, recorded, list } = options
   const found = await attestedMessage({ nodes: [node], id, list, isRecorded: recorded === true })
   if (found === undefined)
     throw new MaybeLagging(`message ${id}: ${await whyNotFinal(new Client({ nodes: [node] }), id, node)}`)
-  await demandThreshold(`message ${id}`, found, options)
+  await requireThreshold(`message ${id}`, found, options)
   print(found, options)
 }
 
@@ -23,7 +23,7 @@ export async function printRecord(height: number, options: AttestOptions): Promi
   const { node, list } = options
   const found = await attestedBlock({ nodes: [node], height, list })
   if (found === undefined) throw new MaybeLagging(`block ${height}: not final at ${node}`)
-  await demandThreshold(`block ${height}`, found, options)
+  await requireThreshold(`block ${height}`, found, options)
   print(found, options)
 }
 
@@ -32,7 +32,7 @@ export async function printRange(namespace: string, options: AttestOptions): Pro
   const to = blocks === undefined ? undefined : from + blocks - 1
   const found = await attestedBatch({ nodes: [node], namespace, from, to, list })
   if (found === undefined) throw new MaybeLagging(`block ${from}: not final at ${node}`)
-  await demandThreshold(`blocks ${from} to ${found.to}`, found, options)
+  await requireThreshold(`blocks ${from} to ${found.to}`, found, options)
   print(found, options)
   if (json !== true)
     terminal.note(

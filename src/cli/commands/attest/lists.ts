@@ -10,7 +10,7 @@ import {
 import { Failure, UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 import { MaybeLagging, NotYet } from '../../lagging-node.ts'
-import { type AttestOptions, creationOf, demandThreshold, jsonOf, namesOf, print } from './output.ts'
+import { type AttestOptions, creationOf, requireThreshold, jsonOf, namesOf, print } from './output.ts'
 
 type Report = CheckedList & { readonly absent: readonly number[] | undefined }
 
@@ -59,7 +59,7 @@ async function noList(flag: string, node: string): Promise<Failure> {
   const last = await lastAttested(node)
   if (last === undefined)
     return new MaybeLagging(`${flag}: ${node} has no final blocks yet; send a message first`)
-  await demandThreshold(flag, last, { node })
+  await requireThreshold(flag, last, { node })
   return new NotYet(`${flag}: the latest validators have not signed their list yet; retry in a few seconds`)
 }
 

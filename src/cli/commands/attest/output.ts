@@ -51,7 +51,7 @@ export function creationOf(
 }
 
 /** @throws MaybeLagging if too little voting power has signed, naming the missing validators. */
-export async function demandThreshold(
+export async function requireThreshold(
   subject: string,
   call: AttestedCall,
   { node, list }: Pick<AttestOptions, 'node' | 'list'>,

@@ -18,7 +18,7 @@ export async function watchBlocks(
 ): Promise<void> {
   let seen = height
   for (;;) {
-    const isLastLook = signal.aborted
+    const isLastPoll = signal.aborted
     try {
       const client = new Client({ nodes: nodes(), busyTimeoutMs: 0, timeoutMs: 5_000 })
       const { finalHeight } = await client.status()
@@ -32,7 +32,7 @@ export async function watchBlocks(
       // No node is responding. Exited nodes are reported elsewhere, and starting nodes will respond soon.
       if (!(error instanceof ClientError || error instanceof TypeError)) throw error
     }
-    if (isLastLook) return
+    if (isLastPoll) return
     await pause(pollIntervalMs, signal)
   }
 }

@@ -42,14 +42,14 @@ interface LightFollowOptions {
 
 const saveEveryMs = 1_000
 /** Rate limit for repeated errors: an offline node fails every second. */
-const tellAgainMs = 60_000
+const reportAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
   const { genesis, nodes, checkpoint, evidence, signal, terminal } = options
   const { trust, start } = beginningOf(readTrust(genesis), checkpoint)
   if ((start?.height ?? trust.checkpoint?.height ?? 0) >= options.to) return
   /** When each failure was last reported, keyed by node and error code. */
-  const toldAt = new Map<string, number>()
+  const reportedAt = new Map<string, number>()
   const light = new LightClient({
     trust,
     nodes,
@@ -57,8 +57,8 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
       // With a single node, the command fails with this same error.
       if (error.code === 'other-chain' && nodes.length === 1) return
       const key = `${error.node} ${error.code}`
-      if (performance.now() - (toldAt.get(key) ?? -tellAgainMs) < tellAgainMs) return
-      toldAt.set(key, performance.now())
+      if (performance.now() - (reportedAt.get(key) ?? -reportAgainMs) < reportAgainMs) return
+      reportedAt.set(key, performance.now())
       terminal.note(`diseq: ${formatText(error.message)}`)
     },
     ...(start === undefined ? {} : { checkpoint: start }),

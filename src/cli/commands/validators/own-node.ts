@@ -44,7 +44,7 @@ export function readRequest(path: string): RequestFile {
 
 /** @throws Failure if the request cannot apply to the current set, whoever signs it, or if this node cannot support
  *  it. */
-export function demandPossible(
+export function requirePossible(
   path: string,
   file: RequestFile,
   { set, genesis, status, address }: OwnNode,

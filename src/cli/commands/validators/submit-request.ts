@@ -17,11 +17,11 @@ import { Failure } from '../../errors.ts'
 import { formatText } from '../../format.ts'
 import { NotYet, retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
-import { tellUnready } from '../../unready-notes.ts'
-import { askOwnNode, demandPossible, type OwnNode, ownIndexOf, readRequest } from './own-node.ts'
+import { reportUnready } from '../../unready-notes.ts'
+import { askOwnNode, requirePossible, type OwnNode, ownIndexOf, readRequest } from './own-node.ts'
 
 const pollMs = 500
-const tellAfterMs = 10_000
+const reportAfterMs = 10_000
 const newcomersMaxMs = 60_000
 const firstBlockMaxMs = 60_000
 /** After this timeout, the operator should resubmit the request once the chain is producing blocks. */
@@ -35,7 +35,7 @@ export async function printReady(
   const file = readRequest(path)
   const word = await retryWhileLagging(node, terminal, async () => {
     const own = await askNodeWithBlock(node, terminal)
-    demandPossible(path, file, own)
+    requirePossible(path, file, own)
     const { votingSeed } = readVotingKeys(home)
     return readyWord(file, { own, votingSeed, index: ownIndexOf(file, votingSeed, home) })
   })
@@ -61,7 +61,7 @@ export async function submitRequest({
   })
   const { own, word } = await retryWhileLagging(node, terminal, async () => {
     const own = await askNodeWithBlock(node, terminal)
-    demandPossible(path, file, own)
+    requirePossible(path, file, own)
     requireBlocksOfWords(file, found, own)
     return { own, word: home === undefined ? undefined : ownWord(file, own, home) }
   })
@@ -75,12 +75,12 @@ export async function submitRequest({
     const who = silent.map(nameOf).join(', ')
     throw new Failure(`${path}: only ${power} of the required ${needed} voting power has signed; ask ${who}`)
   }
-  demandForNewRules({ path, file, own, without, silent: silent.filter((index) => !isLeaver(file, index)) })
+  requireForNewRules({ path, file, own, without, silent: silent.filter((index) => !isLeaver(file, index)) })
   if (unready.length > 0)
     throw new Failure(
       `${path}: missing the output of "diseq validators ready" from these incoming validators: ${unready.map(nameOf).join(', ')}`,
     )
-  const endNotes = tellUnready([own.address], terminal)
+  const endNotes = reportUnready([own.address], terminal)
   try {
     await untilNewcomersRun({ file, own, without, terminal })
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
@@ -116,7 +116,7 @@ function requireBlocksOfWords(
 
 /** A protocol upgrade halts every validator whose release does not support it, and one operator's approval says nothing
  *  about another's release. So every validator must approve, except those in `--without`. @throws Failure */
-function demandForNewRules({
+function requireForNewRules({
   path,
   file,
   own: { set },
@@ -209,7 +209,7 @@ async function untilNewcomersRun({
       throw new Failure(
         `${address}: not connected to the node of ${who}; start it, or list it in --without if you know that it is running${status.permissioned === true ? '. This node is permissioned: submit at a node that has every incoming validator on its allowlist' : ''}`,
       )
-    if (!isTold && waitedMs > tellAfterMs) {
+    if (!isTold && waitedMs > reportAfterMs) {
       terminal.note(`Waiting for the node of ${who}, which must be running before the change takes effect.`)
       isTold = true
     }
@@ -236,7 +236,7 @@ async function untilTaken(options: {
       waitTimeoutMs: takenMaxMs,
     })
     if (state?.state === 'final' && state.height !== undefined) return state.height
-    demandPossible(path, file, await retryWhileLagging(own.address, terminal, () => askOwnNode(own.address)))
+    requirePossible(path, file, await retryWhileLagging(own.address, terminal, () => askOwnNode(own.address)))
     const why = await whoIsMissing(file, own)
     if (performance.now() > deadline)
       throw new Failure(

@@ -56,7 +56,7 @@ function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(
 
 const vote = { kind: 'vote', vote: chain.vote({ kind: 'nullify', height: 1, view: 0 }) }
 const sendVote = (outgoing: Outgoing) => outgoing.send(vote)
-const tell = (outgoing: Outgoing) => outgoing.tellFollowers([batch, vote])
+const tell = (outgoing: Outgoing) => outgoing.notifyFollowers([batch, vote])
 
 test('gossip is left out where every peer gets its own copy', () => {
   assert.deepEqual(waysOf(), ['direct'])

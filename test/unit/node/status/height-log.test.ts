@@ -18,7 +18,7 @@ function aStore(tip) {
   return {
     read,
     firstHeight: 1,
-    mended: (_, readBlock) => readBlock(),
+    withRepair: (_, readBlock) => readBlock(),
     readCertified: (height) => {
       read.push(height)
       const final = of(height)

@@ -13,7 +13,7 @@ function aPresence({ isValidator = true } = {}) {
   })
   const pass = (ms: number) => {
     for (const until = state.now + ms; state.now < until; ) {
-      presence.look()
+      presence.poll()
       state.now += 1_000
     }
   }

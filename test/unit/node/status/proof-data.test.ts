@@ -24,9 +24,9 @@ test('proofs of a damaged block are those of the whole one, which a peer sends a
   const due = Object.fromEntries(
     await Promise.all(Object.entries(proofs).map(async ([name, make]) => [name, await make()])),
   )
-  const mended: number[] = []
-  const mend = async (height: number) => {
-    mended.push(height)
+  const withRepair: number[] = []
+  const repair = async (height: number) => {
+    withRepair.push(height)
     return chain.restoreBlock(whole.get(height))
   }
   const changeOf = (key: Uint8Array, at: number) => {
@@ -41,13 +41,13 @@ test('proofs of a damaged block are those of the whole one, which a peer sends a
   for (const [what, { needs, ...damage }] of Object.entries(damages)) {
     for (const name of needs) {
       await store.write([damage])
-      chain.mend = undefined
+      chain.repair = undefined
       await assert.rejects(proofs[name](), { code: 'corrupted' }, `${name}, ${what}`)
-      chain.mend = mend
+      chain.repair = repair
       assert.deepEqual(await proofs[name](), due[name], `${name}, ${what}`)
     }
   }
-  assert.deepEqual(mended, [4, 4, 4])
+  assert.deepEqual(withRepair, [4, 4, 4])
   // Its block has it too.
   const header = changeOf(heightKey('header', 4), -1)
   await store.write([header])

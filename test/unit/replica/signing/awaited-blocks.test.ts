@@ -21,34 +21,34 @@ function aNode() {
     clock: { elapsedMs: () => at.nowMs },
     blocksMax: 3,
   })
-  const tell = (finalHeight: number, height: number, from = peer) =>
+  const notify = (finalHeight: number, height: number, from = peer) =>
     awaited.onStatus(from, { finalHeight, holding: { height } } as unknown as PeerStatus)
-  return { awaited, at, due, tell }
+  return { awaited, at, due, notify }
 }
 
 test('blocks are due up to the height for which a validator waits', () => {
-  const { awaited, at, due, tell } = aNode()
-  tell(9, 12)
-  tell(9, 12)
+  const { awaited, at, due, notify } = aNode()
+  notify(9, 12)
+  notify(9, 12)
   assert.deepEqual(due, [10])
-  for (at.height = 10; at.height < 14; at.height += 1) awaited.look()
+  for (at.height = 10; at.height < 14; at.height += 1) awaited.poll()
   assert.deepEqual(due, [10, 11])
 })
 
 test('a validator that works, and a stranger, wait for nothing', () => {
-  const { due, tell } = aNode()
-  tell(9, 10)
-  tell(9, 0)
-  tell(9, 99, 'stranger' as PeerId)
+  const { due, notify } = aNode()
+  notify(9, 10)
+  notify(9, 0)
+  notify(9, 99, 'stranger' as PeerId)
   assert.deepEqual(due, [])
 })
 
 test('a liar has three blocks a minute', () => {
-  const { awaited, at, due, tell } = aNode()
-  tell(9, 1_000)
-  for (; at.height < 20; at.height += 1) awaited.look()
+  const { awaited, at, due, notify } = aNode()
+  notify(9, 1_000)
+  for (; at.height < 20; at.height += 1) awaited.poll()
   assert.deepEqual(due, [10, 11, 12])
   at.nowMs = 60_000
-  awaited.look()
+  awaited.poll()
   assert.deepEqual(due, [10, 11, 12, 21])
 })

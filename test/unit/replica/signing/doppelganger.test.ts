@@ -220,10 +220,10 @@ describe('a validator whose key nobody else uses goes on signing', () => {
   it('when it fetched a long chain in a gap, and others then told its last signatures', async () => {
     const { record, signing } = await aValidator()
     await record.startRecovery()
-    const tell = (height: number) =>
+    const notify = (height: number) =>
       signing.notice({ kind: 'pool-commitment', commitment: commitment(height) })
-    for (let height = 1; height <= 5_000; height += 1) tell(height)
-    tell(7)
+    for (let height = 1; height <= 5_000; height += 1) notify(height)
+    notify(7)
     await signing.finishRecovery({ name: record.gap?.name ?? '', from: 4_999, isSure: false })
     for (const height of [4_999, 5_000])
       await assert.rejects(record.signAll([aPoolCommitment(height, 6)]), { code: 'second-commitment' })

@@ -47,41 +47,41 @@ function aValidator(powers: number[], gap?: Gap) {
     log: { info: (_: object, text: string) => world.infos.push(text), debug: nothing },
     ...{ onFrame: nothing, onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
   })
-  const look = async (afterMs = 500) => {
+  const poll = async (afterMs = 500) => {
     world.nowMs += afterMs
     recovery.start()
     await turn()
   }
-  return { recovery, signingGate, status, signing, closings, world, look }
+  return { recovery, signingGate, status, signing, closings, world, poll }
 }
 
 test('answers about one gap do not close the next, which a signer opened while the first was being closed', async () => {
-  const { signing, closings, world, look } = aValidator([1, 1, 1, 1], { name: 'first', isDecided: false })
+  const { signing, closings, world, poll } = aValidator([1, 1, 1, 1], { name: 'first', isDecided: false })
   const names = () => closings.map(({ name }) => name)
-  await look()
+  await poll()
   const peers = world.peers.splice(0)
   signing.gap = { name: 'second', isDecided: false }
   closings[0]?.end()
   await turn()
-  await look()
+  await poll()
   assert.deepEqual(names(), ['first'])
   world.peers.push(...peers)
-  await look()
+  await poll()
   assert.deepEqual(names(), ['first', 'second'])
 })
 
 test('a height from which the key never signed is a decision once the chain is there, and no block comes any more', async () => {
-  const { recovery, closings, world, look } = aValidator([1], {
+  const { recovery, closings, world, poll } = aValidator([1], {
     name: 'a',
     isDecided: false,
     unsignedFrom: 11,
   })
-  await look(10_000)
+  await poll(10_000)
   assert.deepEqual([recovery.needsDecision, closings.length], [true, 0])
   world.state.height = 10
-  await look()
+  await poll()
   assert.deepEqual([recovery.needsDecision, closings.length], [false, 0])
-  await look(5_000)
+  await poll(5_000)
   assert.equal(closings[0]?.from, 11)
 })
 
@@ -106,10 +106,10 @@ test('a validator whose record is known to lack signatures is no witness, also b
 })
 
 test('a validator that reaches only followers signs after a minute, once one of them is not ahead', async () => {
-  const { signingGate, status, world, look } = aValidator([1, 1])
+  const { signingGate, status, world, poll } = aValidator([1, 1])
   const maySignAfter = async (ms: number) => {
-    await look(ms)
-    await look(0)
+    await poll(ms)
+    await poll(0)
     return signingGate.maySign
   }
   Object.assign(world, { peers: [{ peerId: 'follower', validator: null }] })
@@ -121,10 +121,10 @@ test('a validator that reaches only followers signs after a minute, once one of 
 })
 
 test('a validator behind sentries signs after five seconds, once heartbeats show that a quorum is not ahead', async () => {
-  const { signingGate, world, look } = aValidator([1, 1, 1, 1])
+  const { signingGate, world, poll } = aValidator([1, 1, 1, 1])
   const maySignAfter = async (ms: number) => {
-    await look(ms)
-    await look(0)
+    await poll(ms)
+    await poll(0)
     return signingGate.maySign
   }
   Object.assign(world, { peers: [{ peerId: 'sentry', validator: null }] })
@@ -141,33 +141,33 @@ test('a follower logs nothing about signing', async () => {
     [0, 1],
     [undefined, 0],
   ]) {
-    const { signingGate, world, look } = aValidator([1, 1, 1, 1])
+    const { signingGate, world, poll } = aValidator([1, 1, 1, 1])
     world.place = place
-    await look()
+    await poll()
     assert.deepEqual([signingGate.maySign, world.infos.length], [true, lines])
   }
 })
 
 test('the height begins again when a signer that refused everything is back with its right record', async () => {
-  const { signing, world, look } = aValidator([1])
-  await look()
+  const { signing, world, poll } = aValidator([1])
+  await poll()
   const before = world.changes
   const changes = []
   for (const signerState of ['record-older', 'signer-away', undefined, undefined]) {
     signing.signerState = signerState
-    await look()
+    await poll()
     changes.push(world.changes - before)
   }
   assert.deepEqual(changes, [0, 0, 1, 1])
 })
 
 test('a validator tells the others its status as long as it waits for its first height', async () => {
-  const { signing, world, look } = aValidator([1, 1, 1, 1])
-  await look()
+  const { signing, world, poll } = aValidator([1, 1, 1, 1])
+  await poll()
   const toldWith = async (firstHeight: number) => {
     signing.firstHeight = firstHeight
     world.told = 0
-    await look()
+    await poll()
     return world.told
   }
   assert.deepEqual([await toldWith(11), await toldWith(10)], [3, 0])

@@ -22,7 +22,7 @@ test('a damaged block is fetched again when it is read, from a peer that has the
   const reported: string[] = []
   const asked: string[] = []
   let blocks = { liar: { ...whole, batches: other.batches }, honest: whole }
-  const mend = createBlockRepair({
+  const repair = createBlockRepair({
     genesis: chain.genesis,
     transport: {
       peers: () => ['liar', 'honest'].map((peerId) => ({ peerId: peerId as PeerId, validator: null })),
@@ -45,10 +45,10 @@ test('a damaged block is fetched again when it is read, from a peer that has the
     { type: 'put', key: heightKey('blockHead', 4), value: Uint8Array.of(0, 0, 0, 9, 1) },
   ] as const
   for (const damage of damages) {
-    chain.store.mend = undefined
+    chain.store.repair = undefined
     await store.write([damage], { sync: true })
     await assert.rejects(chain.store.readFinal(4), { code: 'corrupted' })
-    chain.store.mend = mend
+    chain.store.repair = repair
     const both = await Promise.all([chain.store.readFinal(4), chain.store.readFinal(4)])
     assert.deepEqual(both, [whole, whole])
     assert.deepEqual(store.get(blockBatchKey(4, 0)), batch)
@@ -69,7 +69,7 @@ test('a damaged block of validators that left long ago is fetched again, and nob
   const sets = await ValidatorSets.of(genesis, chain.store)
   const whole = (await chain.store.readFinal(2)) ?? assert.fail()
   const verifier = new FrameVerifier({ genesis, sets, crypto: { sha256, sha256Hex, verifySignature } })
-  chain.store.mend = createBlockRepair({
+  chain.store.repair = createBlockRepair({
     genesis,
     transport: {
       peers: () => [{ peerId: 'a peer' as PeerId, validator: null }],

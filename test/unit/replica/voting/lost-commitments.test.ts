@@ -6,13 +6,13 @@ import type { Batch, BatchId, PoolCommitment } from '../../../../src/types/index
 function aValidator() {
   const [here, told]: [Set<string>, string[]] = [new Set(['a']), []]
   const at = { nowMs: 0, isWanted: true, areOthersThere: true, height: 4, lastBlock: { batchIds: ['final'] } }
-  let look = () => {}
+  let poll = () => {}
   const lost = new LostCommitments({
     batches: { get: (id) => (here.has(id) ? ({} as Batch) : undefined) },
     clock: {
       elapsedMs: () => at.nowMs,
       schedule: (_, action) => {
-        look = action
+        poll = action
         return () => {}
       },
     },
@@ -26,7 +26,7 @@ function aValidator() {
   })
   const after = async (nowMs: number) => {
     at.nowMs = nowMs
-    look()
+    poll()
     await new Promise(setImmediate)
   }
   return { lost, here, told, at, after }

@@ -229,7 +229,7 @@ describe('a chain with blocks in files', () => {
       assert.deepEqual(await problems(), [])
       damage(filesIn(folder)[0] ?? assert.fail())
       assert.match((await problems())[0] ?? '', /^block batch \(height 1, position 0\): .*checksum/)
-      chain.store.mend = () => chain.store.restoreBlock(whole)
+      chain.store.repair = () => chain.store.restoreBlock(whole)
       assert.equal((await chain.readFinal(1)).block.id, whole.block.id)
       assert.deepEqual(await problems(), [])
     })
