@@ -46,7 +46,7 @@ const partsOfMessage = 10
 const bytesPerPart = 64
 
 /** Reader of a request's body. The server releases it after the reply. */
-export function bodyReaderOf(context: ApiContext, request: FastifyRequest): BodyReader {
+export function createBodyReader(context: ApiContext, request: FastifyRequest): BodyReader {
   const { requestTimeoutMs, streamedPauseMs } = context.options
   request.bodyReader ??= new BodyReader(context.budget, {
     wholeMs: requestTimeoutMs,
@@ -55,7 +55,7 @@ export function bodyReaderOf(context: ApiContext, request: FastifyRequest): Body
   return request.bodyReader
 }
 
-export function bodyChargeOf({ limiter, options }: ApiContext, request: FastifyRequest): BodyCharge {
+export function createBodyCharge({ limiter, options }: ApiContext, request: FastifyRequest): BodyCharge {
   return new BodyCharge(limiter, request.clientAddress, options.now)
 }
 
@@ -65,10 +65,10 @@ export async function readWholeBody(
   context: ApiContext,
   request: FastifyRequest,
   payload: Readable,
-  charge = bodyChargeOf(context, request),
+  charge = createBodyCharge(context, request),
 ): Promise<Buffer> {
   const announcedBytes = Number(request.headers['content-length'])
-  const reader = bodyReaderOf(context, request)
+  const reader = createBodyReader(context, request)
   const { maxBodyBytes } = context.options
   if (announcedBytes <= maxBodyBytes) charge.begin(announcedBytes)
   const body = await reader.read(payload, announcedBytes, maxBodyBytes, () => askForBody(request.raw))
@@ -80,7 +80,7 @@ export async function readWholeBody(
 export function readJsonBodies(scope: FastifyInstance, context: ApiContext): void {
   nameBodyTypes(scope)
   scope.addContentTypeParser(jsonType, async (request: FastifyRequest, payload: Readable) => {
-    const charge = bodyChargeOf(context, request)
+    const charge = createBodyCharge(context, request)
     const body = await readWholeBody(context, request, payload, charge)
     const { parts, excess } = weighJson(body, partsOfMessage * context.options.maxMessagesPerRequest)
     // Many small parts take as much time as the bytes of large ones, which have counted already.

@@ -10,7 +10,7 @@ import type { Message, MessageId } from '../types/index.ts'
 import { linesOf, parseJson } from './body.ts'
 import type { BodyCharge } from './body-charge.ts'
 import { firstLine } from './body-text.ts'
-import { type ApiContext, bodyChargeOf, bodyReaderOf } from './context.ts'
+import { type ApiContext, createBodyCharge, createBodyReader } from './context.ts'
 import { askForBody } from './continuing.ts'
 import { ApiError, errorOfRefusal, sentenceOfValidation } from './errors.ts'
 import { type MessageInput, messageOfInput } from './message-input.ts'
@@ -40,7 +40,7 @@ export async function submitLines(
   const stream = new MessageStream(context, request as FastifyRequest, response)
   try {
     askForBody(request.raw)
-    await stream.take(payload, bodyReaderOf(context, request as FastifyRequest))
+    await stream.take(payload, createBodyReader(context, request as FastifyRequest))
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const place = error.code === 'message-too-large' ? { index: stream.lineCount } : {}
@@ -67,7 +67,7 @@ class MessageStream {
   constructor(context: ApiContext, request: FastifyRequest, response: ServerResponse) {
     this.#context = context
     this.#address = request.clientAddress
-    this.#charge = bodyChargeOf(context, request)
+    this.#charge = createBodyCharge(context, request)
     this.#response = response
     this.#patienceMs = context.options.streamedPatienceMs
   }
@@ -78,7 +78,7 @@ class MessageStream {
   }
 
   /** Accepts all lines. If the client stops sending, the lines before that are accepted too. */
-  async take(payload: Readable, reader: ReturnType<typeof bodyReaderOf>): Promise<void> {
+  async take(payload: Readable, reader: ReturnType<typeof createBodyReader>): Promise<void> {
     try {
       await this.#takeLines(payload, reader)
     } catch (error) {
@@ -88,7 +88,7 @@ class MessageStream {
     await this.#submitGroup()
   }
 
-  async #takeLines(payload: Readable, reader: ReturnType<typeof bodyReaderOf>): Promise<void> {
+  async #takeLines(payload: Readable, reader: ReturnType<typeof createBodyReader>): Promise<void> {
     const { options, ports } = this.#context
     const maxLineBytes = Math.ceil(ports.limits().maxMessageBytes / 3) * 4 + lineOverheadBytes
     for await (const line of linesOf(reader.chunks(payload, options.maxStreamedBytes), maxLineBytes)) {

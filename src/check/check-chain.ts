@@ -13,7 +13,7 @@ import {
   nativeSchemes,
   openStateTrie,
   ValidatorSets,
-  verifySignedOf,
+  createSignedVerifier,
 } from '../replica/index.ts'
 import { conflictOf, type VerifySigned } from '../sequencing/index.ts'
 import { type ChainStore, type KeyValueStore, readPieces, type StoredPieces } from '../storage/index.ts'
@@ -44,7 +44,7 @@ export function networkOf(genesis: Genesis, sets = new ValidatorSets(genesis)): 
       crypto: { sha256, sha256Hex, verifySignature },
       convicts: ({ first, second }) => conflictOf(first, second, genesis.faultModel) !== undefined,
     }),
-    verifySigned: verifySignedOf(genesis, nativeSchemes),
+    verifySigned: createSignedVerifier(genesis, nativeSchemes),
   }
 }
 

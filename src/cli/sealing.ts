@@ -4,7 +4,7 @@ import type { Trust } from '../proofs/index.ts'
 import { UsageError } from './errors.ts'
 import { addSets, readTrust } from './genesis-trust.ts'
 
-export function sealingTrustOf({
+export function loadSealingTrust({
   genesis,
   checkpoint,
 }: {

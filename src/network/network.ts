@@ -36,7 +36,7 @@ import { PeerAccess } from './peers/access.ts'
 import { AddressBook } from './peers/address-book.ts'
 import { BootstrapLog } from './peers/bootstrap-log.ts'
 import type { DialFailure } from './peers/dialler.ts'
-import { gateOf } from './peers/gate.ts'
+import { createConnectionGater } from './peers/gate.ts'
 import { PeerScores } from './peers/peer-scores.ts'
 import { Peers } from './peers/peers.ts'
 import { Refusals } from './peers/refusals.ts'
@@ -50,7 +50,7 @@ import {
   type PeerInfo,
   type Permissions,
 } from './ports.ts'
-import { type AskingRules, answeringWith, askingOver, protocolsOf } from './requests/asking.ts'
+import { type AskingRules, createResponder, createRequester, protocolsOf } from './requests/asking.ts'
 import { Protocols } from './requests/protocols.ts'
 import { Requests } from './requests/requests.ts'
 import { RequestSlots } from './requests/slots.ts'
@@ -171,7 +171,7 @@ export class Network {
       kinds: requestKinds(genesis, this.verifier.context),
       verifyEach: (received) => this.#admission.verifyEach(received),
     }
-    this.ask = askingOver(
+    this.ask = createRequester(
       {
         ask: (...request) => this.#started().requests.ask(...request),
         badReply: (...fault) => this.#started().requests.badReply(...fault),
@@ -332,7 +332,7 @@ export class Network {
         pointsOf: (peer) => this.#peerScores.pointsOf(peer as PeerId),
         isThrottled: (peer) => this.#time.isThrottled(peer as PeerId),
       }),
-      gater: gateOf({
+      gater: createConnectionGater({
         peerScores,
         access,
         onRefused: (peer, host) => {
@@ -433,7 +433,7 @@ export class Network {
         return handler.status()
       },
     }
-    const answer = answeringWith({
+    const answer = createResponder({
       ...this.#rules,
       answers,
       pay: (from, timeMs) => this.#time.pay(from, timeMs),

@@ -10,7 +10,7 @@ import type { Presence } from './status/presence.ts'
 /** Creates the handler for network events.
  *  @param options.replica returns undefined until the replica exists: the network is created before it and started
  *  after it. */
-export function networkHandlerOf(options: {
+export function createNetworkHandler(options: {
   readonly sets: Pick<ValidatorSets, 'members'>
   readonly store: ChainStore
   readonly peerFile: PeerFile
@@ -71,7 +71,7 @@ function lacksBlockBefore(frame: VerifiedFrame, { context, finalization }: Repli
 }
 
 /** Adapts the network to the replica's transport port. */
-export function transportOf(network: Network): Transport {
+export function createTransport(network: Network): Transport {
   return {
     publish: (frame, withinMs) => network.publish(frame, withinMs),
     peers: () => {

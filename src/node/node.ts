@@ -15,7 +15,7 @@ import { type NodeOptions, type OpenHome, openHome } from './open-home.ts'
 import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
-import { viewsOf } from './status/node-views.ts'
+import { createViews } from './status/node-views.ts'
 
 /** If aborted during startup, the node gets this long to finish starting, so that it can shut down cleanly. */
 const startGraceMs = 2_000
@@ -98,7 +98,7 @@ class Node implements RunningNode {
     this.#network = chain.network
     await this.#startAll(home, chain)
     const servers: ApiServer[] = []
-    const { ports, watch } = viewsOf(home, chain, servers)
+    const { ports, watch } = createViews(home, chain, servers)
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
       ...{ config, ports, log, servers },

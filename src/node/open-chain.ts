@@ -15,7 +15,7 @@ import {
 import { openAttesterFile } from './attester-file.ts'
 import { systemClock, wakelessClock } from './clock.ts'
 import { ClockWatch } from './clock-watch.ts'
-import { networkHandlerOf, transportOf } from './network-ports.ts'
+import { createNetworkHandler, createTransport } from './network-ports.ts'
 import type { OpenHome } from './open-home.ts'
 import { NodeSynchrony } from './synchronous/warnings.ts'
 import { Attendance } from './status/attendance.ts'
@@ -62,7 +62,7 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
     settings: config,
     attestingKey: config.attest === 'on' ? await role.attestingKey() : undefined,
     attesterStore: await openAttesterFile(home.paths.attesters, genesis.hash, log),
-    transport: transportOf(network),
+    transport: createTransport(network),
     verifier: network.verifier,
     ...threadsOf(home, network),
     ...(old === undefined ? {} : { oldBlocks: old }),
@@ -101,7 +101,7 @@ function openNetwork(
     privatePeerIds: config.privatePeerIds,
     isPermissioned: config.permissioned === 'on',
     hasPex: config.pex === 'on',
-    handler: networkHandlerOf({ sets, store, peerFile, log, ...late }),
+    handler: createNetworkHandler({ sets, store, peerFile, log, ...late }),
     convicts: ({ first, second }) => conflictOf(first, second, genesis.faultModel) !== undefined,
     settings: {
       maxPeers: config.maxPeers,

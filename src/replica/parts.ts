@@ -19,7 +19,7 @@ import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
 import { MissingBatches } from './peers/missing-batches.ts'
 import { openSync } from './sync/open-sync.ts'
-import { peerAnswersOf } from './peers/peer-answers.ts'
+import { createPeerAnswers } from './peers/peer-answers.ts'
 import { PeerHeights } from './peers/peer-heights.ts'
 import { SetLinks } from './peers/set-links.ts'
 import { SigningGate } from './signing/signing-gate.ts'
@@ -35,7 +35,7 @@ import { Renewal } from './pool/renewal.ts'
 import { Submissions } from './pool/submission.ts'
 import type { ConnectedPeer } from './ports.ts'
 import { loadHeight } from './restart.ts'
-import { nativeSchemes, verifySignedOf } from './signature-schemes.ts'
+import { nativeSchemes, createSignedVerifier } from './signature-schemes.ts'
 import { runAtOnce } from './synchronous/loop.ts'
 import { Synchrony } from './synchronous/watch.ts'
 import { CoreTimers } from './voting/core-timers.ts'
@@ -57,7 +57,7 @@ export interface Arrivals {
   readonly onSigningChange: () => void
 }
 
-export type Parts = ReturnType<typeof partsOf>
+export type Parts = ReturnType<typeof createParts>
 
 interface Loaded {
   readonly trie: StateTrie
@@ -65,7 +65,7 @@ interface Loaded {
 }
 
 /** Widely shared components: the core's state and inputs, the timers, and the batches that this node holds. */
-function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
+function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const { genesis, settings, clock, keys, sets, schemes = nativeSchemes } = options
   const signingGate = new SigningGate(options)
   const selfAt = (height: Height) =>
@@ -77,7 +77,7 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
   const orphans = new Orphans(mempool)
   const batches = new BatchesInHand(mempool, orphans)
   const head = new ChainHead({ ...options, mempool, batches, selfAt, state, trie })
-  const verifySigned = verifySignedOf(genesis, schemes)
+  const verifySigned = createSignedVerifier(genesis, schemes)
   return {
     attesting: new Attesting({ ...options, head, verifySigned }),
     ...options,
@@ -96,7 +96,7 @@ function commonPartsOf(options: ReplicaOptions, { trie, state }: Loaded) {
 }
 
 /** A client's message is batched, and the batch is added to the pool and persisted. */
-function createPoolParts(shared: ReturnType<typeof commonPartsOf>) {
+function createPoolParts(shared: ReturnType<typeof createCommonParts>) {
   const { settings, core, mempool, head } = shared
   const pendingWrites = new PendingWrites(shared)
   const poolWork = new PoolWork(shared)
@@ -118,14 +118,14 @@ function createPoolParts(shared: ReturnType<typeof commonPartsOf>) {
   return { pendingWrites, poolWork, admission, own, renewal, submissions, evidence }
 }
 
-export function partsOf(
+export function createParts(
   options: ReplicaOptions,
   loaded: Loaded,
   { onFrame, onBatch, onFinal, onFork, onSigningChange }: Arrivals,
 ) {
   const { genesis, settings, signing, sets, schemes = nativeSchemes } = options
   const { deltaMs } = genesis
-  const shared = commonPartsOf(options, loaded)
+  const shared = createCommonParts(options, loaded)
   const { core, inputs, mempool, batches, head, blockPace } = shared
 
   const pool = createPoolParts(shared)
@@ -154,7 +154,7 @@ export function partsOf(
   const sync = openSync({ ...shared, work, forks })
   const awaited = new AwaitedBlocks({ ...shared, blocksMax: signsAbove(genesis) })
   const links = new SetLinks(shared)
-  const answers = peerAnswersOf(shared)
+  const answers = createPeerAnswers(shared)
   const gossipRepair = new GossipRepair({
     ...shared,
     answers,
@@ -229,7 +229,7 @@ interface VotingDependencies extends Pick<Arrivals, 'onSigningChange'> {
 
 /** Validators list their batches and vote, until the block is final. */
 function createVotingParts(
-  shared: ReturnType<typeof commonPartsOf>,
+  shared: ReturnType<typeof createCommonParts>,
   { pendingWrites, admission, submissions, evidence }: ReturnType<typeof createPoolParts>,
   { fetcher, heights, work, gossipRepair, synchrony, onSigningChange }: VotingDependencies,
 ) {

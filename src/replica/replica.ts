@@ -13,7 +13,7 @@ import type { Attesting } from './attesting/attesting.ts'
 import type { ChainHead, FinalEvent } from './blocks/chain-head.ts'
 import { openStateTrie } from './blocks/open-trie.ts'
 import type { ReplicaOptions } from './options.ts'
-import { type Parts, partsOf } from './parts.ts'
+import { type Parts, createParts } from './parts.ts'
 import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
 import { oldBlocksSource } from './sync/old-blocks.ts'
@@ -51,7 +51,7 @@ export class Replica {
   private constructor(options: ReplicaOptions, trie: StateTrie, state: ChainHead['state']) {
     this.#options = options
     this.trie = trie
-    this.#parts = partsOf(
+    this.#parts = createParts(
       options,
       { trie, state },
       {

@@ -23,7 +23,7 @@ export interface Schemes {
 export const nativeSchemes: Schemes = { verifySignature, verifyVrf, vrfOutputOf }
 
 /** Makes a function that checks whether a key signed a statement on this chain. */
-export function verifySignedOf(
+export function createSignedVerifier(
   { hash }: Genesis,
   { verifySignature: verify }: Pick<Schemes, 'verifySignature'>,
 ): VerifySigned {

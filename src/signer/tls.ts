@@ -21,7 +21,7 @@ export interface TlsIdentity {
 }
 
 /** @param seed 32 secret bytes. */
-export function tlsIdentityOf(seed: Uint8Array): TlsIdentity {
+export function createTlsIdentity(seed: Uint8Array): TlsIdentity {
   const key = createPrivateKey({
     key: Buffer.concat([privateKeyPrefix, seed]),
     format: 'der',

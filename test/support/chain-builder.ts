@@ -31,7 +31,7 @@ import { ChainHead, type FinalEvent } from '../../src/replica/blocks/chain-head.
 import { BlockExecution, type Executed } from '../../src/replica/blocks/execution.ts'
 import { openTrie } from '../../src/replica/blocks/open-trie.ts'
 import { ValidatorSets } from '../../src/replica/index.ts'
-import { nativeSchemes, verifySignedOf } from '../../src/replica/signature-schemes.ts'
+import { nativeSchemes, createSignedVerifier } from '../../src/replica/signature-schemes.ts'
 import { makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
 import { ChainStore, defaultPartMessages, type KeyValueStore } from '../../src/storage/index.ts'
 import type { CheckpointRule, LocalStateTrie } from '../../src/trie/index.ts'
@@ -153,7 +153,7 @@ export class ChainBuilder {
       store,
       trie: this.trie,
       sha256,
-      verifySigned: verifySignedOf(genesis, nativeSchemes),
+      verifySigned: createSignedVerifier(genesis, nativeSchemes),
       batchOf: (id) => this.#batches.get(id),
       fewestEraBlocks: 4,
     })

@@ -14,7 +14,7 @@ import {
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
-import { sealingTrustOf } from '../sealing.ts'
+import { loadSealingTrust } from '../sealing.ts'
 
 interface Options extends CommonOptions {
   readonly node?: readonly string[]
@@ -64,7 +64,7 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
   const { namespace, opensAt, from } = options
   const size = Buffer.byteLength(namespace)
   if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
-  const trust = sealingTrustOf(options)
+  const trust = loadSealingTrust(options)
   const names = options.senders === undefined ? undefined : readSenders(options.senders)
   const nodes = options.node ?? [defaultNode(terminal.env)]
   const print = (bids: readonly Bid[]) => {

@@ -22,7 +22,7 @@ interface GateOptions extends BudgetClock {
 /** Both sides may have dialled, and connections that broke unnoticed linger. More would take the room of others. */
 const connectionsOfPeerMax = 4
 
-export function gateOf(options: GateOptions): ConnectionGater {
+export function createConnectionGater(options: GateOptions): ConnectionGater {
   const { peerScores, access, maxConnections, connections, onConnection, onRefused } = options
   const peerOf = (id: { toString(): string }) => id.toString() as PeerId
   const isTrusted = (peer: PeerId) => access.isTrusted(peer)

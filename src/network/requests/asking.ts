@@ -55,7 +55,7 @@ export function protocolsOf(kinds: RequestKinds): AskedProtocol[] {
 }
 
 /** Makes the function by which a node asks its peers. */
-export function askingOver(carrier: Carrier, { kinds, verifyEach }: AskingRules): Ask {
+export function createRequester(carrier: Carrier, { kinds, verifyEach }: AskingRules): Ask {
   async function* repliesOf<Name extends RequestName>(
     peer: PeerId,
     name: Name,
@@ -91,7 +91,7 @@ async function only<Reply>(replies: AsyncIterable<Reply>, peer: PeerId): Promise
 
 /** Makes the function by which a node answers the bytes of a request. It returns the records of the reply, or undefined
  *  for bytes that are no request. */
-export function answeringWith({ kinds, verifyEach, answers, onPushed, onFailed, pay }: AnsweringOptions) {
+export function createResponder({ kinds, verifyEach, answers, onPushed, onFailed, pay }: AnsweringOptions) {
   async function* recordsOf<Name extends RequestName>(
     name: Name,
     request: RequestOf<Name>,

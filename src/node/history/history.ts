@@ -7,7 +7,7 @@ import { StateSync, type StateSyncOptions, Pruning, type Replica } from '../../r
 import { type ChainStore, LevelStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
-import { transportOf } from '../network-ports.ts'
+import { createTransport } from '../network-ports.ts'
 
 /** Stops the node so that it restarts on the database that state sync downloaded. */
 export class JoinedEra extends Error {
@@ -42,7 +42,7 @@ export function keepHistory(options: HistoryOptions): () => Promise<void> {
       return LevelStore.open(directory)
     },
     onJoined: (height) => onJoined(new JoinedEra(height)),
-    transport: transportOf(network),
+    transport: createTransport(network),
     verifier: network.verifier,
     clock: systemClock,
   })

@@ -6,7 +6,7 @@ import type { AttestingKey } from '../../replica/ports.ts'
 import type { SignerClient } from '../../signer/index.ts'
 import type { Hash } from '../../types/index.ts'
 
-export function attestingKeyOf(votingSeed: Uint8Array, genesisHash: Hash): AttestingKey {
+export function deriveAttestingKey(votingSeed: Uint8Array, genesisHash: Hash): AttestingKey {
   const { address, sign } = createEthereumSigner(votingSeed)
   const input = signingInput({ kind: 'ethereum-address', genesisHash, bytes: address })
   return {

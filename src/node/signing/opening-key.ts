@@ -11,7 +11,7 @@ export type OpeningKey = (
 ) => Promise<readonly (SharesOrComplaint | null)[]>
 
 /** @param mayOpen an additional check of the deadline. */
-export function openingKeyOf(
+export function deriveOpeningKey(
   votingSeed: Uint8Array,
   hash: Hash,
   mayOpen: (opensAt: number) => boolean = () => true,

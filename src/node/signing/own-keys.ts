@@ -16,8 +16,8 @@ import {
 } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
 import type { ReceiptSigner } from '../status/proof-maker.ts'
-import { attestingKeyOf } from './attesting-key.ts'
-import { type OpeningKey, openingKeyOf } from './opening-key.ts'
+import { deriveAttestingKey } from './attesting-key.ts'
+import { type OpeningKey, deriveOpeningKey } from './opening-key.ts'
 
 /** The part of an identity that every node holds locally, even with a remote signer. */
 export interface NodeBasis {
@@ -39,7 +39,7 @@ export interface Role {
 }
 
 /** Wraps the node key as functions. */
-export function nodeKeysOf({ genesis, keys }: NodeBasis): Pick<Keys, 'nodeKey' | 'signBatch'> {
+export function createNodeKeys({ genesis, keys }: NodeBasis): Pick<Keys, 'nodeKey' | 'signBatch'> {
   const signer = createSigner(keys.nodeSeed)
   return {
     nodeKey: signer.publicKey,
@@ -50,14 +50,14 @@ export function nodeKeysOf({ genesis, keys }: NodeBasis): Pick<Keys, 'nodeKey' |
 function keysOf({ genesis, keys }: NodeIdentity): Keys {
   const prover = createVrfProver(keys.vrfSeed)
   return {
-    ...nodeKeysOf({ genesis, keys }),
+    ...createNodeKeys({ genesis, keys }),
     votingKey: publicKeyOf(keys.votingSeed),
     proveVrf: (alpha) => prover.prove(alpha),
   }
 }
 
 /** Signs receipts with the node key, whether or not the node is a validator. */
-export function receiptSignerOf({ genesis, keys }: NodeBasis): ReceiptSigner {
+export function createReceiptSigner({ genesis, keys }: NodeBasis): ReceiptSigner {
   const signer = createSigner(keys.nodeSeed)
   const sign = (bytes: Uint8Array) =>
     signer.sign(signingInput({ kind: 'receipt', genesisHash: genesis.hash, bytes }))
@@ -84,8 +84,8 @@ export async function openSigning(options: {
   const identity = readIdentity(home)
   const { genesis, keys } = identity
   const own = keysOf(identity)
-  const attestingKey = async () => attestingKeyOf(keys.votingSeed, genesis.hash)
-  const open = openingKeyOf(keys.votingSeed, genesis.hash)
+  const attestingKey = async () => deriveAttestingKey(keys.votingSeed, genesis.hash)
+  const open = deriveOpeningKey(keys.votingSeed, genesis.hash)
   const signer = createSigner(keys.votingSeed)
   const sign = (kind: SignedKind, bytes: Uint8Array) =>
     signer.sign(signingInput({ kind, genesisHash: genesis.hash, bytes }))

@@ -6,10 +6,10 @@ import { HomeError } from '../../home/home.ts'
 import type { SignerAddress } from '../../home/signer-address.ts'
 import { type ValidatorSets, SharedSigning } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
-import { connectTls, SignerClient, tlsIdentityOf } from '../../signer/index.ts'
+import { connectTls, SignerClient, createTlsIdentity } from '../../signer/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import { attestingKeyAt } from './attesting-key.ts'
-import { type NodeBasis, nodeKeysOf, type Role } from './own-keys.ts'
+import { type NodeBasis, createNodeKeys, type Role } from './own-keys.ts'
 
 /** Renewal interval. Far shorter than a delegation's lifetime, so the signer can be offline for hours. */
 const delegationEveryMs = 3_600_000
@@ -33,7 +33,7 @@ export async function reachSigner(options: {
       'wrong-config',
       "signer: the synchronous fault model does not support a remote signer, because late votes are unsafe; use the keys in the node's home",
     )
-  const identity = tlsIdentityOf(keys.nodeSeed)
+  const identity = createTlsIdentity(keys.nodeSeed)
   const signer = new SignerClient({
     connect: () =>
       'path' in address
@@ -50,7 +50,7 @@ export async function reachSigner(options: {
     log.warn({ votingKey }, "the signer's key is not in the known validator set; running as a follower")
   const { entriesMax } = decodingLimits(genesis)
   return {
-    keys: { ...nodeKeysOf(basis), votingKey, proveVrf: (alpha) => signer.ask('prove', { alpha }) },
+    keys: { ...createNodeKeys(basis), votingKey, proveVrf: (alpha) => signer.ask('prove', { alpha }) },
     attestingKey: () =>
       attestingKeyAt(signer).catch(({ message: reason }: Error) => {
         log.warn(

@@ -18,7 +18,7 @@ import { readVotingKeys } from '../../home/keys.ts'
 import type { HostPort } from '../../home/option-types.ts'
 import { formatSignerAddress, socketPathBytesMax } from '../../home/signer-address.ts'
 import type { Log } from '../../replica/ports.ts'
-import { SignerServer, serveTls, tlsIdentityOf } from '../../signer/index.ts'
+import { SignerServer, serveTls, createTlsIdentity } from '../../signer/index.ts'
 import {
   giveBack,
   lockRecord,
@@ -28,8 +28,8 @@ import {
   signatureCount,
 } from '../../storage/index.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
-import { attestingKeyOf } from './attesting-key.ts'
-import { openingKeyOf } from './opening-key.ts'
+import { deriveAttestingKey } from './attesting-key.ts'
+import { deriveOpeningKey } from './opening-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
 
 /** Lifetime of a delegation. Nodes renew it well before expiry (remote-signer.ts). */
@@ -114,10 +114,10 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       genesisHash,
       votingKey,
       vrfKey: vrf.publicKey,
-      ...(options.attests === true ? { attestingKey: attestingKeyOf(votingSeed, genesisHash) } : {}),
+      ...(options.attests === true ? { attestingKey: deriveAttestingKey(votingSeed, genesisHash) } : {}),
       // The signer has no blocks, so it uses its own clock to stop a compromised node from opening bids long before
       // their deadline.
-      open: openingKeyOf(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
+      open: deriveOpeningKey(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
         const until = Date.now() + delegationMs
@@ -140,7 +140,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
     })
     const addresses = [socket]
     if (listen !== undefined) {
-      const identity = tlsIdentityOf(
+      const identity = createTlsIdentity(
         new Uint8Array(hkdfSync('sha256', votingSeed, '', 'diseq/1/signer-tls', 32)),
       )
       const untrusted = new Set<string | undefined>()

@@ -7,7 +7,7 @@ import { systemClock } from '../clock.ts'
 import type { OpenChain } from '../open-chain.ts'
 import type { OpenHome } from '../open-home.ts'
 import { totalOf } from '../servers.ts'
-import { receiptSignerOf } from '../signing/own-keys.ts'
+import { createReceiptSigner } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
 import { Disks } from './disk-forecast.ts'
@@ -27,7 +27,7 @@ interface NodeViews {
 }
 
 /** @param servers the API servers started so far. */
-export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
+export function createViews(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
   const { genesis, genesisText, store, basis, role, config, paths, metrics, parts, log } = home
   const { replica, network, synchrony, clocks, heights, attendance, presence } = chain
   const pendingKeys = new PendingKeys(replica.mempool, sha256)
@@ -82,7 +82,7 @@ export function viewsOf(home: OpenHome, chain: OpenChain, servers: readonly ApiS
       store,
       trie,
       sha256,
-      receiptSigner: receiptSignerOf(basis),
+      receiptSigner: createReceiptSigner(basis),
       clock: systemClock,
     }),
     statusOf: (peer) => replica.statusOf(peer),

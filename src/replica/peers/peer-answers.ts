@@ -48,9 +48,9 @@ export interface PeerAnswersOptions {
 /** Maximum size of a reply with batches. The rest can be requested separately. */
 const batchesReplyMaxBytes = 3 * 1024 * 1024
 
-export type PeerAnswers = ReturnType<typeof peerAnswersOf>
+export type PeerAnswers = ReturnType<typeof createPeerAnswers>
 
-export function peerAnswersOf(options: PeerAnswersOptions) {
+export function createPeerAnswers(options: PeerAnswersOptions) {
   const { genesis, core, head, store, batches, sets, signingGate, attesting } = options
   return {
     status: (): PeerStatus => {

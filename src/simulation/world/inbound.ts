@@ -21,7 +21,7 @@ import {
   type PeerScoresOptions,
   RequestSlots,
 } from '../../network/inbound.ts'
-import { type AskingRules, answeringWith } from '../../network/requests/asking.ts'
+import { type AskingRules, createResponder } from '../../network/requests/asking.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { listOf } from './wire.ts'
@@ -118,7 +118,7 @@ export class Inbound {
     }
     try {
       // The links report a failure.
-      const records = answeringWith({ ...rules, answers, onPushed, onFailed: () => {} })(name, body, from)
+      const records = createResponder({ ...rules, answers, onPushed, onFailed: () => {} })(name, body, from)
       if (records !== undefined) return await listOf(records)
       peerScores.punish(from, `a request for ${name}: malformed`)
       return undefined

@@ -1,7 +1,7 @@
 // Transport of one process of a simulated node. Frames and requests travel as bytes through the simulated network, and
 // the receiver admits them as on a real wire (inbound.ts). A crashed process receives nothing.
 import type { Frame, RequestName } from '../../codec/index.ts'
-import { type AskingRules, askingOver, type Carrier } from '../../network/requests/asking.ts'
+import { type AskingRules, createRequester, type Carrier } from '../../network/requests/asking.ts'
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 
@@ -57,7 +57,7 @@ export function createWire(options: WireOptions): Transport {
       if (isAlive()) broadcast(frame)
     },
     peers,
-    ask: askingOver(carrier, rules),
+    ask: createRequester(carrier, rules),
     reportPeer: punish,
   }
 }

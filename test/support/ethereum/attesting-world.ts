@@ -15,14 +15,14 @@ import {
   rulesOfSet,
   type SignedList,
 } from '../../../src/codec/index.ts'
-import { attestingKeyOf } from '../../../src/node/signing/attesting-key.ts'
+import { deriveAttestingKey } from '../../../src/node/signing/attesting-key.ts'
 import { attestationPorts } from '../../../src/node/status/attestations-view.ts'
 import { Attesting } from '../../../src/replica/attesting/attesting.ts'
 import type { AttestingOptions } from '../../../src/replica/attesting/options.ts'
 import { statementOfList } from '../../../src/replica/attesting/signatures.ts'
 import type { AttestingKey } from '../../../src/replica/ports.ts'
 import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
-import { nativeSchemes, verifySignedOf } from '../../../src/replica/signature-schemes.ts'
+import { nativeSchemes, createSignedVerifier } from '../../../src/replica/signature-schemes.ts'
 import { Scheduler } from '../../../src/simulation/world/scheduler.ts'
 import type { Message, PeerId, PublicKey } from '../../../src/types/index.ts'
 import { callsTo } from '../api-calls.ts'
@@ -87,7 +87,7 @@ export class AttestingWorld {
     const { builder } = this.chain
     const name = `${validator} ${other}`
     const seed = other === 0 ? there(builder.keys[validator]).votingSeed : Buffer.alloc(32, name)
-    const key = this.#keys.get(name) ?? attestingKeyOf(seed, builder.genesis.hash)
+    const key = this.#keys.get(name) ?? deriveAttestingKey(seed, builder.genesis.hash)
     this.#keys.set(name, key)
     return { ...key, validator, card: builder.signVote(validator, 'ethereum-address', key.address) }
   }
@@ -223,7 +223,7 @@ export class AttestingWorld {
         known: this.disks.get(at) ?? { cards: [], lists: [] },
         save: async (kept) => void this.disks.set(at, kept),
       },
-      verifySigned: verifySignedOf(genesis, nativeSchemes),
+      verifySigned: createSignedVerifier(genesis, nativeSchemes),
       transport: {
         peers: () =>
           [...this.answering.keys()]

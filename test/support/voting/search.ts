@@ -100,12 +100,12 @@ class Search {
       nodesCount: this.#automaton.classCount,
       violation: this.#violation,
       finalViews: this.#finalViews,
-      stateAt: (at) => partsOf(found[at] ?? 0).map((number) => this.#automaton.nodeAt(number)),
+      stateAt: (at) => createParts(found[at] ?? 0).map((number) => this.#automaton.nodeAt(number)),
     }
   }
 
   #expand(state: number): void {
-    const numbers = partsOf(state)
+    const numbers = createParts(state)
     const nodes = numbers.map((number) => this.#automaton.nodeAt(number))
     const certified = this.#certifiedBy(nodes)
     const proposed = nodes.reduce((mask, { proposals }) => mask | proposals, this.#universe.lyingProposals)
@@ -172,7 +172,7 @@ class Search {
   }
 }
 
-function partsOf(state: number): number[] {
+function createParts(state: number): number[] {
   const high = Math.floor(state / nodesMax ** 2)
   const rest = state - high * nodesMax ** 2
   const middle = Math.floor(rest / nodesMax)

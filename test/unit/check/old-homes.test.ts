@@ -10,7 +10,7 @@ import { checkHome } from '../../../src/check/check.ts'
 import { type HomeView, inspectHome } from '../../../src/check/inspect.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { homePaths, readIdentity } from '../../../src/home/home.ts'
-import { receiptSignerOf } from '../../../src/node/signing/own-keys.ts'
+import { createReceiptSigner } from '../../../src/node/signing/own-keys.ts'
 import { ProofMaker } from '../../../src/node/status/proof-maker.ts'
 import { loadChain, openStateTrie } from '../../../src/replica/index.ts'
 import {
@@ -115,7 +115,7 @@ for (const format of [5, 6, 7]) {
       store,
       trie,
       sha256,
-      receiptSigner: receiptSignerOf(identity),
+      receiptSigner: createReceiptSigner(identity),
       clock: { nowMs: () => 0 },
     })
     const id = old.messages[3]?.id

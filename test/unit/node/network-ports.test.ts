@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { loadConfig } from '../../../src/home/config.ts'
-import { networkHandlerOf } from '../../../src/node/network-ports.ts'
+import { createNetworkHandler } from '../../../src/node/network-ports.ts'
 import { askBy } from '../../support/ask-by.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { aFollower } from '../../support/follower.ts'
@@ -35,7 +35,7 @@ test('a follower that hears only that a block is final fetches it, and those bef
       }),
     },
   })
-  const { onFrame } = networkHandlerOf({ replica: () => replica, sets: replica.sets })
+  const { onFrame } = createNetworkHandler({ replica: () => replica, sets: replica.sets })
   const reaches = async (wanted: number) => {
     while (replica.head.state.height < wanted && failures.length === 0) await pause(5)
   }

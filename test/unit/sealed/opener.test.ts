@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeAnswer, encodeCall } from '../../../src/codec/index.ts'
-import { openingKeyOf } from '../../../src/node/signing/opening-key.ts'
+import { deriveOpeningKey } from '../../../src/node/signing/opening-key.ts'
 import type { Message, MessageId } from '../../../src/types/index.ts'
 import { callFor, deadline, World } from './world.ts'
 
@@ -89,7 +89,7 @@ test('a flood of calls is bounded, and another namespace is answered in the firs
 test("a signer's key gives no share for a deadline that its own clock rules out", async () => {
   const world = await World.make({ validatorCount: 1 })
   const { keys, genesis } = world.chain.builder
-  const open = openingKeyOf(
+  const open = deriveOpeningKey(
     keys[0]?.votingSeed ?? assert.fail(),
     genesis.hash,
     (opensAt) => opensAt <= deadline,

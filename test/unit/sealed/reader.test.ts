@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { senderOfSeed, VerifiedClient } from '../../../src/client/index.ts'
 import { encodeAnswer, encodeCall, messageIdOf } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
-import { openingKeyOf } from '../../../src/node/signing/opening-key.ts'
+import { deriveOpeningKey } from '../../../src/node/signing/opening-key.ts'
 import type { NamespaceBlock } from '../../../src/proofs/index.ts'
 import { Auctions } from '../../../src/sealed/auctions.ts'
 import {
@@ -119,7 +119,7 @@ test('a bidder cannot bury the calls or answers for its bid by sending them ahea
   const { keys, genesis } = world.chain.builder
   const answers: Message[] = []
   for (const [validator, { votingSeed }] of keys.entries()) {
-    const [reply] = await openingKeyOf(
+    const [reply] = await deriveOpeningKey(
       votingSeed,
       genesis.hash,
     )([{ call: encodeCall(bid), first: validator + 1, count: 1 }])

@@ -6,7 +6,7 @@ import { signMessage } from '../../../src/client/index.ts'
 import { encodeCall, messageIdOf, type SealedData, sealedKindOf } from '../../../src/codec/index.ts'
 import { publicKeyOf, sha256, x25519 } from '../../../src/crypto/native/index.ts'
 import { Opener, type OpenerOptions } from '../../../src/node/opener.ts'
-import { openingKeyOf } from '../../../src/node/signing/opening-key.ts'
+import { deriveOpeningKey } from '../../../src/node/signing/opening-key.ts'
 import { type FinalEvent, ValidatorSets } from '../../../src/replica/index.ts'
 import type { SealedReaderOptions } from '../../../src/sealed/index.ts'
 import { committeeOf, deal, withSealedData } from '../../../src/sealed/scheme.ts'
@@ -83,7 +83,7 @@ export class World {
       ({ votingSeed }, index) =>
         new Opener({
           ...{ genesis, replica, store, clock, log, votingKey: publicKeyOf(votingSeed) },
-          open: openingKeyOf(votingSeed, genesis.hash),
+          open: deriveOpeningKey(votingSeed, genesis.hash),
           count: (outcome, count) => {
             if (index === 0) this.counts[outcome] += count
           },

@@ -3,7 +3,7 @@ import { type MessageState, type OutgoingMessage, VerifiedClient } from '../../.
 import { nativeCrypto } from '../../../home/senders.ts'
 import { type Placement, placementOf, seal } from '../../../sealed/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
-import { sealingTrustOf } from '../../sealing.ts'
+import { loadSealingTrust } from '../../sealing.ts'
 import { type SigningOptions, signingOf } from './signing.ts'
 
 interface SealingOptions extends Omit<SigningOptions, 'sign'> {
@@ -33,7 +33,7 @@ export class Sealing {
       throw new UsageError(`--opens-at: ${new Date(this.#opensAt).toISOString()} has passed`)
     if (options.namespace === undefined)
       throw new UsageError('--opens-at requires --namespace, because bids are opened by namespace')
-    this.#client = new VerifiedClient({ nodes, trust: sealingTrustOf(options) })
+    this.#client = new VerifiedClient({ nodes, trust: loadSealingTrust(options) })
     this.#signing = sign === undefined ? undefined : signingOf({ ...options, sign })
   }
 

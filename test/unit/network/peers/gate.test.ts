@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { gateOf } from '../../../../src/network/peers/gate.ts'
+import { createConnectionGater } from '../../../../src/network/peers/gate.ts'
 import { pendingHandshakesMax } from '../../../../src/network/peers/handshakes.ts'
 import { BudgetTestClock } from '../budget-clock.ts'
 
 function aGate() {
   const clock = new BudgetTestClock()
   const connected: string[] = []
-  const gate = gateOf({
+  const gate = createConnectionGater({
     peerScores: { isBanned: () => false },
     access: { allows: () => true, isTrusted: (peer) => peer === 'validator' },
     onRefused: () => {},

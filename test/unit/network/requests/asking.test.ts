@@ -14,7 +14,7 @@ import {
 } from '../../../../src/codec/index.ts'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
-import { answeringWith, askingOver } from '../../../../src/network/requests/asking.ts'
+import { createResponder, createRequester } from '../../../../src/network/requests/asking.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { aChain } from '../signed-frames.ts'
@@ -47,13 +47,13 @@ function twoSides(answers: Partial<Answers>, bend = (records: Uint8Array[]) => r
         return verified.ok && kinds.includes(verified.value.kind) ? [verified.value] : []
       }),
   }
-  const answer = answeringWith({
+  const answer = createResponder({
     ...rules,
     answers,
     onPushed: (frames, from) => seen.pushed.push(...frames.map(({ kind }) => `${kind} of ${from}`)),
     onFailed: (error) => seen.failures.push(error),
   })
-  const ask = askingOver(
+  const ask = createRequester(
     {
       async *ask({ name }, _, body) {
         const records: Uint8Array[] = []
@@ -101,7 +101,7 @@ test('frames are verified on both sides, and those of other kinds are left out',
 test('each record of a reply is paid for before it is sent', async () => {
   const paid: number[] = []
   const turn = Promise.withResolvers<void>()
-  const answer = answeringWith({
+  const answer = createResponder({
     kinds: requestKinds(genesis, chain.verifier().context),
     verifyEach: () => [],
     answers: { blocks: () => [new Uint8Array(1), new Uint8Array(1_000_000)] },

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { homePaths, makeHome } from '../../../../src/home/home.ts'
 import { writeKeys } from '../../../../src/home/keys.ts'
 import { type SignerOptions, startSigner } from '../../../../src/node/signing/signer-process.ts'
-import { connectTls, SignerClient, tlsIdentityOf } from '../../../../src/signer/index.ts'
+import { connectTls, SignerClient, createTlsIdentity } from '../../../../src/signer/index.ts'
 import { lockRecord, NodeRecordFile } from '../../../../src/storage/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
@@ -76,7 +76,7 @@ test('a node that the signer refuses again and again is in its log once', async 
   })
   defer(t, () => signer.stop())
   const [, port = '', signerKey = ''] = /:(\d+)\/(\w+)$/.exec(signer.addresses[1] ?? '') ?? []
-  const identity = tlsIdentityOf(new Uint8Array(32))
+  const identity = createTlsIdentity(new Uint8Array(32))
   for (let times = 0; times < 3; times++) {
     const stream = connectTls({ host: '127.0.0.1', port: Number(port), signerKey, identity })
     const [reply] = await once(stream, 'data')

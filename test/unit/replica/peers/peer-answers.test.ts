@@ -4,7 +4,7 @@ import { commitmentEntriesMax, decodeFrame, type Frame } from '../../../../src/c
 import { createState, step } from '../../../../src/consensus/index.ts'
 import { sha256 } from '../../../../src/crypto/native/index.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
-import { peerAnswersOf } from '../../../../src/replica/peers/peer-answers.ts'
+import { createPeerAnswers } from '../../../../src/replica/peers/peer-answers.ts'
 import { trusted } from '../../../../src/replica/ports.ts'
 import type { Batch, BatchId, BlockId } from '../../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
@@ -21,7 +21,7 @@ async function anAnsweringNode({ deltaMs }: { deltaMs?: number } = {}) {
   const context = { height: 2, leaders, demoted: new Set<number>(), voters, nextVoters: voters }
   step(core, { kind: 'start-height', context })
   const pool = new Map<BatchId, Batch>()
-  const answers = peerAnswersOf({
+  const answers = createPeerAnswers({
     genesis,
     core,
     head: chain,
