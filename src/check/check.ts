@@ -180,7 +180,11 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
     const signatures = signaturesOf(network)
     const { context } = network
     await auditStore({
-      ...{ stored, rebuilt: scratch, context, signatures, onProblem },
+      stored,
+      rebuilt: scratch,
+      context,
+      signatures,
+      onProblem,
       ...halted,
       ...(kept === undefined ? {} : { kept }),
     })

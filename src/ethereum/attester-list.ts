@@ -80,7 +80,10 @@ export async function attesterList({
   if (power < threshold) throw refused(`it has only ${power} of the required ${threshold} voting power`)
   const listed = new Set(attesters.map(({ validator }) => validator))
   return {
-    ...{ list, height, threshold, power },
+    list,
+    height,
+    threshold,
+    power,
     constructorData: encodeValues({ word: hexToBytes(trust.genesis.hash) }, list),
     attesters: attesters.map(({ validator, address, power }) => ({
       validator,

@@ -147,7 +147,10 @@ function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void
     return { source: `node${index}`, text: JSON.stringify(record) }
   })
   const genesis = makeGenesis({
-    ...{ chainId: chain, records, faultModel, time },
+    chainId: chain,
+    records,
+    faultModel,
+    time,
     ...(deltaMs === undefined ? {} : { deltaMs }),
   })
   const peerIds = keys.map((nodeKeys) => publicKeysOf(nodeKeys).peerId)

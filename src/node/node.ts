@@ -90,7 +90,8 @@ class Node implements RunningNode {
     metrics.start()
     const home = await openHome({
       ...this.#options,
-      ...{ metrics, parts: this.#parts },
+      metrics,
+      parts: this.#parts,
       fail: (error) => this.#fail(error),
     })
     const chain = await openChain(home)
@@ -101,7 +102,10 @@ class Node implements RunningNode {
     const { ports, watch } = createViews(home, chain, servers)
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
-      ...{ config, ports, log, servers },
+      config,
+      ports,
+      log,
+      servers,
       maxConnections: () =>
         sharesOf(fileLimit, connectionsMax(sets.members.size + chain.network.listedCount, config.maxPeers))
           .http,
@@ -121,8 +125,15 @@ class Node implements RunningNode {
     parts.add(indexNamespaces({ index: home.namespaces, store, replica, log }))
     if (config.answerSealed === 'on') {
       const opener = new Opener({
-        ...{ genesis, replica, store, log, clock: systemClock, onFatal: home.fail },
-        ...{ votingKey: role.keys.votingKey, open: role.open, count: home.metrics.countSealedCalls() },
+        genesis,
+        replica,
+        store,
+        log,
+        clock: systemClock,
+        onFatal: home.fail,
+        votingKey: role.keys.votingKey,
+        open: role.open,
+        count: home.metrics.countSealedCalls(),
       })
       const unsubscribe = replica.onFinal((event) => opener.onFinal(event))
       parts.add(() => {
@@ -139,7 +150,15 @@ class Node implements RunningNode {
     synchrony?.start()
     parts.add(() => synchrony?.stop())
     const endHistory = keepHistory({
-      ...{ home: home.home, history: config.history, genesis, checkpoint, old, network, replica, store, log },
+      home: home.home,
+      history: config.history,
+      genesis,
+      checkpoint,
+      old,
+      network,
+      replica,
+      store,
+      log,
       onJoined: (joined) => void parts.stop(joined),
       onFatal: home.fail,
     })

@@ -52,13 +52,22 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
   })
   const network = openNetwork(home, { clocks, presence, replica: () => replica })
   const synchrony = await NodeSynchrony.open({
-    ...{ genesis, sets, path: home.paths.forks },
+    genesis,
+    sets,
+    path: home.paths.forks,
     self: () => replica?.validator,
-    ...{ network: () => network, replica: () => replica },
+    network: () => network,
+    replica: () => replica,
   })
   const heights = new HeightLog()
   replica = await Replica.open({
-    ...{ genesis, sets, checkpoint, store, keys, signing, log },
+    genesis,
+    sets,
+    checkpoint,
+    store,
+    keys,
+    signing,
+    log,
     settings: config,
     attestingKey: config.attest === 'on' ? await role.attestingKey() : undefined,
     attesterStore: await openAttesterFile(home.paths.attesters, genesis.hash, log),

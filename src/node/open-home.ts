@@ -65,7 +65,11 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const genesis = readGenesisFile(paths.genesis)
   const basis = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
   const { store, old, peerFile, namespaces } = await openDatabase({
-    ...{ home, basis, log, maxOpenFiles: sharesOf(fileLimit).database, onFailure: fail },
+    home,
+    basis,
+    log,
+    maxOpenFiles: sharesOf(fileLimit).database,
+    onFailure: fail,
     onWrite: metrics.onWrite('database'),
     onOpen: (close) => parts.add(close),
   })
@@ -75,7 +79,14 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const role = await openRole(node, { path: paths.signingRecord, basis, store, sets })
   return {
     ...node,
-    ...{ paths, basis, genesis, genesisText, store, old, peerFile, namespaces },
+    paths,
+    basis,
+    genesis,
+    genesisText,
+    store,
+    old,
+    peerFile,
+    namespaces,
     checkpoint,
     sets,
     role,

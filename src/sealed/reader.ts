@@ -163,7 +163,9 @@ async function* read(
   const isTransient = (error: unknown): boolean =>
     hasRead && error instanceof ClientError && error.code !== 'other-chain' && !isPruned(error)
   const light = new LightClient({
-    ...{ ...options, checkpoint: start, pageBlocks },
+    ...options,
+    checkpoint: start,
+    pageBlocks,
     onFailure: (error) => isTransient(error) && onFailure?.(error),
   })
   // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.

@@ -91,7 +91,11 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const genesisRules = genesisRulesOf(Random.stream(seed, 'genesis'), hasChanges)
   const setWishes = hasChanges
     ? drawSetWishes({
-        ...{ random: changing, nodes: nodes + newcomers, healMs, faultModel, frail: frail.chosen },
+        random: changing,
+        nodes: nodes + newcomers,
+        healMs,
+        faultModel,
+        frail: frail.chosen,
         limits: { first: firstLimits, random: rising },
         protocol: {
           newest: newestProtocol,

@@ -89,8 +89,13 @@ export class SimulatedHistory {
       onJoined()
     }
     new StateSync({
-      ...{ ...options, openStore, onJoined: take, checkpoint: this.checkpoint },
-      ...{ isWanted: this.keepsEras, roundsMax: 3, pollIntervalMs },
+      ...options,
+      openStore,
+      onJoined: take,
+      checkpoint: this.checkpoint,
+      isWanted: this.keepsEras,
+      roundsMax: 3,
+      pollIntervalMs,
     }).start()
     if (this.keepsEras) new Pruning({ ...options, delay: 2 }).start()
     if (old === undefined) return

@@ -228,7 +228,16 @@ export class SimulatedProcess {
       if (this.#isAlive) this.#options.onJoined()
     }
     machine.history.start({
-      ...{ genesis, replica, store, old, transport, verifier, clock, log, onJoined, onFatal },
+      genesis,
+      replica,
+      store,
+      old,
+      transport,
+      verifier,
+      clock,
+      log,
+      onJoined,
+      onFatal,
     })
   }
 
@@ -334,7 +343,10 @@ export class SimulatedProcess {
     }
     const heightWindow = () => this.#replica?.heightWindow() ?? { final: store.tip.height }
     return new Inbound({
-      ...{ ...parts, genesis: common.genesis, onSeen: events.onSeen, onBlamed: events.onBlamed },
+      ...parts,
+      genesis: common.genesis,
+      onSeen: events.onSeen,
+      onBlamed: events.onBlamed,
       handler: { log, onFrame, heightWindow, onAhead: () => this.#replica?.onAhead() },
       now: () => common.scheduler.nowMs,
       after: (delayMs, action) => void this.#after(delayMs, action),

@@ -90,7 +90,10 @@ class Run {
     const schemes = scenario.hasRealCrypto ? realSchemes : standInSchemes
     const vouched = standbys.map(({ node, validator }) => ({ peer: peerIdOfNode(node), validator }))
     this.#common = {
-      ...{ genesis, settings, schemes, vouched },
+      genesis,
+      settings,
+      schemes,
+      vouched,
       good: goodSignatures(),
       hasPromptTries: scenario.hasPromptTries === true,
       scheduler: this.#scheduler,
@@ -138,7 +141,9 @@ class Run {
         },
       })
     this.#client = new InsistentClient({
-      ...{ common: this.#common, links: this.#links, nodes },
+      common: this.#common,
+      links: this.#links,
+      nodes,
       submit: (node, message) => void this.#submit({ node: node.number, messages: [message] }),
       violate: (check, text) => this.#violate(check, text),
     })
@@ -158,7 +163,8 @@ class Run {
       violate: (check, text) => this.#violate(check, text),
     })
     const operators = {
-      ...{ scenario, trace },
+      scenario,
+      trace,
       nodes: () => nodes.filter((node) => !node.isByzantine && !this.#faults.isGone(node)),
       putAside: (node: SimulatedNode) => this.#faults.loseDisk(node),
       sendLast: ({ number }: SimulatedNode) => this.#submit({ node: number, messages: [lastMessage] }),

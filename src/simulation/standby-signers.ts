@@ -32,7 +32,9 @@ export class StandbySigners {
     const identity = identityOf(validator)
     const { sign } = schemes.secretsOf(identity, 'voting')
     const signer = new SimulatedSigner({
-      ...{ genesis, identity, scheduler },
+      genesis,
+      identity,
+      scheduler,
       random: Random.stream(seed, `signer ${validator}`),
       sign: (kind, bytes) => sign(signingInput({ kind, genesisHash: genesis.hash, bytes })),
     })

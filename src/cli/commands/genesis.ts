@@ -36,7 +36,10 @@ function printGenesis(
 ): void {
   const records = validator.map((source) => ({ source, text: readSentFile(source, 'validator-record') }))
   const genesis = makeGenesis({
-    ...{ chainId: chain, records, faultModel, time: Date.now() },
+    chainId: chain,
+    records,
+    faultModel,
+    time: Date.now(),
     ...genesisParameters(set),
     ...(deltaMs === undefined ? {} : { deltaMs }),
   })

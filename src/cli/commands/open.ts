@@ -81,7 +81,13 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
   if (opensAt > Date.now()) terminal.note(`Waiting until ${new Date(opensAt).toISOString()}.`)
   try {
     const bids = await openAuction({
-      ...{ trust, nodes, namespace, opensAt, from, onFailure, x25519: trust.x25519 },
+      trust,
+      nodes,
+      namespace,
+      opensAt,
+      from,
+      onFailure,
+      x25519: trust.x25519,
       senders: names && ((key) => names.has(key)),
       waitTimeoutMs: 1_000 * options.waitTimeout,
     })

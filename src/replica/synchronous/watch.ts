@@ -128,7 +128,9 @@ export class Synchrony {
     const { height } = finalization
     this.#brokenAt = height
     const seen = [finalization, notarization].map(({ kind, view, blockId, signatures }) => ({
-      ...{ kind, view, blockId },
+      kind,
+      view,
+      blockId,
       signers: signatures.map(({ validator }) => validator),
     }))
     this.#log.error(

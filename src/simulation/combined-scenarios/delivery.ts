@@ -11,8 +11,11 @@ const follower = 4
 
 /** The default limits in bytes, divided by 128. A block takes 16 messages of a flood. */
 const smallLimits = {
-  ...{ maxMessageBytes: 2_048, maxBatchBytes: 4_096, maxBlockBytes: 16_384 },
-  ...{ maxBlockBatches: 1_000, maxCommitmentEntries: 1_000 },
+  maxMessageBytes: 2_048,
+  maxBatchBytes: 4_096,
+  maxBlockBytes: 16_384,
+  maxBlockBatches: 1_000,
+  maxCommitmentEntries: 1_000,
 }
 const floodMessageBytes = 900
 
@@ -20,8 +23,15 @@ const floodMessageBytes = 900
 function networkOf(given: Scenario, { observers, healMs }: { observers: number; healMs: number }): Scenario {
   return {
     ...given,
-    ...{ powers: [1, 1, 1, 1], observers, healMs, settleMs: 150_000 },
-    ...{ liars: [], newcomers: 0, setWishes: [], lateUpgrades: [], leaversGo: false },
+    powers: [1, 1, 1, 1],
+    observers,
+    healMs,
+    settleMs: 150_000,
+    liars: [],
+    newcomers: 0,
+    setWishes: [],
+    lateUpgrades: [],
+    leaversGo: false,
     settings: { ...given.settings, poolMaxBatches: 2_000 },
     faults: given.faults.filter((fault) => isTransient(fault) && fault.atMs < healMs),
   }
@@ -54,11 +64,16 @@ function submissionsOf(streams: readonly Stream[]): Submission[] {
 
 const namespacesOf = (count: number) => Array.from({ length: count }, (_, at) => `flood-${at}`)
 const isolated = (node: number, times: { atMs: number; forMs: number }): Fault => ({
-  ...{ kind: 'partition', groups: [[], [node]] },
+  kind: 'partition',
+  groups: [[], [node]],
   ...times,
 })
 const restarted = (node: number, times: { atMs: number; forMs: number }): Fault => ({
-  ...{ kind: 'crash', node, moment: 'now', skip: 0, losesPower: true },
+  kind: 'crash',
+  node,
+  moment: 'now',
+  skip: 0,
+  losesPower: true,
   ...times,
 })
 
@@ -69,9 +84,12 @@ const withOneSender: CombinedScenario = (given, random) => {
   const node = random.pick([0, follower])
   let timestamp = 0
   const submissions = Array.from({ length: 40 }, (_, at) => ({
-    ...{ node, atMs: startMs + 100 * at + random.between(0, 80), isGroup: random.chance(0.2) },
+    node,
+    atMs: startMs + 100 * at + random.between(0, 80),
+    isGroup: random.chance(0.2),
     messages: Array.from({ length: random.pick([1, 1, 1, 4]) }, () => ({
-      ...{ data: new Uint8Array(random.pick([8, 300])), timestamp: timestamp++ },
+      data: new Uint8Array(random.pick([8, 300])),
+      timestamp: timestamp++,
       namespace: random.pick(['orders', 'orders', 'quotes']),
     })),
   }))
@@ -131,7 +149,9 @@ function loadedNetworkOf(given: Scenario, observers: number): Scenario {
   const scenario = networkOf(given, { observers, healMs: startMs })
   return {
     ...scenario,
-    ...{ faults: [], hasRealCrypto: false, checksWaits: true },
+    faults: [],
+    hasRealCrypto: false,
+    checksWaits: true,
     distance: { kind: 'uniform', minMs: 70, maxMs: 80 },
     limits: { ...scenario.limits, ...smallLimits },
     settings: { ...scenario.settings, viewTimeoutMs: 1_500, viewTimeoutMinMs: 1_500, batchMaxBytes: 512 },
@@ -141,8 +161,12 @@ function loadedNetworkOf(given: Scenario, observers: number): Scenario {
 /** More than the chain can take, for longer than any message may be passed over. */
 function floodOf(nodes: readonly number[], namespaces: readonly string[], forMs: number): Stream[] {
   return nodes.map((node) => ({
-    ...{ node, namespaces, sizeBytes: floodMessageBytes },
-    ...{ fromMs: startMs, untilMs: startMs + forMs, everyMs: 12 * nodes.length },
+    node,
+    namespaces,
+    sizeBytes: floodMessageBytes,
+    fromMs: startMs,
+    untilMs: startMs + forMs,
+    everyMs: 12 * nodes.length,
   }))
 }
 
@@ -151,8 +175,12 @@ function withLargeAmong(namespaceCount: number): CombinedScenario {
   return (given, random) => {
     const nodes = random.pick([[0], [follower], [0, 1, follower]])
     const large = {
-      ...{ node: random.pick(nodes), namespaces: ['large'], sizeBytes: smallLimits.maxMessageBytes - 32 },
-      ...{ fromMs: startMs + 1_000, untilMs: startMs + 2_000, everyMs: 400 },
+      node: random.pick(nodes),
+      namespaces: ['large'],
+      sizeBytes: smallLimits.maxMessageBytes - 32,
+      fromMs: startMs + 1_000,
+      untilMs: startMs + 2_000,
+      everyMs: 400,
     }
     const flood = floodOf(nodes, namespacesOf(namespaceCount), 7_000)
     return { ...loadedNetworkOf(given, 1), submissions: submissionsOf([...flood, large]) }
@@ -165,8 +193,13 @@ const quietBlocksMax = 6
 function besideFlood(given: Scenario, { flood, node }: { flood: readonly Stream[]; node: number }): Scenario {
   const quiet = {
     // Tiny messages would merely fill the gaps that those of the flood leave in a block.
-    ...{ node, namespaces: ['quiet'], sizeBytes: 2 * floodMessageBytes - 100, withinBlocks: quietBlocksMax },
-    ...{ fromMs: startMs + 1_000, untilMs: startMs + 3_000, everyMs: 500 },
+    node,
+    namespaces: ['quiet'],
+    sizeBytes: 2 * floodMessageBytes - 100,
+    withinBlocks: quietBlocksMax,
+    fromMs: startMs + 1_000,
+    untilMs: startMs + 3_000,
+    everyMs: 500,
   }
   // More than twice what the chain takes, so that a message that queues behind it waits far longer than the bound.
   const heavy = flood.map((stream) => ({ ...stream, sizeBytes: 2 * floodMessageBytes }))
@@ -196,8 +229,12 @@ const withQuietNode: CombinedScenario = (given, random) => {
 const withBursts: CombinedScenario = (given, random) => {
   const [forMs, namespaces] = [random.between(1_500, 2_500), namespacesOf(random.between(2, 4))]
   const bursts = validators.map((site) => ({
-    ...{ node: follower + site, namespaces, sizeBytes: 1_600 },
-    ...{ fromMs: startMs + 100, untilMs: startMs + 1_300, everyMs: 100 },
+    node: follower + site,
+    namespaces,
+    sizeBytes: 1_600,
+    fromMs: startMs + 100,
+    untilMs: startMs + 1_300,
+    everyMs: 100,
   }))
   const groups = validators.map((site) => [site, follower + site])
   return {

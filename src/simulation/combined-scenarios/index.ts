@@ -137,7 +137,11 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
   const eraNodes = [...Array(total).keys()].filter((node) => node === late || random.chance(0.5))
   return {
     ...scenario,
-    ...{ observers: 1, newcomers: 0, leaversGo: false, lateUpgrades: [], healMs },
+    observers: 1,
+    newcomers: 0,
+    leaversGo: false,
+    lateUpgrades: [],
+    healMs,
     ...enableEras(scenario, eraBlocks),
     distance: { kind: 'uniform', minMs: 0.1, maxMs: 5 },
     settings: { ...scenario.settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
@@ -279,7 +283,12 @@ const withLossInTurn: CombinedScenario = (scenario, random) => {
   )
   return {
     ...honest(scenario),
-    ...{ powers: [1, 1, 1, 1], observers: 0, newcomers: 0, setWishes: [], lateUpgrades: [], healMs },
+    powers: [1, 1, 1, 1],
+    observers: 0,
+    newcomers: 0,
+    setWishes: [],
+    lateUpgrades: [],
+    healMs,
     ...(isEarly ? { operators: { mayDecide: true } } : {}),
     clockOffsetsMs: [0, 0, 0, 0],
     settings: { ...scenario.settings, emptyBlockIntervalMs: 0 },
@@ -327,7 +336,12 @@ function powerCut(
   { atMs, random }: { readonly atMs: number; readonly random: Random },
 ): Fault[] {
   return nodes.map((node) => ({
-    ...{ kind: 'crash', node, atMs, moment: 'now', skip: 0, losesPower: true },
+    kind: 'crash',
+    node,
+    atMs,
+    moment: 'now',
+    skip: 0,
+    losesPower: true,
     forMs: random.between(50, 500),
   }))
 }
@@ -335,7 +349,11 @@ function powerCut(
 function ofThree(scenario: Scenario): Scenario {
   return {
     ...scenario,
-    ...{ powers: [1, 1, 1], observers: 0, newcomers: 0, setWishes: [], lateUpgrades: [] },
+    powers: [1, 1, 1],
+    observers: 0,
+    newcomers: 0,
+    setWishes: [],
+    lateUpgrades: [],
     clockOffsetsMs: [0, 0, 0],
     submissions: scenario.submissions.map((each) => ({ ...each, node: each.node % 3 })),
   }

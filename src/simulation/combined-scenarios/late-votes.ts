@@ -12,15 +12,13 @@ export function withLateVotes(scenario: Scenario, random: Random): Scenario {
   )
   return {
     ...scenario,
-    ...{
-      powers: [1, 1, 1, 1],
-      observers: 0,
-      newcomers: 0,
-      liars: [],
-      setWishes: [],
-      lateUpgrades: [],
-      healMs,
-    },
+    powers: [1, 1, 1, 1],
+    observers: 0,
+    newcomers: 0,
+    liars: [],
+    setWishes: [],
+    lateUpgrades: [],
+    healMs,
     clockOffsetsMs: [0, 0, 0, 0],
     distance: { kind: 'uniform', minMs: 0.1, maxMs: 5 },
     settings: { ...scenario.settings, viewTimeoutMs: 50, viewTimeoutMinMs: 50, viewTimeoutCapMs: 100 },

@@ -60,7 +60,12 @@ export function withSigningCase(scenario: Scenario, given: SigningCase): Scenari
   return {
     ...scenario,
     ...{ powers, faultModel, faults, liars, operators: { mayDecide } },
-    ...{ observers: 0, newcomers: 0, setWishes: [], lateUpgrades: [], leaversGo: false, clockOffsetsMs: [] },
+    observers: 0,
+    newcomers: 0,
+    setWishes: [],
+    lateUpgrades: [],
+    leaversGo: false,
+    clockOffsetsMs: [],
     settings: { ...scenario.settings, emptyBlockIntervalMs: 0, statusIntervalMs: 2_000 },
     // A request has to fit a message.
     limits: { ...scenario.limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 },
@@ -95,7 +100,9 @@ function planOf({ event, powers, trouble, faultModel = 'byzantine' }: SigningCas
   if (trouble !== 'none' && troubled.length === 0) return undefined
   const gone = troubled.map((node): Fault => ({ kind: 'gone', node, atMs: 2_000 }))
   return {
-    ...{ mayDecide, sent, more },
+    mayDecide,
+    sent,
+    more,
     faults: [...(trouble === 'down' ? gone : []), ...staged.faults].sort((a, b) => a.atMs - b.atMs),
     liars: trouble === 'liar' ? troubled.map((node) => ({ node, lies: [falseWitnessLie] })) : [],
     sound: [...powers.keys()].filter((node) => !troubled.includes(node)),

@@ -40,7 +40,12 @@ const moves = (node: number, more = {}): Fault => ({
   ...more,
 })
 const losesRecord = (node: number, more = {}): Fault => ({
-  ...{ kind: 'lost-record', node, atMs, forMs, withDatabase: false, isDecided: false },
+  kind: 'lost-record',
+  node,
+  atMs,
+  forMs,
+  withDatabase: false,
+  isDecided: false,
   ...more,
 })
 const losesDatabase = (node: number, more = {}): Fault => ({
@@ -51,7 +56,13 @@ const losesDatabase = (node: number, more = {}): Fault => ({
   ...more,
 })
 const restarts = (node: number, more = {}): Fault => ({
-  ...{ kind: 'crash', node, atMs: atMs + 2 * node, forMs: 500, moment: 'now', skip: 0, losesPower: true },
+  kind: 'crash',
+  node,
+  atMs: atMs + 2 * node,
+  forMs: 500,
+  moment: 'now',
+  skip: 0,
+  losesPower: true,
   ...more,
 })
 

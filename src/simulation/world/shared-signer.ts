@@ -62,7 +62,9 @@ export class SimulatedSigner {
     const silent = () => undefined
     this.#service = new SignerService({
       record,
-      ...{ genesisHash: genesis.hash, votingKey, vrfKey },
+      genesisHash: genesis.hash,
+      votingKey,
+      vrfKey,
       prove: (alpha) => alpha,
       vouch: () => ({ until: 0, signature: new Uint8Array() }),
       isOwn: ({ kind, bytes, signature }) => Buffer.compare(sign(kind, bytes), signature) === 0,

@@ -142,8 +142,15 @@ function headOf(owner: RecordOwner, { state, number, gap, halted }: RecordConten
   const { from, lateTo } = state
   const stops = { ...(gap && { gap }), ...(halted && { halted }) }
   return {
-    ...{ record: recordName, version: recordVersion, genesis, votingKey },
-    ...{ number, kept, from, lateTo, ...stops },
+    record: recordName,
+    version: recordVersion,
+    genesis,
+    votingKey,
+    number,
+    kept,
+    from,
+    lateTo,
+    ...stops,
   }
 }
 
