@@ -1,6 +1,7 @@
 // Collects pool commitments and decides when this validator issues its own (K1, K3).
 import { exceedsLying, powerOf } from '../quorum/index.ts'
 import type { PoolCommitment, Verified } from '../types/index.ts'
+import { equalBytes } from '../util/bytes.ts'
 import type { Output } from './output.ts'
 import type { CoreState } from './state.ts'
 
@@ -66,8 +67,4 @@ export function commitEarly(state: CoreState, outputs: Output[]): boolean {
   state.commitmentAskedFor = due
   outputs.push({ kind: 'make-commitment', height: due, evenIfEmpty: true })
   return true
-}
-
-export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at])
 }

@@ -1,7 +1,8 @@
 // Buffers inputs for the next height that arrive before the current one ends, so that faster nodes need not resend
 // them. Peers retransmit any that overflow the buffer.
+import { equalBytes } from '../util/bytes.ts'
 import { blockOf } from './certificates.ts'
-import { equalBytes, noteOwnCommitment } from './collecting.ts'
+import { noteOwnCommitment } from './collecting.ts'
 import type { Input } from './input.ts'
 import { type CoreState, certificateSender, nextHeightInputsPerValidator } from './state.ts'
 

@@ -1,6 +1,7 @@
 // The Merkle tree hash of RFC 9162, section 2.1: root, inclusion paths and their verification. roots.ts defines the
 // leaves. Portable.
 import type { Sha256 } from '../codec/index.ts'
+import { equalBytes } from '../util/bytes.ts'
 
 const nodeSize = 32
 
@@ -89,7 +90,7 @@ export function verifyMerkleRange({
     level = levelAbove([...left, ...level, ...right], sha256)
   }
   const [top] = level
-  return used === path.length && top !== undefined && isSame(top, root)
+  return used === path.length && top !== undefined && equalBytes(top, root)
 }
 
 /** Pairs neighbours on every level and moves an odd last node up. This equals the RFC's split at the largest power of
@@ -121,8 +122,4 @@ function hashNode(left: Uint8Array, right: Uint8Array, sha256: Sha256): Uint8Arr
 
 function isU32(value: number): boolean {
   return Number.isInteger(value) && value >= 0 && value <= 0xffff_ffff
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at])
 }

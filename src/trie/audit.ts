@@ -2,8 +2,9 @@
 // and every hash in every stored page must match the entries below it. Streams the pages and retains only their
 // numbers.
 
+import { equalBytes } from '../util/bytes.ts'
 import { entryOf, PageBuilder, sideOf } from './building.ts'
-import { equalBytes, HASH_BYTES } from './encoding.ts'
+import { HASH_BYTES } from './encoding.ts'
 import { TrieError } from './errors.ts'
 import { type ClosedTrie, passesFilter } from './forest-log.ts'
 import type { PagedTrie } from './leaves.ts'

@@ -1,7 +1,8 @@
 // The trie's checkpoint record, which holds the root and the range of its pages, and its encoding.
 
+import { equalBytes } from '../util/bytes.ts'
 import { entryOf, sideOf } from './building.ts'
-import { equalBytes, HASH_BYTES, KEY_BITS } from './encoding.ts'
+import { HASH_BYTES, KEY_BITS } from './encoding.ts'
 import { TrieError } from './errors.ts'
 import { rootOf } from './insert.ts'
 import { Page, PageRef } from './page.ts'

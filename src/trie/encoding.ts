@@ -203,10 +203,3 @@ export function keyFromBits(bits: readonly number[]): Uint8Array | undefined {
   }
   return key
 }
-
-/** Whether two hashes or keys are the same bytes. */
-export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false
-  for (let index = 0; index < a.length; index += 1) if (a[index] !== b[index]) return false
-  return true
-}

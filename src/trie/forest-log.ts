@@ -5,13 +5,14 @@
 //   descriptor      previous descriptor u48 (0: none) · filter u48 · filter blocks u48 · the trie's checkpoint record
 //   the open trie   records of up to 16 leaves: key 32 · hash 32 · height u48 · index u32
 
+import { equalBytes } from '../util/bytes.ts'
 import {
   decodeCheckpoint,
   encodeCheckpoint,
   encodeForestCheckpoint,
   type ForestCheckpoint,
 } from './checkpoint.ts'
-import { equalBytes, HASH_BYTES } from './encoding.ts'
+import { HASH_BYTES } from './encoding.ts'
 import { TrieError } from './errors.ts'
 import { appendHead, createHead, type ForestNode, type TrieHeights } from './forest.ts'
 import { insertGroup } from './insert.ts'

@@ -1,7 +1,8 @@
 // Builds trie proofs: the nodes on the path that a key's bits select. README.md explains why they prove inclusion and
 // absence.
 
-import { bitOf, equalBytes, HASH_BYTES, keyToBits } from './encoding.ts'
+import { equalBytes } from '../util/bytes.ts'
+import { bitOf, HASH_BYTES, keyToBits } from './encoding.ts'
 import { TrieError } from './errors.ts'
 import type { Page, PageRef } from './page.ts'
 import type { TriePages } from './pages.ts'

@@ -7,13 +7,13 @@
 // forest the prover chooses the trie, so an absence proof needs a path in every trie.
 
 import { sha256 } from '../crypto/portable/hash.ts'
+import { equalBytes } from '../util/bytes.ts'
 import {
   bitOf,
   encodeBranch,
   encodeForestBranch,
   encodeLeaf,
   encodeRoot,
-  equalBytes,
   HASH_BYTES,
   HEAD_KEY_BYTES,
   keyFromBits,

@@ -1,11 +1,12 @@
 // Proposals and pool commitments in the synchronous model. Records arrival times and forwards what every honest
 // validator must see within D (V8s): up to two proposals per view and two commitments per validator.
 import type { BlockId, PoolCommitment, Proposal, Verified } from '../../types/index.ts'
-import { equalBytes, noteCommitment as noteFirst } from '../collecting.ts'
+import { noteCommitment as noteFirst } from '../collecting.ts'
 import { leaderOf } from '../leader.ts'
 import type { Output } from '../output.ts'
 import { keepProposal } from '../proposals.ts'
 import { type SynchronousCore, viewOf, viewsAhead, viewsBehind } from '../state.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import { noteCertificate } from './certificates.ts'
 import type { Synchrony, SynchronousView } from './state.ts'
 

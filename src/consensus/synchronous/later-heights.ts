@@ -2,10 +2,11 @@
 // validator with a slow disk must know on starting a height which of its frames have already arrived, and when.
 import type { Certificate, Height } from '../../types/index.ts'
 import { blockOf } from '../certificates.ts'
-import { equalBytes, noteOwnCommitment } from '../collecting.ts'
+import { noteOwnCommitment } from '../collecting.ts'
 import type { Input } from '../input.ts'
 import type { Output } from '../output.ts'
 import { nextHeightInputsPerValidator, type SynchronousCore, viewsAhead } from '../state.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import { isStrongBy, joinedWith } from './certificates.ts'
 import { passedOn } from './forwarding.ts'
 import { heightsBehind, type KeptHeight, type Synchrony } from './state.ts'

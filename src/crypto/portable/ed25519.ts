@@ -10,6 +10,7 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha512 } from '@noble/hashes/sha2.js'
 import type { PublicKey } from '../../types/index.ts'
 import { RecentMap } from '../../util/recent-map.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import { assertSeed, isCanonicalScalar, pointBytes, signatureBytes } from './encoding.ts'
 import { toHex } from './hex.ts'
 import { decodePublicKey, groupOrder, integerOf, keyBytesOf, Point, sumOfProducts } from './points.ts'
@@ -60,7 +61,7 @@ export function verifySignature({ publicKey, message, signature }: SignedBytes):
   const k = integerOf(challenge) % groupOrder
   const s = integerOf(signature.subarray(pointBytes))
   const expectedR = Point.BASE.multiplyUnsafe(s).add(multiplyKey(key, k))
-  const isValid = areEqual(expectedR.toBytes(), encodedR)
+  const isValid = equalBytes(expectedR.toBytes(), encodedR)
   if (isValid) countVerified(key)
   return isValid
 }
@@ -120,9 +121,4 @@ function countVerified(key: KnownKey): void {
   if (key.verifiedCount >= verifiedBeforeTable) return
   key.verifiedCount += 1
   if (key.verifiedCount === verifiedBeforeTable) key.negated.precompute(tableWindowBits)
-}
-
-/** Compares byte arrays of equal length. Not constant-time, so use it only on public data. */
-function areEqual(left: Uint8Array, right: Uint8Array): boolean {
-  return left.every((byte, index) => byte === right[index])
 }

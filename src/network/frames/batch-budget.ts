@@ -7,7 +7,7 @@
 import { authorOf, messageCountOf, peerIdOf } from '../../codec/index.ts'
 import type { Hash, PeerId } from '../../types/index.ts'
 import { type BudgetClock, FairBudget } from '../peers/fair-budget.ts'
-import { RecentSet } from './recent-set.ts'
+import { RecentSet } from '../../util/recent-set.ts'
 
 /** A batch's frame and its hash. */
 export interface HashedBatch {

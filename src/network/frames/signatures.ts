@@ -4,7 +4,7 @@ import { signatureBytes } from '../../codec/index.ts'
 import { type SigningKind, signingInput } from '../../crypto/domain.ts'
 import type { Hash, PublicKey } from '../../types/index.ts'
 import { type Fault, fault } from './faults.ts'
-import { RecentSet } from './recent-set.ts'
+import { RecentSet } from '../../util/recent-set.ts'
 
 /** The native half of the crypto room, as a port. */
 export interface VerifierCrypto {

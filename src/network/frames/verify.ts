@@ -43,7 +43,7 @@ import {
   unknownSet,
   unknownValidator,
 } from './faults.ts'
-import type { RecentSet } from './recent-set.ts'
+import type { RecentSet } from '../../util/recent-set.ts'
 import {
   goodSignatures,
   SignatureChecks,

@@ -1,7 +1,7 @@
 // Records the peers that a permissioned node has refused, so that its operator can see whom to list. Peer ids cost nothing,
 // so both the record and the log are bounded.
 import type { PeerId, TimeMs } from '../../types/index.ts'
-import { RecentSet } from '../frames/recent-set.ts'
+import { RecentSet } from '../../util/recent-set.ts'
 import type { NetworkLogger, RefusedPeer } from '../ports.ts'
 
 const keptMax = 16

@@ -2,6 +2,7 @@
 // of one validator cancel each other, so all nodes converge on the same list regardless of arrival order.
 import type { AddressBinding } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
+import { equalBytes } from '../../util/bytes.ts'
 import type { AttestingOptions } from './options.ts'
 
 export class AddressBindings {
@@ -49,7 +50,7 @@ export class AddressBindings {
       if (key === undefined) continue
       const isKnown = this.#known
         .get(validator)
-        ?.some(({ address, card }) => isSame(address, bytes) && isSame(card, signature))
+        ?.some(({ address, card }) => equalBytes(address, bytes) && equalBytes(card, signature))
       if (isKnown !== true && !verifySigned({ kind: 'ethereum-address', bytes, signature, key })) {
         transport.reportPeer(from, 'a card that its validator did not sign')
         break
@@ -61,7 +62,7 @@ export class AddressBindings {
   }
 
   #hasAddress({ validator, address }: AddressBinding): boolean {
-    return this.#known.get(validator)?.some((known) => isSame(known.address, address)) === true
+    return this.#known.get(validator)?.some((known) => equalBytes(known.address, address)) === true
   }
 
   #add(shown: AddressBinding): boolean {
@@ -72,8 +73,4 @@ export class AddressBindings {
     this.#known.set(validator, cards)
     return true
   }
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RecentSet } from '../../../../src/network/frames/recent-set.ts'
+import { RecentSet } from '../../../src/util/recent-set.ts'
 
 test('keeps the keys that came last, and a known one takes no second place', () => {
   const set = new RecentSet(3)
