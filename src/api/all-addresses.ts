@@ -1,6 +1,6 @@
-// Lets an HTTP server listen at every address of a name: `localhost` has one of IPv4 and often one of IPv6, and clients try
-// either. The further connections are handed to the one server, so its time-outs, its limit of connections and its end hold
-// for all of them.
+// Makes an HTTP server listen on every address of a host name: `localhost` usually has an IPv4 and an IPv6 address,
+// and clients may try either. Connections on the extra addresses are handed to the main server, so its timeouts,
+// connection limit and shutdown apply to all of them.
 import { lookup } from 'node:dns/promises'
 import type { Server } from 'node:http'
 import { createServer, type Server as NetServer, type Socket } from 'node:net'
@@ -15,7 +15,7 @@ export class AllAddresses {
     server.on('connection', (socket: Socket) => this.#count(socket))
   }
 
-  /** Addresses of a host, the one that the system prefers first. */
+  /** Resolves a host's addresses, with the system's preferred one first. */
   static async of(host: string): Promise<readonly [string, ...string[]]> {
     if (host !== 'localhost') return [host]
     const found = await lookup(host, { all: true }).catch(() => [])
@@ -23,9 +23,9 @@ export class AllAddresses {
     return [first, ...others]
   }
 
-  /** Listens at a further address. Does nothing where the machine does not have it, or another program has its port. */
+  /** Listens on an additional address. Does nothing if the address is unavailable or the port is in use. */
   async add(host: string, port: number): Promise<void> {
-    // The options with which `node:http` accepts connections. Without `noDelay` a reply in two writes waits 40 ms.
+    // The same socket options as `node:http`. Without `noDelay`, a response sent in two writes is delayed by 40 ms.
     const other = createServer({ noDelay: true, allowHalfOpen: true }, (socket) =>
       this.#server.emit('connection', socket),
     )
@@ -35,14 +35,14 @@ export class AllAddresses {
     if (isListening) this.#others.push(other)
   }
 
-  /** Takes no more connections, and resolves when those of the further addresses have ended. */
+  /** Stops accepting connections on the extra addresses, and resolves when the open ones have closed. */
   async close(): Promise<void> {
     await Promise.all(
       this.#others.map((other) => new Promise<void>((resolve) => void other.close(() => resolve()))),
     )
   }
 
-  /** The system's own limit counts each address for itself. */
+  /** Enforces the connection limit across all addresses; the built-in limit is per listener. */
   #count(socket: Socket): void {
     if (this.#openCount >= this.#server.maxConnections) {
       socket.destroy()

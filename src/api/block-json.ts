@@ -1,9 +1,9 @@
-// Formats a block for `/v1`.
+// Serializes blocks as JSON for `/v1`.
 import { bytesToHex } from '../codec/index.ts'
 import { messageToJson } from './message-input.ts'
 import type { BlockOrderView, BlockView } from './ports.ts'
 
-/** The JSON text of a block: `Block` of the schemas. */
+/** Serializes a block according to the `Block` schema. */
 export function blockText(view: BlockView): string {
   return JSON.stringify(view.kind === 'genesis' ? genesisToJson(view) : blockToJson(view))
 }
@@ -12,7 +12,7 @@ export function idOfBlock(view: BlockView): string {
   return view.kind === 'genesis' ? view.id : view.block.id
 }
 
-/** The JSON text of a block's order: `BlockOrder` of the schemas. */
+/** Serializes a block's order according to the `BlockOrder` schema. */
 export function orderText({ block, batches }: BlockOrderView): string {
   const { id, header, headerBytes, commitments } = block
   return JSON.stringify({

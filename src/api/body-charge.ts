@@ -1,5 +1,5 @@
-// Charges the body of one request to its client's rate. An address may go into debt with one large body. It cannot do so with
-// many at once, in whatever order it sends their headers and bodies.
+// Charges a request body against its client's rate limit. An address may go into debt with one large body, but not
+// with many concurrent ones, however it interleaves their headers and bodies.
 import { isLoopback } from './client-address.ts'
 import { ApiError } from './errors.ts'
 import { bodyBytesPerToken, type RateLimiter } from './rate-limit.ts'
@@ -22,7 +22,8 @@ export class BodyCharge {
     this.#charge(sizeBytes, 0)
   }
 
-  /** Charges further work on the body. @throws ApiError if other requests of the address owe more than a burst. */
+  /** Charges for additional work on the body. @throws ApiError if the address's other requests owe more than a
+   *  burst. */
   add(sizeBytes: number): void {
     this.#charge(sizeBytes, (this.#limiter?.burst ?? 0) + this.#chargedBytes / bodyBytesPerToken)
   }
@@ -31,7 +32,7 @@ export class BodyCharge {
     const nowMs = this.#now()
     const retryAfterSeconds = this.#limiter?.secondsOverDebt(this.#address, debtMax, nowMs) ?? 0
     if (retryAfterSeconds > 0) throw rateLimited(retryAfterSeconds)
-    // Small parts add up to tokens too.
+    // Carry the remainder, so that small charges add up to tokens.
     this.#limiter?.charge(this.#address, (this.#chargedBytes % bodyBytesPerToken) + sizeBytes, nowMs)
     this.#chargedBytes += sizeBytes
   }

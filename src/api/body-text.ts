@@ -1,21 +1,20 @@
-// Reads the text of a body as UTF-8, in whichever encoding the client's program sent it. `codec/text-encoding` reads every form of
-// Unicode; older HTTP libraries write Latin-1 and name that charset.
+// Converts a request body to UTF-8 from whatever encoding the client used. `codec/text-encoding` handles the Unicode
+// encodings; older HTTP libraries send Latin-1 and declare it in the charset.
 import { isUtf8 } from 'node:buffer'
 import { encodingOf, toUtf8 } from '../codec/index.ts'
 import { ApiError } from './errors.ts'
 
-/** The same text in UTF-8 without a mark. Bytes that are no text come back unchanged, and their reader reports the
- *  fault.
- *  @param charset from the content type. */
+/** Converts to UTF-8 without a BOM. Bytes that are not valid text are returned unchanged, for the parser to reject.
+ *  @param charset from the Content-Type header. */
 export function asUtf8(bytes: Buffer, charset?: string): Buffer {
   const text = toUtf8(bytes)
   if (text !== bytes) return Buffer.from(text.buffer, text.byteOffset, text.length)
-  // Correct UTF-8 with a wrong charset is more frequent than the reverse.
+  // Valid UTF-8 with a wrong charset label is more common than the reverse.
   return charset === undefined || isUtf8(bytes) ? bytes : decoded(bytes, charset)
 }
 
-/** The first line of a body, without a mark. Throws `ApiError` if the body is in UTF-16 or UTF-32: there a byte does
- *  not show the end of a line. */
+/** Strips the BOM from a body's first line. Throws `ApiError` for UTF-16 and UTF-32, which cannot be split into lines
+ *  at newline bytes. */
 export function firstLine(line: Buffer): Buffer {
   const { encoding, markBytes } = encodingOf(line)
   if (encoding === 'UTF-8') return line.subarray(markBytes)
@@ -26,7 +25,7 @@ function decoded(bytes: Buffer, charset: string): Buffer {
   try {
     return Buffer.from(new TextDecoder(charset, { fatal: true }).decode(bytes))
   } catch {
-    // The charset is unknown, or the bytes do not fit it.
+    // The charset is unknown, or the bytes are invalid in it.
     return bytes
   }
 }

@@ -1,20 +1,19 @@
-// Reads what a request says about its body: the media type, under each name that programs use for it, and the
-// compression.
+// Checks a request's Content-Type, accepting the common aliases of each media type, and its Content-Encoding.
 import type { FastifyInstance } from 'fastify'
 import { ApiError } from './errors.ts'
 
 export const jsonType = 'application/json'
-/** A JSON value a line. */
+/** Newline-delimited JSON. */
 export const linesType = 'application/x-ndjson'
 
 const jsonTypes = /^(application|text)\/([^\s;/]+\+)?json$/
 const linesTypes = /^application\/(x-)?(ndjson|jsonl|json-?lines)$/
 const compressions = /^\s*(x-)?(gzip|deflate|br|zstd|compress)\b/i
-/** Characters of a client's header that a sentence repeats. */
+/** Maximum length of a client's header value quoted in an error message. */
 const shownLength = 100
 
-/** Gives the body of each request to a scope one of the types that its route describes, or refuses it before anything of
- *  it is read. */
+/** Normalizes each request's Content-Type to one that its route declares, or rejects the request before reading the
+ *  body. */
 export function nameBodyTypes(scope: FastifyInstance): void {
   scope.addHook('onRequest', (request, _reply, done) => {
     const { headers, routeOptions } = request
@@ -33,7 +32,7 @@ export function nameBodyTypes(scope: FastifyInstance): void {
   })
 }
 
-/** The label of a charset, such as utf-8; undefined where none is given. */
+/** The charset parameter, such as utf-8; undefined if absent. */
 export function charsetOf(contentType: string | undefined): string | undefined {
   return /;\s*charset\s*=\s*"?([^\s;"]+)/i.exec(contentType ?? '')?.[1]
 }

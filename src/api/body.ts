@@ -1,10 +1,10 @@
-// Reads request bodies within a limit, completely or line by line. All bodies in memory share another bound, so that
-// many large uploads at once cannot exhaust the node.
+// Reads size-limited request bodies, whole or line by line. All buffered bodies also share a memory budget, so that
+// many concurrent large uploads cannot exhaust the node.
 import { isUtf8 } from 'node:buffer'
 import type { Readable } from 'node:stream'
 import { ApiError } from './errors.ts'
 
-/** Counts the bytes of all bodies that are being read or handled. */
+/** Memory budget for all bodies that are being read or handled. */
 export class BodyBudget {
   readonly #maxBytes: number
   #usedBytes = 0
@@ -31,11 +31,11 @@ export class BodyBudget {
   }
 }
 
-/** Time that a client may take. */
+/** Timeouts for reading a body. */
 export interface BodyPatience {
-  /** Time for a body that is read as a whole. */
+  /** Timeout for a body that is read whole. */
   readonly wholeMs: number
-  /** Time for the next line of a body that is read line by line. Such a body may continue as long as lines arrive. */
+  /** Timeout for each line of a streamed body, which may continue as long as lines keep arriving. */
   readonly lineMs: number
 }
 
@@ -52,9 +52,9 @@ export class BodyReader {
     this.#restMs = patience.lineMs
   }
 
-  /** The whole body. Throws `ApiError` if it is larger than `maxBytes`, exceeds the budget, takes too long or is cut
-   *  off. It listens for events, which costs half as much as iterating for a small message.
-   *  @param onStart is called if nothing prevents the read. */
+  /** Reads the whole body. Throws `ApiError` if it exceeds `maxBytes` or the budget, times out or is truncated. Uses
+   *  events, which cost half as much as async iteration for a small message.
+   *  @param onStart called once the initial checks have passed. */
   read(payload: Readable, announcedBytes: number, maxBytes: number, onStart = () => {}): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (announcedBytes > maxBytes) return reject(tooLarge(maxBytes))
@@ -84,9 +84,8 @@ export class BodyReader {
     })
   }
 
-  /** Chunks in the order of their arrival; each counts in the budget until `forget` or `release`. Throws `ApiError`
-   *  also if the client lets `lineMs` pass without a call of `lineCame`. Time in which nobody waits for a chunk does
-   *  not count. */
+  /** Yields chunks as they arrive; each counts against the budget until `forget` or `release`. Also throws `ApiError`
+   *  if `lineMs` passes without a call to `lineCame`. Only time spent waiting for a chunk counts. */
   async *chunks(payload: Readable, maxBytes: number): AsyncGenerator<Buffer> {
     let received = 0
     const chunks = payload.iterator({ destroyOnReturn: false }) as AsyncGenerator<Buffer>
@@ -104,12 +103,12 @@ export class BodyReader {
         yield next.value
       }
     } finally {
-      // The rest can be thrown away only when nobody iterates any more.
+      // The rest of the body can be discarded only after the iterator is closed.
       chunks.return(undefined).catch(() => undefined)
     }
   }
 
-  /** The client gets the full time again for its next line. */
+  /** Resets the line timeout. */
   lineCame(): void {
     this.#restMs = this.#patience.lineMs
   }
@@ -126,7 +125,7 @@ export class BodyReader {
     }
   }
 
-  /** Returns bytes to the budget that are no longer in memory, while the request continues. */
+  /** Returns freed bytes to the budget while the request is still in progress. */
   forget(sizeBytes: number): void {
     const size = Math.min(sizeBytes, this.#heldBytes)
     this.#heldBytes -= size
@@ -143,8 +142,8 @@ export class BodyReader {
   }
 }
 
-/** Yields the lines of a stream, without line ends and without blank lines. @throws ApiError for a line over
- *  `maxLineBytes`. */
+/** Yields a stream's non-blank lines, without line terminators.
+ *  @throws ApiError for a line longer than `maxLineBytes`. */
 export async function* linesOf(chunks: AsyncIterable<Buffer>, maxLineBytes: number): AsyncGenerator<Buffer> {
   let parts: Buffer[] = []
   let sizeBytes = 0
@@ -157,7 +156,7 @@ export async function* linesOf(chunks: AsyncIterable<Buffer>, maxLineBytes: numb
   for await (const chunk of chunks) {
     let start = 0
     for (;;) {
-      // Blanks before a line do not belong to it. Passed over here, millions of blank lines take no time.
+      // Skip leading whitespace here, so that millions of blank lines cost almost nothing.
       while (sizeBytes === 0 && isBlankByte(chunk[start])) start += 1
       const end = chunk.indexOf(0x0a, start)
       if (end < 0) break
@@ -173,7 +172,7 @@ export async function* linesOf(chunks: AsyncIterable<Buffer>, maxLineBytes: numb
   if (last.length > 0) yield last
 }
 
-/** Parses JSON. Refuses invalid UTF-8, because replacing it would change the client's meaning. */
+/** Parses JSON. Rejects invalid UTF-8, because substituting characters would change the client's data. */
 export function parseJson(bytes: Buffer, name: string): unknown {
   if (isBlank(bytes)) throw new ApiError('invalid-json', `${name} is empty.`)
   if (!isUtf8(bytes)) throw new ApiError('invalid-json', `${name} is not valid JSON: invalid UTF-8.`)
@@ -184,7 +183,7 @@ export function parseJson(bytes: Buffer, name: string): unknown {
   }
 }
 
-/** The text has only blanks. */
+/** Whether the text is only whitespace. */
 function isBlank(text: Buffer): boolean {
   return text.every(isBlankByte)
 }

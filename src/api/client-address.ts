@@ -1,6 +1,6 @@
-// Finds the client's address of a request. Behind a reverse proxy every connection comes from the proxy. The client is
-// then in the header X-Forwarded-For, to which each proxy appends the address that it saw. Only the entries of trusted
-// proxies count.
+// Determines a request's client address. Behind a reverse proxy, every connection comes from the proxy and the client
+// is in X-Forwarded-For, to which each proxy appends the address that it saw. Only entries added by trusted proxies
+// are used.
 import { BlockList, isIP } from 'node:net'
 
 /** The headers that reverse proxies add. */
@@ -14,7 +14,7 @@ const proxyHeaders = [
 ]
 
 export interface RequestOrigin {
-  /** Address at the other end of the connection. */
+  /** The connection's remote address. */
   readonly peer: string
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly httpVersion: string
@@ -22,10 +22,10 @@ export interface RequestOrigin {
 
 export class ClientAddresses {
   readonly #proxies = new BlockList()
-  /** Every connecting peer counts as a proxy. The client's address is the one that this peer reports. */
+  /** Trust every direct peer as a proxy, and use the client address that it reports. */
   readonly #isAnyPeerTrusted: boolean
 
-  /** @param trusted addresses and CIDR ranges of proxies; true: every connecting peer. */
+  /** @param trusted addresses and CIDR ranges of proxies, or true to trust every direct peer. */
   constructor(trusted: boolean | string | readonly string[]) {
     const ranges = typeof trusted === 'boolean' ? [] : [trusted].flat()
     this.#isAnyPeerTrusted = trusted === true || ranges.some((range) => /\/0+$/.test(range))
@@ -33,7 +33,7 @@ export class ClientAddresses {
       const [address = '', prefix] = range.split('/')
       const plain = plainAddress(address) ?? ''
       const family = isIP(plain) === 4 ? 'ipv4' : 'ipv6'
-      // An IPv4 address in IPv6 form has 96 bits more in front; a prefix counts them.
+      // The prefix length of an IPv4-mapped IPv6 range includes the 96 leading bits.
       const bits =
         prefix === undefined ? undefined : Number(prefix) - (isIP(address) === isIP(plain) ? 0 : 96)
       if (bits === undefined) this.#proxies.addAddress(plain, family)
@@ -41,7 +41,7 @@ export class ClientAddresses {
     }
   }
 
-  /** The client's address: the last one that no trusted proxy has. */
+  /** The client's address: the last hop that is not a trusted proxy. */
   of({ peer, headers }: RequestOrigin): string {
     const hops = String(headers['x-forwarded-for'] ?? '').split(',')
     let address = plainAddress(peer) ?? peer
@@ -55,13 +55,12 @@ export class ClientAddresses {
     return address
   }
 
-  /** Advice to the operator about a proxy that hides its clients, in one sentence; undefined if there is no such
-   *  proxy. */
+  /** Returns a one-sentence hint for the operator if the request came through a proxy that hides its clients. */
   adviceOn(origin: RequestOrigin): string | undefined {
     const peer = plainAddress(origin.peer) ?? origin.peer
     const isTrusted = this.#isAnyPeerTrusted || this.#isProxy(peer)
     if (isTrusted ? origin.headers['x-forwarded-for'] !== undefined : !isOfThisSite(peer)) return undefined
-    // nginx speaks HTTP/1.0 to servers unless told otherwise, and adds no header.
+    // By default, nginx uses HTTP/1.0 upstream and adds no headers.
     const isProxied =
       proxyHeaders.some((name) => origin.headers[name] !== undefined) ||
       (origin.httpVersion === '1.0' && isLoopback(peer))
@@ -79,18 +78,18 @@ export class ClientAddresses {
   }
 }
 
-/** Whether an address is this machine's own. */
+/** Whether an address is a loopback address. */
 export function isLoopback(address: string): boolean {
   return address === '::1' || /^(::ffff:)?127\./.test(address)
 }
 
-/** Whether an address belongs to this machine or a private network, as an operator's own proxy does. Any client can
- *  claim to be a proxy elsewhere. */
+/** Whether an address is loopback or private, as an operator's own proxy would be. On any other address, it could be a
+ *  client posing as a proxy. */
 function isOfThisSite(address: string): boolean {
   return isLoopback(address) || /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|f[cd]|fe80:)/i.test(address)
 }
 
-/** An address as proxies write it (with a port, in brackets, quoted, IPv4 in IPv6 form) in its plain form. */
+/** Normalizes an address as written by proxies: with a port, bracketed, quoted or IPv4-mapped. */
 function plainAddress(text: string): string | undefined {
   const bare = text.trim().replaceAll('"', '')
   const inner = /^\[([^\]]*)\](?::\d+)?$/.exec(bare)?.[1] ?? /^([\d.]+):\d+$/.exec(bare)?.[1] ?? bare

@@ -1,16 +1,16 @@
-// Compresses large replies with gzip for clients that accept it, because blocks are mostly base64 and hex. zlib's
-// threads do the work.
+// Gzips large responses for clients that accept it; blocks are mostly base64 and hex. Compression runs on zlib's
+// worker threads.
 import { gzip } from 'node:zlib'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 
-/** Smaller replies fit one packet, so compression saves nothing. */
+/** Smaller responses fit in one packet, so compression gains nothing. */
 const minLength = 1_400
 
-/** Compresses replies of the routes of `scope`. Streams and small replies stay unchanged. */
+/** Compresses the responses of the routes in `scope`, except streams and small responses. */
 export function compressReplies(scope: FastifyInstance): void {
   scope.addHook('onSend', (request, reply, payload, done) => {
     const isLarge = typeof payload === 'string' && payload.length >= minLength
-    // "Not modified" has the header of the full reply, whose size is unknown here.
+    // A 304 must carry the same Vary as the full response, whose size is unknown here.
     if (isLarge || reply.statusCode === 304) reply.header('vary', varyWith(reply, 'accept-encoding'))
     if (!isLarge) return done(null, payload)
     if (!takesGzip(request.headers['accept-encoding'])) return done(null, payload)
@@ -22,7 +22,7 @@ export function compressReplies(scope: FastifyInstance): void {
   })
 }
 
-/** Adds a name to the header `Vary` and keeps the others. */
+/** Returns the `Vary` header with a name appended. */
 export function varyWith(reply: FastifyReply, name: string): string {
   const vary = reply.getHeader('vary')
   return vary === undefined ? name : `${String(vary)}, ${name}`

@@ -1,4 +1,4 @@
-// State that the routes of a server share, and reading of request bodies with it.
+// State shared by a server's routes, and helpers that read request bodies within its limits.
 import type { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { weighJson } from '../codec/index.ts'
@@ -20,7 +20,7 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Reader of this request's body; null before a body is read. */
     bodyReader: BodyReader | null
-    /** The client's address, behind all trusted proxies. */
+    /** The client's address, resolved through trusted proxies. */
     clientAddress: string
   }
 }
@@ -30,7 +30,7 @@ export interface ApiContext {
   readonly options: ApiOptions
   readonly budget: BodyBudget
   readonly waits: Waits
-  /** Streams of lines that wait for room. */
+  /** Queue of NDJSON uploads waiting for mempool capacity. */
   readonly roomLine: WaitingLine
   readonly finality: FinalityWaiters
   readonly readers: StreamReaders
@@ -40,12 +40,13 @@ export interface ApiContext {
   readonly limiter: RateLimiter | undefined
 }
 
-/** Most lists, objects and fields for each message of the largest request. One has five, and clients may add fields. */
+/** Limit on JSON arrays, objects and fields, per message of the largest request. A message has five, and clients may
+ *  add fields. */
 const partsOfMessage = 10
-/** Bytes that take as long to parse as one list, object or field. */
+/** Parsing cost of one array, object or field, expressed in bytes. */
 const bytesPerPart = 64
 
-/** Reader of a request's body. The server releases it after the reply. */
+/** Returns the request's body reader, which the server releases after responding. */
 export function createBodyReader(context: ApiContext, request: FastifyRequest): BodyReader {
   const { requestTimeoutMs, streamedPauseMs } = context.options
   request.bodyReader ??= new BodyReader(context.budget, {
@@ -59,8 +60,8 @@ export function createBodyCharge({ limiter, options }: ApiContext, request: Fast
   return new BodyCharge(limiter, request.clientAddress, options.now)
 }
 
-/** The whole body as UTF-8, within the limit for bodies. Its size counts in the address's rate: with the headers if they
- *  announce it, and otherwise before it is parsed. */
+/** Reads the whole body as UTF-8, within the body size limit. Its size is charged to the client's rate limit up front
+ *  if there is a Content-Length, and otherwise before parsing. */
 export async function readWholeBody(
   context: ApiContext,
   request: FastifyRequest,
@@ -83,7 +84,7 @@ export function readJsonBodies(scope: FastifyInstance, context: ApiContext): voi
     const charge = createBodyCharge(context, request)
     const body = await readWholeBody(context, request, payload, charge)
     const { parts, excess } = weighJson(body, partsOfMessage * context.options.maxMessagesPerRequest)
-    // Many small parts take as much time as the bytes of large ones, which have counted already.
+    // Many small values cost as much to parse as a large body. The body's actual bytes are already charged.
     charge.add(Math.max(0, parts * bytesPerPart - body.length))
     if (excess !== undefined)
       throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)

@@ -1,5 +1,5 @@
-// `Expect: 100-continue`: the client waits for an answer before it sends its body. The server gives that answer just
-// before it reads the body. So a client that is refused for the path, the type or the announced size sends nothing.
+// Handles `Expect: 100-continue`. The server sends 100 Continue only just before it reads the body, so a client that
+// is rejected for its path, content type or declared size never uploads it.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 
 const waiting = new WeakMap<IncomingMessage, ServerResponse>()

@@ -1,13 +1,13 @@
-// Cross-origin calls from browsers, if the operator allows them: for reading and for submitting messages.
+// CORS: lets browsers on origins that the operator allows read from the API and submit messages.
 import type { FastifyInstance } from 'fastify'
 
-// Libraries send some that the node does not read, and a proxy may want an authorization.
+// Includes headers that libraries send but the node ignores, and `authorization` in case a proxy requires it.
 const allowedHeaders =
   'accept, authorization, cache-control, content-type, if-none-match, last-event-id, pragma, x-requested-with'
 const exposedHeaders = 'allow, diseq-genesis-hash, etag, retry-after'
 const preflightSeconds = '86400'
 
-/** Does nothing if no origin is allowed. There are no cookies or credentials. */
+/** Does nothing if no origin is allowed. Cookies and credentials are not supported. */
 export function allowOrigins(app: FastifyInstance, origins: readonly string[]): void {
   if (origins.length === 0) return
   const allowsAll = origins.includes('*')

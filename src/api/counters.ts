@@ -1,4 +1,4 @@
-// Counts the replies of each route by status, for observers only.
+// Counts responses by route and status code, for monitoring only.
 
 /** `{"GET /v1/status": {"200": 3}}`. Routes are counted by their pattern, which bounds the number of keys. */
 export type RequestCounts = Readonly<Record<string, Readonly<Record<string, number>>>>

@@ -1,4 +1,5 @@
-// `/openapi.json`: OpenAPI 3.1, made from the schemas that check the input and that tests compare with replies.
+// Generates `/openapi.json` (OpenAPI 3.1) from the schemas that validate requests and that tests check responses
+// against.
 import swagger from '@fastify/swagger'
 import type { FastifyInstance } from 'fastify'
 import { allSchemas } from './schemas/all.ts'
@@ -48,8 +49,8 @@ interface Described {
   readonly requestBody?: { readonly content: Readonly<Record<string, Place>> }
 }
 
-/** The description shows a body or parameter that may be one value or a list as a list: generated clients in Java do
- *  not compile with a choice between the two. */
+/** Documents a body or parameter that accepts either one value or an array as just an array, because generated Java
+ *  clients do not compile with that union. */
 function withoutChoices(document: { readonly paths?: Record<string, Record<string, Described>> }): object {
   const operations = Object.values(document.paths ?? {}).flatMap((path) => Object.values(path))
   const places = operations.flatMap(({ parameters = [], requestBody }) => [

@@ -1,6 +1,6 @@
-// Answers to wrong calls, and to calls that the node cannot answer now: one plain sentence, as a problem document (RFC
-// 9457) on `/v1` and as plain text on the original's routes. Routes throw `ApiError`; the handlers here turn it, and
-// fastify's own refusals, into replies.
+// Error responses: a one-sentence message, sent as a problem document (RFC 9457) on `/v1` and as plain text on the
+// original DISEQ's routes. Routes throw `ApiError`; the handlers here convert it, and fastify's own errors, into
+// responses.
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { ErrorObject } from 'ajv'
@@ -10,7 +10,7 @@ import { formOfPattern } from './schemas/patterns.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** `text` on the original's routes; by default `problem`. */
+    /** `text` on the original DISEQ's routes; defaults to `problem`. */
     errorStyle?: 'text' | 'problem'
   }
 }
@@ -47,7 +47,7 @@ const statusOfCode = {
   'pool-full': 503,
 } as const
 
-/** Callers branch on this code, never on the sentence. */
+/** Clients should branch on this code, never on the message. */
 export type ProblemCode = keyof typeof statusOfCode
 export const problemCodes = Object.keys(statusOfCode) as readonly ProblemCode[]
 
@@ -57,9 +57,9 @@ export function statusOf(code: ProblemCode): number {
 
 export interface ProblemDetails {
   readonly retryAfterSeconds?: number
-  /** Place of the refused message in the request, from 0. */
+  /** Zero-based index of the rejected message in the request. */
   readonly index?: number
-  /** Messages of a streamed request that were accepted before. */
+  /** Messages of a streamed request that were accepted before the error. */
   readonly ids?: readonly string[]
   /** Height of the first block that this node has. */
   readonly firstHeight?: number
@@ -70,7 +70,7 @@ export class ApiError extends Error {
   readonly code: ProblemCode
   readonly details: ProblemDetails
 
-  /** @param sentence one plain sentence for the client. */
+  /** @param sentence a one-sentence message for the client. */
   constructor(code: ProblemCode, sentence: string, details: ProblemDetails = {}) {
     super(sentence)
     this.code = code
@@ -92,21 +92,20 @@ const codeOfRefusal = {
   'not-ready': 'not-ready',
 } as const satisfies Record<SubmitRefusal['code'], ProblemCode>
 
-/** Error for a refusal of the node. `offset`: number of messages of the same request that were accepted before. */
+/** Converts a rejected submission to an error. `offset`: how many of the request's messages were already accepted. */
 export function errorOfRefusal(refusal: SubmitRefusal, offset = 0): ApiError {
   const index = refusal.index === undefined ? {} : { index: offset + refusal.index }
   const retry = refusal.code === 'pool-full' ? { retryAfterSeconds: refusal.retryAfterSeconds ?? 1 } : {}
   return new ApiError(codeOfRefusal[refusal.code], sentenceOf(refusal.reason), { ...index, ...retry })
 }
 
-/** Makes a sentence of the node's reason. A first word that is a field's name stays as it is. */
+/** Formats the node's reason as a sentence. A leading field name is not capitalized. */
 function sentenceOf(reason: string): string {
   const begun = /^[a-z]+[ ,]/.test(reason) ? `${reason.charAt(0).toUpperCase()}${reason.slice(1)}` : reason
   return begun.endsWith('.') ? begun : `${begun}.`
 }
 
-/** fastify's error handler. Errors that are not the client's fault are logged, and the answer does not contain their
- *  text. */
+/** The fastify error handler. Internal errors are logged, and their text is not exposed to the client. */
 export function replyWithError(
   error: FastifyError | ApiError,
   request: FastifyRequest,
@@ -122,8 +121,8 @@ export function sendError(error: ApiError, request: FastifyRequest, reply: Fasti
   // The error must not be cached like the route's success.
   reply.removeHeader('etag').code(error.status).header('cache-control', 'no-store')
   if (retryAfterSeconds !== undefined) reply.header('retry-after', String(retryAfterSeconds))
-  // The server reads the rest of a refused body. Most clients read the reply only after they have sent everything, and
-  // closing the connection, as fastify asks here, would lose it.
+  // Keep the connection open and drain the rejected body. Most clients read the response only after sending
+  // everything, so closing the connection, as fastify would, loses the response.
   reply.removeHeader('connection')
   if (error.status === 408) reply.header('connection', 'close')
   if (request.routeOptions.config.errorStyle === 'text') {
@@ -132,8 +131,8 @@ export function sendError(error: ApiError, request: FastifyRequest, reply: Fasti
   return reply.header('content-type', problemType).send(problemText(error))
 }
 
-/** Answers bytes that are not HTTP, or headers that took too long. @returns the status; undefined if nobody can read
- *  it. */
+/** Responds to malformed HTTP or a header timeout.
+ *  @returns the status code; undefined if the socket is no longer writable. */
 export function replyToBadConnection(error: { readonly code: string }, socket: Socket): number | undefined {
   if (error.code === 'ECONNRESET' || !socket.writable) return undefined
   const problem =
@@ -165,7 +164,7 @@ function problemText(error: ApiError): string {
   })
 }
 
-/** Errors that fastify raised before our own code ran. */
+/** Converts errors that fastify raised before our handlers ran. */
 function apiErrorOf(error: FastifyError, request: FastifyRequest): ApiError {
   if (error.validation !== undefined) return validationError(error, request)
   switch (error.code) {
@@ -188,7 +187,7 @@ const partOfContext: Readonly<Record<string, string>> = {
 function validationError(error: FastifyError, request: FastifyRequest): ApiError {
   const found = (error.validation ?? []) as unknown as ErrorObject[]
   const [first] = found
-  // Each value of a query is text. A value that is a list was given several times.
+  // Query values are strings, so a type error means that a parameter was repeated.
   const isTwice = error.validationContext === 'querystring' && first?.keyword === 'type'
   const sentence = isTwice
     ? `${first.instancePath.slice(1)} must be given only once`
@@ -199,13 +198,14 @@ function validationError(error: FastifyError, request: FastifyRequest): ApiError
   return new ApiError('invalid-parameter', `Invalid ${part}: ${sentence}.`)
 }
 
-/** Which message of a list is refused. */
+/** The index of the invalid message in an array body. */
 function placeOfFault(errors: readonly ErrorObject[], body: unknown): ProblemDetails {
   const index = /^\/(\d+)/.exec(firstFault(errors, body)?.instancePath ?? '')?.[1]
   return Array.isArray(body) && index !== undefined ? { index: Number(index) } : {}
 }
 
-/** The fault to tell of. If the schema allows one object or a list, only the faults of the kind that was sent count. */
+/** Picks the error to report. If the schema allows an object or an array, only errors for the form that was sent
+ *  count. */
 function firstFault(errors: readonly ErrorObject[], value: unknown): ErrorObject | undefined {
   const kind = Array.isArray(value) ? 'array' : 'object'
   const isOtherKind = ({ keyword, instancePath, params }: ErrorObject): boolean =>
@@ -214,7 +214,7 @@ function firstFault(errors: readonly ErrorObject[], value: unknown): ErrorObject
   return relevant.find(({ instancePath }) => instancePath !== '') ?? relevant[0] ?? errors[0]
 }
 
-/** Describes a value's first fault against its schema, as part of a sentence. */
+/** Describes a value's first validation error, as a sentence fragment. */
 export function sentenceOfValidation(errors: readonly ErrorObject[], value: unknown): string {
   const first = firstFault(errors, value)
   if (first === undefined) return 'it does not match the schema'
@@ -223,7 +223,7 @@ export function sentenceOfValidation(errors: readonly ErrorObject[], value: unkn
     return `${at} has the unknown field "${String(first.params.additionalProperty)}"`
   }
   if (first.keyword === 'enum') return `${at} must be one of: ${first.params.allowedValues.join(', ')}`
-  // Null stands for absence, so it is no form that the sentence has to offer.
+  // Null only means "omitted", so do not suggest it as a type.
   if (first.keyword === 'type') return `${at} must be ${String(first.params.type).replace(/,null$/, '')}`
   if (first.keyword === 'maximum' && first.instancePath.endsWith('/timestamp'))
     return `${at} ${first.message}: it is a 32-bit nonce, not a time in milliseconds`

@@ -1,3 +1,3 @@
-/** Time for which a connection may have no request. Clients that keep connections must close them first: a request that meets
- *  the node's end fails. Go's clients wait for 90 seconds, Caddy for 2 minutes, and Google's load balancers for 10. */
+/** Keep-alive timeout for idle connections. It must exceed the clients' timeouts, because a request that races with the
+ *  server's close fails. Go clients use 90 seconds, Caddy 2 minutes and Google's load balancers 10 minutes. */
 export const keepAliveTimeoutMs = 11 * 60_000

@@ -1,4 +1,4 @@
-// The HTTP API: the original's routes, `/v1` and probes. The node implements its ports.
+// The HTTP API: the original DISEQ's routes, `/v1` and health checks. The node implements its ports.
 export { isLoopback } from './client-address.ts'
 export * from './counters.ts'
 export * from './options.ts'

@@ -1,10 +1,10 @@
-// Messages in the JSON form of `/v1`. The schema has checked types and bounds of the fields. This file checks the rest:
-// strict base64, and bytes of UTF-8.
+// Converts messages to and from their `/v1` JSON form. The schema validates field types and bounds; this file checks
+// the rest: strict base64 and the namespace's UTF-8 length.
 import { maxNamespaceBytes } from '../codec/index.ts'
 import type { Message } from '../types/index.ts'
 import { ApiError } from './errors.ts'
 
-/** Null means the same as absent. */
+/** Null is equivalent to an omitted field. */
 export interface MessageInput {
   readonly data: string
   readonly namespace?: string | null
@@ -12,13 +12,12 @@ export interface MessageInput {
   readonly expiresAt?: number | null
 }
 
-/** `index`: place in the request, for the error. Without a timestamp it is 0, so that sending again gives the same
- *  id. */
+/** `index`: position in the request, for errors. The timestamp defaults to 0, so that retries are idempotent. */
 export function messageOfInput(input: MessageInput, index: number): Message {
   const namespace = input.namespace ?? undefined
   const expiresAt = input.expiresAt ?? undefined
   const data = Buffer.from(input.data, 'base64')
-  // Node's decoder ignores invalid characters, so only text that encodes to itself again is accepted.
+  // Node's decoder ignores invalid characters, so require the text to round-trip.
   if (data.toString('base64') !== input.data) {
     throw new ApiError('invalid-body', 'Message data must be standard base64 with padding.', { index })
   }
@@ -32,7 +31,7 @@ export function messageOfInput(input: MessageInput, index: number): Message {
   return expiresAt === undefined ? { ...message, namespace } : { ...message, namespace, expiresAt }
 }
 
-/** The same fields, for replies. */
+/** The inverse conversion, for responses. */
 export function messageToJson(message: Message): MessageInput {
   const { namespace, data, timestamp, expiresAt } = message
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength)

@@ -1,4 +1,4 @@
-// A node as the API shows it: its state, its peers, and the height under way.
+// Types for a node's state as exposed by the API: status, peers and consensus progress.
 import type {
   BlockId,
   FaultModel,
@@ -11,43 +11,43 @@ import type {
 } from '../types/index.ts'
 
 export const signingCodes = [
-  /** It signs. */
+  /** Signing normally. */
   'signing',
-  /** It signs, but leads no more: the chain holds evidence that its key signed twice. */
+  /** Signing, but no longer chosen as leader: the chain holds evidence that it double-signed. */
   'convicted',
-  /** The node is no validator's. */
+  /** The node is a follower. */
   'follows',
   'catching-up',
   'record-missing',
   'record-older',
-  /** Its node saw a signature of its key that it did not make, and stopped. */
+  /** Signing stopped because the node saw a signature by its key that it did not make. */
   'used-elsewhere',
-  /** It asks other validators what it signed before, and too few have told. */
+  /** Asking other validators for its previous signatures; too few have responded. */
   'awaits-others',
-  /** Its record lets it sign from a later height on. */
+  /** Its signing record allows signing only from a later height. */
   'awaits-height',
   'blocks-missing',
-  /** Its signer cannot be reached. */
+  /** Its remote signer is unreachable. */
   'signer-away',
-  /** It signs, through a signer that serves another node first. */
+  /** Standby for failover: its remote signer is serving another node. */
   'stands-by',
-  /** Only in the synchronous model: it did not run or reach the others for a while, and asks them first. */
+  /** Synchronous model only: it was paused or disconnected, and is checking with the other validators first. */
   'away',
-  /** Only in the synchronous model: two blocks of one height are final. */
+  /** Synchronous model only: two blocks are final at one height. */
   'forked',
-  /** The chain has newer rules than its release knows. */
+  /** The chain uses a newer protocol than its release supports. */
   'outdated',
-  /** Another validator: it is away, or none of the blocks looked at has a signature of it. */
+  /** Other validators only: offline, or its signature is missing from recent blocks. */
   'absent',
-  /** Another validator: there is no block to tell by. */
+  /** Other validators only: too few blocks to tell. */
   'unknown',
 ] as const
 
-/** Whether a validator signs, else why not. */
+/** Whether a validator is signing, and if not, why. */
 export interface SigningView {
   readonly isSigning: boolean
   readonly code: (typeof signingCodes)[number]
-  /** The same in words, without a subject: "signs", "signs nothing: …", "away for 40 s". */
+  /** Human-readable form of the code: "signing", "not signing: …", "offline for 40 s". */
   readonly reason: string
   /** Why a follower could not sign if it became a validator now. */
   readonly obstacle?: string
@@ -58,23 +58,23 @@ export interface PeerView {
   readonly peerId: PeerId
   readonly address: string
   readonly direction: 'inbound' | 'outbound'
-  /** The peer's index if it is a validator's node. */
+  /** The peer's validator index, if it is a validator. */
   readonly validator: ValidatorIndex | null
   /** Its final height, if it has reported one. */
   readonly finalHeight: Height | null
-  /** Round trip of the last ping or request; null before the first. */
+  /** Round-trip time of the latest ping or request; null before the first. */
   readonly latencyMs: number | null
 }
 
-/** How the network is, as this node sees it. */
+/** The network's health, as seen by this node. */
 export interface HealthView {
-  /** `weak`: fewer may fail than usual. `halted`: nothing can become final now. `behind`: this node is not ready. */
+  /** `weak`: fault tolerance is reduced. `halted`: no block can be finalized. `behind`: this node is not ready. */
   readonly state: 'well' | 'weak' | 'halted' | 'behind'
-  /** The same in words: what waits, who is away, how many more may fail. */
+  /** Human-readable summary: finality, offline validators and remaining fault tolerance. */
   readonly sentence: string
 }
 
-/** A problem of docs/run/watch.md that needs the operator. */
+/** An alarm from docs/run/watch.md that needs the operator's attention. */
 export interface AlarmView {
   readonly name: string
   readonly problem: string
@@ -88,7 +88,7 @@ export interface StatusView {
   readonly genesisHash: Hash
   /** Version of this software. */
   readonly version: string
-  /** Number of the newest rules that it knows. */
+  /** The latest protocol version that this release supports. */
   readonly protocol: number
   readonly faultModel: FaultModel
   /** The protocol version in effect at the next height. */
@@ -96,9 +96,9 @@ export interface StatusView {
   /** Blocks per era; 0 if the chain has no eras. */
   readonly eraBlocks: number
   readonly peerId: PeerId
-  /** This node's index in the validator set; null if it only follows. */
+  /** This node's index in the validator set; null for a follower. */
   readonly validator: ValidatorIndex | null
-  /** Height of the first whole block that this node has. */
+  /** Height of the first block that this node has in full. */
   readonly firstHeight: Height
   readonly finalHeight: Height
   readonly finalBlockId: BlockId
@@ -110,44 +110,44 @@ export interface StatusView {
   readonly view: View
   readonly peerCount: number
   readonly permissioned: boolean
-  /** Only at a permissioned node. */
+  /** Only on a permissioned node. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly startedAt: TimeMs
   readonly signing: SigningView
-  /** Undefined if it is a validator and stays one, or never was. */
+  /** Undefined if the node remains a validator, or never was one. */
   readonly membership?: MembershipView
   /** Problems that need the operator's attention. */
   readonly warnings: readonly WarningView[]
   readonly synchrony?: SynchronyView
 }
 
-/** Figures of the last ten minutes, only in the synchronous model. */
+/** Delay statistics for the last ten minutes; synchronous model only. */
 export interface SynchronyView {
-  /** D: the longest delay between honest validators that genesis allows. */
+  /** D: the genesis file's bound on delays between honest validators. */
   readonly deltaMs: number
-  /** Power of this validator and those that answer it within D. */
+  /** Voting power of this validator plus those that respond within D. */
   readonly reachedPower: number
   /** Longest round trip to any validator. */
   readonly longestDelayMs: number
-  /** Longest time for which this node's process stood still. */
+  /** Longest pause of this node's process. */
   readonly longestPauseMs: number
-  /** How often this validator took itself for away since its start. */
+  /** Times this validator has paused voting since startup, after a stall or loss of connectivity. */
   readonly timesAway: number
 }
 
-/** A validator that comes or goes. */
+/** An incoming or outgoing validator. */
 export interface MembershipView {
   readonly state: 'joins' | 'leaves' | 'left'
   /** First height of its new state. */
   readonly from: Height
   /** Whether it is safe to stop this node. */
   readonly mayStop: boolean
-  /** The same in words: "becomes a validator at height 9". */
+  /** Human-readable form: "becomes a validator at height 9". */
   readonly reason: string
 }
 
 export const warningCodes = [
-  /** The chain has newer rules than this release knows, or will have them. */
+  /** The chain uses, or is scheduled to use, a newer protocol than this release supports. */
   'outdated',
   'clock-behind',
   'clock-ahead',
@@ -156,7 +156,7 @@ export const warningCodes = [
   /** Only in the synchronous model. */
   'delays-near-bound',
   'delays-above-bound',
-  /** Only at a permissioned node. */
+  /** Only on a permissioned node. */
   'open-peer',
   'former-validator-allowed',
 ] as const
@@ -171,22 +171,22 @@ export const notReadyCodes = [
   'catching-up',
   'no-validators',
   'no-quorum',
-  /** Two blocks of one height are final, and the operator has to choose (synchronous model). */
+  /** Two blocks are final at one height, and the operator must choose (synchronous model). */
   'forked',
-  /** The chain has newer rules than this release knows. */
+  /** The chain uses a newer protocol than this release supports. */
   'outdated',
 ] as const
 export type NotReadyCode = (typeof notReadyCodes)[number]
 
 export type Readiness =
   | { readonly isReady: true }
-  /** Why not, in one plain sentence, and as programs read it. */
+  /** The reason, as a sentence and as a machine-readable code. */
   | { readonly isReady: false; readonly reason: string; readonly code: NotReadyCode }
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]
 
-/** View for the operator of the node. */
+/** Node state that only the operator may see. */
 export interface OperatorView {
   readonly alarms: readonly AlarmView[]
   /** Validators and bootstrap peers whose last dial failed. */
@@ -202,31 +202,31 @@ export interface OperatorView {
   readonly logLevel: LogLevel
 }
 
-/** Phases of a height, in order. `collect`: from the first pool commitment to a quorum of them. `propose`: to the first
- *  proposal. `notarize`: to its notarization. `finalize`: to a quorum of finalize votes. `store`: to the block on
- *  disk. */
+/** Consensus phases of a height, in order. `collect`: from the first pool commitment to a quorum of them. `propose`:
+ *  until the first proposal. `notarize`: until its notarization. `finalize`: until a quorum of finalize votes. `store`:
+ *  until the block is on disk. */
 export const phases = ['collect', 'propose', 'notarize', 'finalize', 'store'] as const
 export type Phase = (typeof phases)[number]
 
-/** Present state of the height that validators work on, as this node sees it. */
+/** Consensus progress at the current height, as seen by this node. */
 export interface ProgressView {
   readonly height: Height
   readonly view: View
   readonly leader: ValidatorIndex | null
-  /** Null while nothing waits for a block. */
+  /** Null while the chain is idle. */
   readonly phase: Phase | null
   readonly phaseMs: number
-  /** Validators whose pool commitment, notarize and finalize votes this node has. */
+  /** Validators whose pool commitment, notarize vote and finalize vote, respectively, this node has received. */
   readonly committed: readonly ValidatorIndex[]
   readonly notarized: readonly ValidatorIndex[]
   readonly finalized: readonly ValidatorIndex[]
-  /** Validators to which this node is connected, and itself. */
+  /** Connected validators, including this one. */
   readonly connected: readonly ValidatorIndex[]
-  /** Those, and validators whose heartbeats or votes other nodes relay. */
+  /** Connected validators, plus those whose heartbeats or votes are relayed by peers. */
   readonly online: readonly ValidatorIndex[]
 }
 
-/** A final block at a glance. */
+/** Summary of a final block. */
 export interface HeightSummary {
   readonly height: Height
   readonly id: BlockId
@@ -234,9 +234,9 @@ export interface HeightSummary {
   readonly view: View
   readonly leader: ValidatorIndex
   readonly messageCount: number
-  /** Validators whose pool commitments the leader attached, and whose finalize votes this node keeps of it. */
+  /** Validators whose pool commitments the leader attached, and those whose finalize votes this node stores. */
   readonly attached: readonly ValidatorIndex[]
   readonly voted: readonly ValidatorIndex[]
-  /** Milliseconds that each phase took on this node; null where block sync brought the block, or it is long ago. */
+  /** Duration of each phase on this node, in milliseconds; null for old blocks and those from block sync. */
   readonly phases: Readonly<Partial<Record<Phase, number>>> | null
 }

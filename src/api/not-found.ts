@@ -1,5 +1,5 @@
-// Answers unknown paths and methods: 404 and 405 as the original gave them (empty, with its form of `allow`), and a
-// problem document for paths of `/v1`. Also answers a browser's preflight request.
+// Handles unknown paths and methods: 404 and 405 exactly as the original DISEQ sent them (empty body, same `allow`
+// format), or a problem document under `/v1`. Also responds to OPTIONS requests.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ApiError, sendError } from './errors.ts'
 
@@ -13,7 +13,7 @@ interface KnownPath {
 export class KnownPaths {
   readonly #paths = new Map<string, KnownPath>()
 
-  /** Notes every route added to `app` from now on. */
+  /** Records every route subsequently added to `app`. */
   watch(app: FastifyInstance): void {
     app.addHook('onRoute', ({ url, method, config }) => {
       const pattern = new RegExp(`^${url.replaceAll('.', '\\.').replaceAll(/:[A-Za-z]+/g, '[^/]+')}$`)
@@ -27,8 +27,8 @@ export class KnownPaths {
     })
   }
 
-  /** Whether this exact path has routes, but none for this method. Another route may read the last part as a
-   *  parameter. */
+  /** Whether this exact path has routes, but none for this method. Another route might otherwise match its last segment
+   *  as a parameter. */
   lacksMethod({ url, method }: FastifyRequest): boolean {
     const known = this.#paths.get(url.split('?', 1)[0] ?? '')
     return known !== undefined && !known.methods.has(method)
@@ -39,7 +39,7 @@ export class KnownPaths {
     return undefined
   }
 
-  /** `GET,HEAD` or `POST`, as the original writes it. */
+  /** `GET,HEAD` or `POST`, in the original DISEQ's format. */
   allowed(known: KnownPath): string {
     return [...known.methods].sort().join(',')
   }
@@ -60,7 +60,7 @@ export function replyNotFound(paths: KnownPaths, request: FastifyRequest, reply:
   const allowed = paths.allowed(known)
   reply.header('allow', allowed)
   if (known.isOriginal) return reply.code(405).send()
-  // Leaves out the request that a browser sends before a call from another origin. Only cors.ts allows such calls.
+  // CORS preflight requests are excluded: only cors.ts may approve them.
   const isPreflight = request.headers['access-control-request-method'] !== undefined
   if (request.method === 'OPTIONS' && !isPreflight) return reply.code(204).send()
   return sendError(new ApiError('method-not-allowed', `This route allows only ${allowed}.`), request, reply)

@@ -1,22 +1,22 @@
-// Options of the HTTP server that an operator can set, with their defaults and the reasons for them.
+// Options of the HTTP server, with their defaults and rationale.
 import type { FastifyBaseLogger } from 'fastify'
 import { keepAliveTimeoutMs } from './idle-time.ts'
 import type { PageFile } from './page.ts'
 
-/** Routes of a server. `public`: all but `/commit` and `/propose`, if those have an internal address. `internal`: the
- *  original's routes and the probes. */
+/** Which routes a server exposes. `public`: all except `/commit` and `/propose`, which are then served on an internal
+ *  address. `internal`: the original DISEQ's routes and the health checks. */
 export type RouteSurface = 'all' | 'public' | 'internal'
 
 export interface RateLimit {
-  /** Requests per second that one address may keep up. Each 16 KiB of body count as one more. */
+  /** Sustained requests/s per address. Every 16 KiB of body counts as one more request. */
   readonly requestsPerSecond: number
-  /** Requests that it may send at once after a pause. */
+  /** Requests allowed in a burst after an idle period. */
   readonly burst: number
 }
 
 export interface ReplyTime {
   readonly method: string
-  /** Pattern of the route, which bounds the number of values; `unmatched` if no route matched. */
+  /** The route's pattern, which keeps cardinality bounded; `unmatched` if no route matched. */
   readonly route: string
   readonly status: number
   readonly seconds: number
@@ -24,64 +24,63 @@ export interface ReplyTime {
 
 export interface ApiOptions {
   readonly surface: RouteSurface
-  /** Version of this software; the API's description shows it. */
+  /** Software version, shown in the OpenAPI document. */
   readonly version: string
-  /** The original's limit for a body, which `/v1` shares, except for streamed lines. */
+  /** The original DISEQ's body size limit. It also applies to `/v1`, except for NDJSON. */
   readonly maxBodyBytes: number
-  /** Most messages of one array. */
+  /** Maximum number of messages in one JSON array. */
   readonly maxMessagesPerRequest: number
-  /** Most lines of one `application/x-ndjson` request. Their ids remain in memory until the end. */
+  /** Maximum lines per `application/x-ndjson` request. Their ids stay in memory until the request ends. */
   readonly maxStreamedMessages: number
   readonly maxStreamedBytes: number
-  /** Total time for which lines may wait for room, after earlier lines were accepted. */
+  /** Total time that an NDJSON request may wait for mempool capacity once some of its lines were accepted. */
   readonly streamedPatienceMs: number
-  /** Most bytes of request bodies in memory. A further request is asked to come again. */
+  /** Memory budget for all request bodies. Requests beyond it are asked to retry. */
   readonly maxBodyBytesInFlight: number
-  /** How long a client that streams lines may take for the next one; one that sends steadily has no limit. */
+  /** Timeout for the next NDJSON line. A client that sends steadily has no overall time limit. */
   readonly streamedPauseMs: number
-  /** Time after which `wait=final` answers 202. It is less than the 30 seconds after which the most impatient reverse
-   *  proxies give up. */
+  /** Timeout after which `wait=final` responds with 202. It is below 30 seconds, the shortest timeout among common
+   *  reverse proxies. */
   readonly waitFinalTimeoutMs: number
-  /** Time that `/merkle_proof` waits for a pending message: clients of the original neither retry nor ask for a
-   *  status. */
+  /** How long `/merkle_proof` waits for a pending message, since the original DISEQ's clients neither retry nor
+   *  poll. */
   readonly merkleProofTimeoutMs: number
-  /** Most requests that wait at a time, and most messages for which they wait. */
+  /** Maximum number of concurrently waiting requests, and of the messages that they wait for. */
   readonly maxWaiting: number
   readonly maxWaitedMessages: number
-  /** Most clients that follow the stream at a time; well below `maxConnections`. */
+  /** Maximum concurrent stream clients; well below `maxConnections`. */
   readonly maxStreamReaders: number
-  /** Most clients that watch `/v1/live` at a time. */
+  /** Maximum concurrent `/v1/live` clients. */
   readonly maxLiveClients: number
-  /** Bytes that one reader's connection may hold before the reader has to take some, and bytes of all connections
-   *  together. */
+  /** Buffer limit per stream client before backpressure applies, and the limit for all clients combined. */
   readonly streamReaderBufferBytes: number
   readonly maxStreamBufferedBytes: number
-  /** A reader that takes nothing for so long is disconnected. */
+  /** A stream client that reads nothing for this long is disconnected. */
   readonly streamStallTimeoutMs: number
   readonly streamHeartbeatMs: number
-  /** False: no limit. Addresses of this machine are never limited, and a reverse proxy may be one: set `trustProxy`. */
+  /** False disables rate limiting. Loopback addresses are exempt, so set `trustProxy` behind a local reverse proxy. */
   readonly rateLimit: RateLimit | false
-  /** Addresses and ranges of reverse proxies whose `X-Forwarded-For` is believed; true: of every connecting peer. */
+  /** Addresses and ranges of reverse proxies whose `X-Forwarded-For` is trusted; true trusts every direct peer. */
   readonly trustProxy: boolean | string | readonly string[]
-  /** Told once, in a sentence for the operator, of a proxy that hides its clients. */
+  /** Called once, with a hint for the operator, on detecting a proxy that hides its clients. */
   readonly onAdvice: (sentence: string) => void
-  /** Origins whose pages may call the API; `*` for all. None by default. Otherwise any page that an operator opens
-   *  could reach a node that listens on loopback only. */
+  /** Origins allowed to call the API; `*` for all. None by default, because otherwise any web page that the operator
+   *  opens could reach a node that listens only on loopback. */
   readonly corsOrigins: readonly string[]
-  /** The time a client has to send its headers, and a body that is read whole. */
+  /** Timeouts for receiving the headers, and a body that is read whole. */
   readonly headersTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly keepAliveTimeoutMs: number
-  /** A connection with a request is closed after this time without a byte, which is longer than any wait for a reply. */
+  /** Inactivity timeout for a connection with a request in progress. It exceeds every wait for a response. */
   readonly idleSocketTimeoutMs: number
   readonly maxConnections: number
-  /** Time for which `close` waits for running requests. */
+  /** How long `close` waits for in-flight requests. */
   readonly closeGraceMs: number
-  /** Files of the page at `/` (`readPage`); absent: it was not built. */
+  /** The explorer's files (`readPage`); absent if it was not built. */
   readonly page?: ReadonlyMap<string, PageFile>
-  /** Called with each reply, for metrics. */
+  /** Called for each response, for metrics. */
   readonly onReply: (reply: ReplyTime) => void
-  /** Milliseconds, for the rate limit. */
+  /** Clock for the rate limiter, in milliseconds. */
   readonly now: () => number
   readonly logger?: FastifyBaseLogger
 }

@@ -1,5 +1,5 @@
-// Texts of the original's replies: Rust's Debug form of its structs, and its JSON with bytes as arrays of decimal
-// numbers. Clients of the original compare these texts, so every byte is fixed.
+// Formats responses exactly as the original DISEQ did: Rust's Debug output for its structs, and JSON with bytes as
+// arrays of decimal numbers. Its clients compare these strings, so they must not change by a single byte.
 import { hexToBytes } from '../codec/index.ts'
 import type { Message, PublicKey } from '../types/index.ts'
 import type { BlockView, SignedSubmission, StateRootView } from './ports.ts'
@@ -39,7 +39,8 @@ export function jsonStateRoot({ hash, left, right }: StateRootView): string {
   return `{"hash":${jsonBytesOrNull(hash)},"left":${jsonBytesOrNull(left)},"right":${jsonBytesOrNull(right)}}`
 }
 
-/** The original's fields in its order, then our own. `timestamp` is in seconds, as a u32. `votingKeys`: by index. */
+/** The original DISEQ's fields in their original order, then ours. `timestamp` is in seconds, as a u32. `votingKeys` is
+ *  indexed by validator. */
 export function jsonBlock(view: BlockView, votingKeys: readonly PublicKey[]): string {
   if (view.kind === 'genesis') {
     const timestamp = secondsOf(view.time)

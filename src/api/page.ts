@@ -1,4 +1,4 @@
-// The page at `/` and its files, read once and kept compressed. The build makes them from src/explorer.
+// Loads the explorer's static files once and precompresses them. The build generates them from src/explorer.
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ export interface PageFile {
   readonly tag: string
 }
 
-/** Paths below the node's address, and the files of the build. */
+/** URL paths and the built files that they serve. */
 const files: readonly (readonly [path: string, file: string, contentType: string])[] = [
   ['/', 'index.html', 'text/html; charset=utf-8'],
   ['/page/app.js', 'app.js', 'text/javascript; charset=utf-8'],
@@ -19,8 +19,8 @@ const files: readonly (readonly [path: string, file: string, contentType: string
   ['/page/style.css', 'style.css', 'text/css; charset=utf-8'],
 ]
 
-/** The page loads nothing from other origins and has no inline code. It may ask only other nodes, which the reader
- *  names. */
+/** Content Security Policy: no inline code and no resources from other origins. Only connections may be cross-origin,
+ *  so that the explorer can query other nodes that the user enters. */
 export const pagePolicy = [
   "default-src 'none'",
   "script-src 'self'",
@@ -33,7 +33,7 @@ export const pagePolicy = [
   "frame-ancestors 'none'",
 ].join('; ')
 
-/** Files by path; undefined if the page was not built. */
+/** Returns the files by URL path; undefined if the explorer was not built. */
 export function readPage(folder: string): ReadonlyMap<string, PageFile> | undefined {
   if (!files.every(([, file]) => existsSync(join(folder, file)))) return undefined
   return new Map(

@@ -1,6 +1,6 @@
-// Functions that the HTTP API needs from the node: read-only views, and submission of messages and of validators'
-// statements. The node implements them, and tests have a fake one. Receivers must not change any value, and no function
-// may throw because of a client's input: it returns a reason.
+// The ports through which the HTTP API accesses the node: read-only views, and submission of messages and validator
+// statements. The node implements them; tests use a fake. Callers must not mutate returned values, and no function may
+// throw on bad client input: it returns a reason instead.
 import type {
   Attestation,
   BindingsAndLists,
@@ -54,19 +54,19 @@ export type SubmitRefusalCode =
 export interface SubmitRefusal {
   readonly kind: 'refused'
   readonly code: SubmitRefusalCode
-  /** One plain sentence for the client. */
+  /** A one-sentence message for the client. */
   readonly reason: string
-  /** Place of the refused message, if the reason is about one. */
+  /** Index of the rejected message, if the reason concerns a specific one. */
   readonly index?: number
-  /** For `pool-full`: whole seconds, at least 1, after which another attempt makes sense. */
+  /** For `pool-full`: suggested retry delay in whole seconds, at least 1. */
   readonly retryAfterSeconds?: number
 }
 
 export interface Accepted {
   readonly kind: 'accepted'
   readonly ids: readonly MessageId[]
-  /** Places of messages that add nothing, because an earlier one in this request is equal or the node knows them.
-   *  Absent if there are none. */
+  /** Indexes of messages that duplicate an earlier one in this request or were already known. Absent if there are
+   *  none. */
   readonly duplicates?: readonly number[]
 }
 
@@ -78,12 +78,12 @@ export type MessageState =
   | { readonly state: 'final'; readonly height: Height; readonly index: number }
   | { readonly state: 'expired' | 'refused'; readonly reason?: string }
 
-/** Sent once for each final block, in order of height, when the block is durable. */
+/** Emitted once per final block, in height order, after the block is durable. */
 export interface FinalBlockEvent {
   readonly height: Height
   /** Ids of the block's messages, in order. */
   readonly messageIds: readonly MessageId[]
-  /** Accepted messages of this node that can no longer be in the chain. */
+  /** Messages accepted by this node that can no longer be included in the chain. */
   readonly dropped: readonly {
     readonly id: MessageId
     readonly state: 'expired' | 'refused'
@@ -91,19 +91,19 @@ export interface FinalBlockEvent {
   }[]
 }
 
-/** Submission of clients' messages, and their states. */
+/** Submits client messages and reports their states. */
 export interface SubmissionPort {
-  /** Submits all messages or none. Resolves `accepted` when all are durable on this node's disk, with ids in the given
-   *  order. A known message is accepted again under its id. `address`: the client's, for quotas of the pool. `isGroup`:
-   *  one block takes them next to each other, or none does. */
+  /** Submits all messages or none. Resolves to `accepted`, with ids in input order, once all are durable on this node's
+   *  disk. Idempotent: a known message is accepted again with the same id. `address`: the client's, for mempool quotas.
+   *  `isGroup`: the messages are included adjacently in one block, or not at all. */
   submitMessages(
     messages: readonly Message[],
     context: { readonly address: string; readonly isGroup?: boolean },
   ): Promise<Submission>
-  /** One state for each id, in their order. */
+  /** Returns one state per id, in the same order. */
   messageStates(ids: readonly MessageId[]): Promise<readonly MessageState[]>
-  /** Calls `listener` for every final block from now on. The returned function ends it. After the call `messageStates`
-   *  knows the block. */
+  /** Subscribes to final blocks and returns the unsubscribe function. Once `listener` is called, `messageStates`
+   *  reflects the block. */
   onFinalBlock(listener: (event: FinalBlockEvent) => void): () => void
 }
 
@@ -117,17 +117,17 @@ export type BlockView =
       readonly finalization: Finalization
     }
 
-/** A message's place in the chain. */
+/** A message's position in the chain. */
 export interface MessagePosition {
   readonly height: Height
-  /** Position in the block's order, from 0. */
+  /** Zero-based index in the block. */
   readonly index: number
 }
 
 /** The order of a final block as its commitments determined it (protocol §3.3). */
 export interface BlockOrderView {
   readonly block: Block
-  /** In the block's order. The messages of a batch are consecutive in the block. Skipped ones do not count. */
+  /** In block order. A batch's messages are consecutive in the block; skipped messages are not counted. */
   readonly batches: readonly {
     readonly id: BatchId
     readonly author: PublicKey
@@ -136,22 +136,22 @@ export interface BlockOrderView {
 }
 
 export interface ChainPort {
-  /** Height of the last final block; 0 with genesis alone. */
+  /** Height of the latest final block; 0 if there is only genesis. */
   tipHeight(): Height
-  /** Height of the first block that this node has; 1 unless it prunes old ones. Genesis is always there. */
+  /** Height of the oldest retained block; 1 unless the node prunes. Genesis is always available. */
   firstHeight(): Height
   /** The highest final height that this node has or validators credibly claim. */
   bestKnownHeight(): Height
-  /** Undefined: the chain has no such block. */
+  /** Returns undefined if the chain has no such block. */
   heightOfBlock(id: BlockId): Height | undefined
   /** The final block at a height; undefined if there is none. */
   block(height: Height): Promise<BlockView | undefined>
-  /** The message at a place in the chain; undefined if there is none, or this node has let it go. */
+  /** The message at a position; undefined if there is none or it has been pruned. */
   messageAt(place: MessagePosition): Promise<Message | undefined>
   /** Time of a final block; undefined if this node does not have it. */
   blockTime(height: Height): Promise<TimeMs | undefined>
-  /** For each message its newest place in the blocks up to `height`; undefined if none of them has it, or if it was in one
-   *  of which this node no longer knows the ids. */
+  /** For each message, its latest position in the blocks up to `height`; undefined if it is in none of them, or that
+   *  block's ids have been pruned. */
   messagePositions(
     ids: readonly MessageId[],
     height: Height,
@@ -162,13 +162,13 @@ export interface ChainPort {
   genesisText(): string
   /** Limits of messages, batches and blocks, from genesis. */
   limits(): ProtocolLimits
-  /** Those of the next height. */
+  /** The validators at the next height. */
   validators(): ValidatorsView
-  /** The validator set of a height, at most two above the last final block; undefined above. */
+  /** The validator set at a height; undefined if that is more than two above the latest final block. */
   validatorSet(height: Height): Promise<ValidatorSetView | undefined>
 }
 
-/** Messages of a namespace from `low` up, or from `high` down. Both positions are included. */
+/** Selects a namespace's messages, ascending from `low` or descending from `high`. Both bounds are inclusive. */
 export interface LogQuery {
   readonly namespace: string
   readonly low: MessagePosition
@@ -185,7 +185,7 @@ export interface LogMessage extends MessagePosition, SequencedMessage {
 /** Queries of the namespace index. Undefined: the index cannot answer yet. `height`: the newest block searched. */
 export interface NamespacePort {
   indexedHeight(): Height
-  /** The first block of this time or later, which may be a pruned one; the next height if there is none. */
+  /** The first block at or after this time, which may have been pruned; the next height if there is none. */
   heightAt(time: TimeMs): Promise<Height>
   /** `next`: where the next page starts; undefined at the end of a reverse query. */
   readLog(query: LogQuery): Promise<
@@ -197,7 +197,7 @@ export interface NamespacePort {
       }
     | undefined
   >
-  /** `next`: `after` of the next page; null at the end. */
+  /** `next`: the `after` value for the next page; null at the end. */
   namespaces(query: { readonly prefix: string; readonly after: string; readonly limit: number }): Promise<
     | {
         readonly namespaces: readonly {
@@ -211,7 +211,7 @@ export interface NamespacePort {
       }
     | undefined
   >
-  /** The first height from `from` on whose block may have a message of these namespaces. */
+  /** The first height at or after `from` whose block may contain a message in these namespaces. */
   nextHeightWith(namespaces: readonly string[], from: Height): Promise<Height>
 }
 
@@ -224,23 +224,23 @@ export interface ValidatorSetView {
 /** A validator's activity, as this node sees it. */
 export interface ValidatorActivity {
   readonly signing: SigningView
-  /** Number of the last `recentBlocks` final blocks without its signature: neither its pool commitment, nor its vote in
-   *  the finalization, nor its proposal. */
+  /** How many of the last `recentBlocks` final blocks have no signature from it: no pool commitment, finalize vote or
+   *  proposal. */
   readonly missedVotes: number
-  /** The last of those blocks that carries one. */
+  /** The latest of those blocks that has a signature from it. */
   readonly lastSignedHeight: Height | null
 }
 
 export interface ValidatorsView {
   readonly faultModel: FaultModel
   readonly powerTotal: number
-  /** f: the power that may be faulty. */
+  /** f: the tolerated faulty voting power. */
   readonly faultyMax: number
-  /** Q: the power of a quorum. */
+  /** Q: the voting power required for a quorum. */
   readonly quorum: number
-  /** Final blocks that `missedVotes` is counted over. */
+  /** Number of final blocks that `missedVotes` covers. */
   readonly recentBlocks: number
-  /** In the order of genesis, so the place is the validator's index. */
+  /** Ordered by validator index. */
   readonly validators: readonly (Validator & ValidatorActivity)[]
 }
 
@@ -253,22 +253,22 @@ export interface StateRootView {
 
 export interface TriePort {
   stateRoot(): Promise<StateRootView>
-  /** Inclusion proof of a 32-byte key for the latest root, as the original's JSON text; undefined if no leaf has that
-   *  key. */
+  /** Inclusion proof of a 32-byte key against the latest root, in the original DISEQ's JSON format; undefined if the
+   *  key is absent. */
   merkleProof(key: Uint8Array): Promise<string | undefined>
-  /** Resolves true when the trie has the key. Resolves false at once if no pending message has it, otherwise when the
-   *  last such message is dropped or `signal` aborts. */
+  /** Resolves to true once the trie has the key. Resolves to false immediately if no pending message has it, or later
+   *  if the last such message is dropped or `signal` aborts. */
   waitForKey(key: Uint8Array, signal: AbortSignal): Promise<boolean>
 }
 
 export type SignedKindOfRoute = 'commit' | 'propose'
 
-/** A validator's signed statement, as it came by HTTP. Its signature is not verified yet. */
+/** A validator's signed statement as received over HTTP, not yet verified. */
 export interface SignedSubmission {
   readonly bytes: Uint8Array
   /** 64 bytes. */
   readonly signature: Uint8Array
-  /** The voting key, which may not be any validator's. */
+  /** The voting key, which might not belong to a validator. */
   readonly validator: PublicKey
 }
 
@@ -278,10 +278,10 @@ export type SignedOutcome =
 
 export interface ConsensusPort {
   /** Verifies the statement, passes it to consensus and gossips it. `commit`: a pool commitment or a vote; `propose`: a
-   *  proposal. Resolves when it was verified and passed on, not when it had an effect. */
+   *  proposal. Resolves once it has been handed over, not when it takes effect. */
   submitSigned(kind: SignedKindOfRoute, signed: SignedSubmission): Promise<SignedOutcome>
   commitments(): CommitmentsView
-  /** Two contradicting signatures of one validator; at most one entry for each. */
+  /** Evidence of double-signing (equivocation); at most one entry per validator. */
   evidence(): readonly Evidence[]
 }
 
@@ -296,9 +296,9 @@ export interface CommitmentsView {
 export interface PoolMessage {
   readonly id: MessageId
   readonly message: Message
-  /** Time at which this node first had it. */
+  /** When this node first received it. */
   readonly receivedAt: TimeMs
-  /** Validators whose pool commitments of this height list it, as far as this node has them. */
+  /** Validators whose pool commitments for this height list it, as far as this node knows. */
   readonly listedBy: readonly ValidatorIndex[]
 }
 
@@ -306,72 +306,72 @@ export interface PoolView {
   /** Totals of the whole pool, independent of the limit. */
   readonly messageCount: number
   readonly sizeBytes: number
-  /** The bound of `sizeBytes`. */
+  /** The limit on `sizeBytes`. */
   readonly maxBytes: number
-  /** Expected wait of a message that arrives now; null if the next block or two take all messages. */
+  /** Expected wait for a message submitted now; null if the pool fits in the next block or two. */
   readonly expectedWaitMs: number | null
-  /** Oldest first, at most `limit`. The list does not change while it is written out. */
+  /** A snapshot of up to `limit` messages, oldest first. */
   readonly messages: readonly PoolMessage[]
 }
 
 /** The node's view of itself and its peers. */
 export interface NodePort {
   operator(): OperatorView
-  /** Calls `listener` with messages as they enter the pool; the function returned ends it. */
+  /** Subscribes to messages entering the pool. Returns the unsubscribe function. */
   onPending(listener: (messages: readonly PoolMessage[]) => void): () => void
   setLogLevel(level: LogLevel): void
   progress(): ProgressView
-  /** Final blocks from `from` on without their messages, at most `count`. */
+  /** Summaries of up to `count` final blocks, starting at `from`. */
   heightSummaries(range: { readonly from: Height; readonly count: number }): Promise<readonly HeightSummary[]>
   readiness(): Readiness
   status(): StatusView
   peers(): readonly PeerView[]
-  /** `limit`: most messages to return; by default all. */
+  /** `limit`: maximum number of messages to return; defaults to all. */
   pool(options: { readonly limit?: number }): PoolView
-  /** Metrics in Prometheus' text form. Without this function there is no `/metrics`. */
+  /** Metrics in the Prometheus text format. If absent, `/metrics` is not served. */
   metricsText?(): Promise<string> | string
 }
 
 /** A proof as JSON text, as docs/proofs.md specifies it; undefined if there is nothing to prove yet. */
 export type ProofText = string | undefined
 
-/** Proofs that the node makes. Ranges are consecutive blocks; one may end early at the latest block, or when it has
- *  become large. */
+/** Proofs that the node generates. A range covers consecutive blocks, and may end early at the latest block or at a
+ *  size limit. */
 export interface ProofPort {
-  /** Proof of a message's place: the newest, or that in the block at `height`. Undefined: it is not final there.
-   *  `withTrie`: also proves that the latest trie has its data. */
+  /** Proves a message's latest position, or its position in the block at `height`; undefined if it is not final there.
+   *  `withTrie`: also prove that its data is in the latest trie. */
   finalityProof(
     id: MessageId,
     options: { readonly withTrie: boolean; readonly height?: Height },
   ): Promise<ProofText>
-  /** Proof of all messages of a namespace in blocks from 1 on. Undefined: block `from` is not final. */
+  /** Proves all of a namespace's messages in a block range (`from` ≥ 1). Undefined if block `from` is not final. */
   namespaceProof(
     namespace: string,
     range: { readonly from: Height; readonly count: number },
   ): Promise<ProofText>
-  /** Proof that the trie has a 32-byte key, or that it does not, after the block at `height` or the latest. `too-old`:
-   *  that trie is no longer kept. Undefined: there is no such block. */
+  /** Proves that a 32-byte key is present in or absent from the trie, as of the block at `height` or the latest.
+   *  `too-old`: that trie has been pruned. Undefined: there is no such block. */
   trieProof(key: Uint8Array, height: Height | undefined): Promise<ProofText | 'too-old' | 'too-large'>
-  /** As `trieProof`, for the tries that have a block of the range. It ends early rather than become too large. */
+  /** Like `trieProof`, for the tries that overlap the block range. Ends early instead of becoming too large. */
   trieRangeProof(
     key: Uint8Array,
     range: { readonly from: Height; readonly to?: Height | undefined; readonly height?: Height | undefined },
   ): Promise<ProofText | 'too-old'>
-  /** Headers from 1 on, the last with its finalization. Undefined: block `from` is not final. */
+  /** Consecutive headers (`from` ≥ 1), with the last one's finalization. Undefined if block `from` is not final. */
   headers(range: { readonly from: Height; readonly count: number }): Promise<ProofText>
-  /** Changes of the validator set in blocks above a height. Undefined: there are none. */
+  /** Validator set changes in blocks above a height; undefined if there are none. */
   setChain(after: Height): Promise<ProofText>
-  /** This node's signed promise that it has accepted these messages. */
+  /** This node's signed acknowledgement that it accepted these messages. */
   receipt(ids: readonly MessageId[]): string
 }
 
-/** Validators' signatures of a statement for contracts on Ethereum. */
+/** Validators' attestations of a statement, for Ethereum contracts. */
 export interface Attested {
   /** The voting power that a contract requires. */
   readonly threshold: number
-  /** As they came, ascending by validator. */
+  /** As received, sorted by validator index. */
   readonly attestations: readonly (Attestation & { readonly power: number })[]
-  /** Validators with power that answered without a signature, and those that did not answer. */
+  /** Validators with voting power that responded without a signature, and those that did not respond. */
   readonly declined: readonly number[]
   readonly silent: readonly number[]
 }
@@ -381,10 +381,10 @@ export interface AttestationsView extends Attested {
   readonly header: Uint8Array
 }
 
-/** Undefined: there is no such final block. `busy`: too much is asked at once. */
+/** Undefined: there is no such final block. `busy`: too many concurrent requests. */
 export type NotAttested = 'busy' | 'no-validator' | undefined
 
-/** Each of these asks the validators. */
+/** Each method queries the validators. */
 export interface AttestationPort {
   attestations(height: Height): Promise<AttestationsView | NotAttested>
   /** The range may end before `to`. */

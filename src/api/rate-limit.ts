@@ -1,10 +1,10 @@
-// A token bucket for each client address. Pure: time is an argument.
+// Rate limiter: one token bucket per client address. Time is passed in, so it reads no clock.
 import { isIPv6 } from 'node:net'
 import type { RateLimit } from './options.ts'
 
-/** Most buckets. A further one replaces the bucket that was unused longest. */
+/** Maximum number of buckets. Beyond it, the least recently used bucket is evicted. */
 const maxAddresses = 20_000
-/** Bytes of body that cost as much as a request. */
+/** Body bytes that cost as much as one request. */
 export const bodyBytesPerToken = 16 * 1024
 
 interface Bucket {
@@ -24,7 +24,7 @@ export class RateLimiter {
     return this.#limit.burst
   }
 
-  /** Takes a token of an address. Returns 0, or the seconds until the next token. */
+  /** Takes a token from the address's bucket. Returns 0, or the seconds until a token is available. */
   take(address: string, nowMs: number): number {
     const bucket = this.#refilled(clientOf(address), nowMs)
     if (bucket.tokens < 1) return this.#secondsUntilToken(bucket)
@@ -32,7 +32,7 @@ export class RateLimiter {
     return 0
   }
 
-  /** Returns 0 if an address owes at most so many tokens, or else the seconds until its next token. */
+  /** Returns 0 if the address owes at most `debtMax` tokens, otherwise the seconds until its next token. */
   secondsOverDebt(address: string, debtMax: number, nowMs: number): number {
     const bucket = this.#refilled(clientOf(address), nowMs)
     return bucket.tokens >= -debtMax ? 0 : this.#secondsUntilToken(bucket)
@@ -54,7 +54,7 @@ export class RateLimiter {
     const earned = (Math.max(0, nowMs - bucket.filledAtMs) / 1000) * requestsPerSecond
     bucket.tokens = Math.min(burst, bucket.tokens + earned)
     bucket.filledAtMs = nowMs
-    // Moves it to the end of the map, so that the first entry is the one unused longest.
+    // Reinsert, so that the map stays in LRU order.
     this.#buckets.delete(client)
     this.#buckets.set(client, bucket)
     if (this.#buckets.size > maxAddresses) this.#buckets.delete(this.#buckets.keys().next().value ?? '')
@@ -62,7 +62,7 @@ export class RateLimiter {
   }
 }
 
-/** Key of an address's client. For IPv6 it is the /64, which one subscriber has. */
+/** The bucket key for an address. For IPv6 it is the /64 prefix, which belongs to a single subscriber. */
 function clientOf(address: string): string {
   if (!isIPv6(address)) return address
   if (address.startsWith('::ffff:') && address.includes('.')) return address.slice('::ffff:'.length)

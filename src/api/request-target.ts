@@ -1,10 +1,9 @@
-// Corrects the paths of requests: clients send whole URLs, and double slashes where they join a base address and a
-// path.
+// Normalizes request targets. Clients send absolute URLs, and double slashes from joining a base URL and a path.
 
-/** Routes that accept a slash at their end. The original's routes answer 404 to it, as they always did. */
+/** Routes that accept a trailing slash. The original DISEQ's routes return 404 for one, for compatibility. */
 const lenientPaths = /^\/(v1|health|metrics|openapi\.json)(\/|$)/
 
-/** The path and query by which the server finds a route. */
+/** Returns the path and query to route by. */
 export function requestTarget(url: string): string {
   const target = url.replace(/^https?:\/\/[^/?#]*/i, '')
   const end = target.search(/[?#]/)

@@ -1,5 +1,5 @@
-// The HTTP server: combines routes, limits and error replies, listens, and closes without cutting off replies. It
-// decides nothing about messages or blocks.
+// The HTTP server: wires up routes, limits and error handling, listens, and shuts down gracefully. It contains no
+// message or block logic.
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type FastifyInstance, fastify, LogController } from 'fastify'
@@ -40,12 +40,13 @@ import { StreamReaders } from './stream/readers.ts'
 import { compileSchema } from './validator.ts'
 import { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
 
-/** Interval at which connections are checked for time-outs of headers and requests. */
+/** Interval at which connections are checked for header and request timeouts. */
 const connectionsCheckMs = 5_000
 
-/** Node's limit for the request line and headers. No path is longer, so routes themselves refuse wrong parameters. */
+/** Node's limit for the request line and headers. No path can be longer, so invalid parameters reach the routes' own
+ *  validation. */
 const maxHeaderBytes = 16 * 1024
-/** Name for requests without a route, in counts. */
+/** Route label for requests that match no route. */
 const unmatched = 'unmatched'
 
 /** An HTTP server; `listen` starts it. */
@@ -63,7 +64,7 @@ export class ApiServer {
     this.#addresses = new AllAddresses(app.server)
   }
 
-  /** Port 0 takes a free one. Resolves with the address when requests are accepted; rejects if the port is in use. */
+  /** Resolves with the bound address once listening; rejects if the port is in use. Port 0 picks a free port. */
   async listen(at: {
     readonly host: string
     readonly port: number
@@ -75,13 +76,13 @@ export class ApiServer {
     return { host: address, port }
   }
 
-  /** Connections beyond this number are refused from now on. Those that are open stay. */
+  /** Sets the connection limit for new connections. Open ones are not closed. */
   limitConnections(count: number): void {
     this.app.server.maxConnections = count
   }
 
-  /** Accepts no more requests, ends waits with the present state, lets replies finish within the grace period, and cuts
-   *  off the rest. */
+  /** Graceful shutdown: stops accepting requests, answers waiting ones with the current state, lets responses finish
+   *  within the grace period, then closes the remaining connections. */
   async close(): Promise<void> {
     const cut = setTimeout(() => this.app.server.closeAllConnections(), this.#context.options.closeGraceMs)
     try {
@@ -95,20 +96,20 @@ export class ApiServer {
     return this.#counters.counts()
   }
 
-  /** Clients of the stream: their number, the number disconnected for reading nothing, and the unsent bytes of all. */
+  /** Stream statistics: connected clients, clients disconnected for stalling, and total buffered bytes. */
   streamFigures(): { readonly readers: number; readonly letGo: number; readonly bufferedBytes: number } {
     const { count, letGoCount, bufferedBytes } = this.#context.readers
     return { readers: count, letGo: letGoCount, bufferedBytes }
   }
 }
 
-/** Makes a server for `ports` that does not listen yet. */
+/** Creates a server for `ports`, without listening yet. */
 export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {}): ApiServer {
   const { maxBodyBytes = 0 } = overrides
-  // The largest body that the operator allows always finds room when it is alone.
+  // The largest allowed body must fit in the budget on its own.
   const maxBodyBytesInFlight = Math.max(defaultApiOptions.maxBodyBytesInFlight, maxBodyBytes)
   const given = { ...defaultApiOptions, maxBodyBytesInFlight, ...overrides }
-  // Streams hold their connections, so some connections always stay free for other requests.
+  // Streams hold their connections open, so reserve some connections for other requests.
   const maxStreamReaders = Math.min(given.maxStreamReaders, Math.ceil((given.maxConnections * 3) / 4))
   const maxLiveClients = Math.min(given.maxLiveClients, Math.ceil(given.maxConnections / 8))
   const options = { ...given, maxStreamReaders, maxLiveClients }
@@ -137,8 +138,8 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   allowOrigins(app, options.corsOrigins)
   nameClients(app, options)
   limitRate(app, context)
-  // Runs before fastify reads on, because it refuses some bodies and methods (QUERY) in its own way, with or without a
-  // route.
+  // Runs early, because fastify rejects some bodies and methods (QUERY) in its own format, whether or not a route
+  // matches.
   app.addHook('onRequest', (request, reply, done) => {
     if (request.is404 || paths.lacksMethod(request)) replyNotFound(paths, request, reply)
     else done()
@@ -193,25 +194,25 @@ function streamReaders(ports: ApiPorts, options: ApiOptions): StreamReaders {
   })
 }
 
-/** @param count called with replies that our hooks do not see, because the sent bytes made no request. */
+/** @param count called for responses that bypass our hooks because the request was malformed. */
 function fastifyOf(options: ApiOptions, count: (reply: ReplyTime) => void): FastifyInstance {
   const { logger } = options
   const app = fastify({
     ...(logger === undefined ? {} : { loggerInstance: logger }),
     logController: new LogController({ disableRequestLogging: true }),
-    // Readers of bodies have their own times: a stream of lines may go on for longer than any one request.
+    // Body readers enforce their own timeouts, since an NDJSON upload may outlast the request timeout.
     requestTimeout: 0,
     rewriteUrl: ({ url = '/' }) => requestTarget(url),
     keepAliveTimeout: options.keepAliveTimeoutMs,
     connectionTimeout: options.idleSocketTimeoutMs,
     bodyLimit: options.maxBodyBytes,
-    // A closing server answers as before: the API's description does not have fastify's own 503.
+    // Keep responding normally during shutdown; fastify's own 503 is not in the OpenAPI document.
     return503OnClosing: false,
     routerOptions: { maxParamLength: maxHeaderBytes },
     http: {
       headersTimeout: options.headersTimeoutMs,
       connectionsCheckingInterval: connectionsCheckMs,
-      // Node would refuse a request without it by an empty answer.
+      // Node would reject a missing Host header with an empty response.
       requireHostHeader: false,
     },
     clientErrorHandler: (error, socket) => {
@@ -231,7 +232,7 @@ function fastifyOf(options: ApiOptions, count: (reply: ReplyTime) => void): Fast
   app.decorateRequest('bodyReader', null)
   app.decorateRequest('clientAddress', '')
   answerExpectations(app.server)
-  // The lines of a stream are checked one by one as they arrive.
+  // NDJSON lines are validated one by one as they arrive.
   app.setValidatorCompiler(({ schema, contentType }: { schema: object; contentType?: string }) =>
     contentType === linesType ? () => true : compileSchema(schema),
   )
@@ -239,7 +240,7 @@ function fastifyOf(options: ApiOptions, count: (reply: ReplyTime) => void): Fast
   return app
 }
 
-/** Finds out whose each request is, before anything counts it. */
+/** Resolves each request's client address, ahead of rate limiting. */
 function nameClients(app: FastifyInstance, { trustProxy, onAdvice }: ApiOptions): void {
   const addresses = new ClientAddresses(trustProxy)
   let isAdvised = false
@@ -257,7 +258,7 @@ function nameClients(app: FastifyInstance, { trustProxy, onAdvice }: ApiOptions)
   })
 }
 
-/** A body that was refused is thrown away as it comes, so that its client gets to read why; not for ever. */
+/** Drains a rejected body, up to a timeout, so that the client can read the error. */
 function dropRestOfBody(request: IncomingMessage, timeoutMs: number): void {
   if (request.complete) return
   request.resume()
@@ -294,8 +295,7 @@ function registerRoutes(app: FastifyInstance, context: ApiContext): void {
     compressReplies(scope)
     const { genesisHash } = context.ports.status()
     scope.addHook('onRequest', (_request, reply, done) => {
-      // Names the chain of the reply, because another network may have taken this address since a client's last
-      // request.
+      // Identify the chain, because another network may have taken over this address since the client's last request.
       reply.header('cache-control', 'no-store').header('diseq-genesis-hash', genesisHash)
       done()
     })

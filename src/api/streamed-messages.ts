@@ -1,6 +1,6 @@
-// `application/x-ndjson`: one message a line. Lines are submitted in groups while the rest is still arriving, so that
-// memory holds one group and the ids. If a line is refused, earlier groups stay accepted, and the error lists their
-// ids. A client that sends more than blocks take is read more slowly, not refused halfway.
+// NDJSON submission (`application/x-ndjson`), one message per line. Lines are submitted in groups while the body is
+// still arriving, so only one group and the ids are in memory. If a line is rejected, earlier groups stay accepted and
+// the error lists their ids. A client that outpaces the chain gets backpressure instead of a rejection midway.
 import type { ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -21,17 +21,17 @@ const maxGroupMessages = 1_000
 const maxGroupBytes = 1024 * 1024
 /** Lines that arrive slowly do not wait for a full group. */
 const maxGroupAgeMs = 1_000
-/** Room in a line for everything except the data. */
+/** Allowance per line for everything except the data. */
 const lineOverheadBytes = 1024
-/** Most lists, objects and fields of a line. A message has five. */
+/** Maximum JSON arrays, objects and fields per line. A message has five. */
 const maxLineParts = 1_000
-/** Time after which a full pool is tried again. */
+/** Retry interval while the pool is full. */
 const retryMs = 100
 
 const isMessageInput = compileSchema<MessageInput>({ $ref: 'MessageInput#' })
 
-/** Returns the ids in the order of the lines, and which lines were duplicates. @throws ApiError with the index of the
- *  line, and the ids accepted before its group. */
+/** Returns the ids in line order, and which lines were duplicates.
+ *  @throws ApiError with the line's index and the ids accepted before its group. */
 export async function submitLines(
   context: ApiContext,
   request: FastifyRequest<{ Body: unknown; Querystring: { wait?: 'final' } }>,
@@ -61,7 +61,7 @@ class MessageStream {
   #group: Message[] = []
   #groupBytes = 0
   #groupSinceMs = 0
-  /** Remaining time for which the request may wait for room. */
+  /** Remaining time that the request may wait for pool capacity. */
   #patienceMs: number
 
   constructor(context: ApiContext, request: FastifyRequest, response: ServerResponse) {
@@ -77,7 +77,7 @@ class MessageStream {
     return this.ids.length + this.#group.length
   }
 
-  /** Accepts all lines. If the client stops sending, the lines before that are accepted too. */
+  /** Submits all lines. If the client times out, the lines received so far are still submitted. */
   async take(payload: Readable, reader: ReturnType<typeof createBodyReader>): Promise<void> {
     try {
       await this.#takeLines(payload, reader)
@@ -119,13 +119,13 @@ class MessageStream {
     for (const id of submission.ids) this.ids.push(id)
   }
 
-  /** After the first accepted lines, further ones wait for room in turn, because each attempt costs as much as
-   *  accepting. */
+  /** Once some lines are accepted, later groups queue for pool capacity one request at a time, because a failed attempt
+   *  costs as much as a successful one. */
   async #submit(group: readonly Message[]): Promise<Submission> {
     const { waits, roomLine, budget, options } = this.#context
     const submission = await this.#offer(group)
     const mayWait = this.ids.length > 0 && this.#patienceMs > 0 && !this.#response.destroyed
-    // Waiting lines stay in memory, and other requests need some of it.
+    // Waiting lines hold memory that other requests may need.
     const isMemoryFree = budget.usedBytes <= options.maxBodyBytesInFlight / 2
     if (!isFull(submission) || !mayWait || !isMemoryFree) return submission
     const sinceMs = options.now()

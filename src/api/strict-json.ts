@@ -1,9 +1,9 @@
-// Reads JSON bodies of the original's routes as the original (serde) did: integers only in plain form (120, not 120.0
-// or 1.2e2), duplicate fields refused, unknown fields ignored, a struct also as a list of its fields in order, and text
-// after the value ignored. `JSON.parse` cannot do this. One pass over the bytes makes the wanted value. Only unknown
-// fields can be nested, and their depth is bounded.
+// A strict JSON parser for the original DISEQ's routes that matches serde: integers must be in plain form (120, not
+// 120.0 or 1.2e2), duplicate fields are rejected, unknown fields and trailing text are ignored, and a struct may be
+// given as an array of its fields. `JSON.parse` cannot do this. It builds the value in one pass. Only unknown fields
+// can nest, and their depth is bounded.
 
-/** Fields of a body in order: an array of bytes, or an integer below 2^32. */
+/** A body's fields, in order. Each is a byte array or a u32. */
 export type BodyShape = Readonly<Record<string, 'bytes' | 'u32'>>
 export type BodyOf<S extends BodyShape> = {
   readonly [K in keyof S]: S[K] extends 'bytes' ? Uint8Array : number
@@ -11,8 +11,8 @@ export type BodyOf<S extends BodyShape> = {
 
 export type JsonRead<T> =
   | { readonly ok: true; readonly value: T }
-  /** `syntax`: not JSON (400). `shape`: JSON of another form (422). `size`: an array of bytes over the limit, at which reading
-   *  stopped. `reason`: one sentence. */
+  /** `syntax`: not JSON (400). `shape`: valid JSON of the wrong shape (422). `size`: a byte array exceeded the limit,
+   *  and parsing stopped there. `reason`: a one-sentence message. */
   | { readonly ok: false; readonly fault: Fault; readonly reason: string }
 
 type Fault = 'syntax' | 'shape' | 'size'
@@ -35,8 +35,8 @@ const closeObject = 0x7d
 const zero = 0x30
 const nine = 0x39
 
-/** Reads a body that is an object of `shape`, or a list of its fields in order.
- *  @param maxBytes most items of each array of bytes. */
+/** Parses a body that is an object of `shape`, or an array of its fields in order.
+ *  @param maxBytes maximum length of each byte array. */
 export function readJsonBody<S extends BodyShape>(
   body: Uint8Array,
   shape: S,
@@ -50,8 +50,8 @@ export function readJsonBytes(body: Uint8Array, maxBytes = body.length): JsonRea
   return reading(new StrictReader(body, maxBytes), (reader) => reader.byteArray('the body'))
 }
 
-/** JSON schema of the bodies that `readJsonBody` accepts, for the API's description. `lengths`: of byte fields with
- *  only one valid length. */
+/** JSON schema of the bodies that `readJsonBody` accepts, for the OpenAPI document. `lengths`: the sizes of
+ *  fixed-length byte fields. */
 export function schemaOfShape(
   shape: BodyShape,
   lengths: Readonly<Record<string, number>> = {},
@@ -166,7 +166,7 @@ class StrictReader {
     return value
   }
 
-  /** Whether a list or object has another item. Reads the comma before it, or the end. */
+  /** Whether an array or object has another item. Consumes the preceding comma or the closing bracket. */
   #hasItem(close: number, isFirst: boolean): boolean {
     const next = this.#peek()
     if (next === close) {
@@ -235,7 +235,7 @@ class StrictReader {
     } while (open.length > 0)
   }
 
-  /** Returns true at the next item of the innermost open list or object. At its end, closes it and returns false. */
+  /** Advances to the next item of the innermost open array or object. At its end, closes it and returns false. */
   #entersItem(open: number[], isFirst: boolean): boolean {
     const close = open.at(-1) ?? closeList
     if (!this.#hasItem(close, isFirst)) {
@@ -258,7 +258,7 @@ class StrictReader {
     this.#at += word.length
   }
 
-  /** Text up to the next blank, bracket, comma or colon. */
+  /** Text up to the next whitespace, bracket, comma or colon. */
   #word(): string {
     let end = this.#at
     while (end < this.#bytes.length && isWordByte(this.#bytes[end] ?? 0)) end += 1
@@ -267,8 +267,8 @@ class StrictReader {
     )
   }
 
-  /** Undefined for other text. An unknown field may hold millions of short values, and a decoder takes ten times as long
-   *  for each. */
+  /** Fast path for short ASCII; undefined for other text. An unknown field may hold millions of short values, and a
+   *  decoder is ten times slower for each. */
   #shortAscii(start: number, end: number): string | undefined {
     if (end - start > shortTextBytes) return undefined
     let text = ''
@@ -280,7 +280,7 @@ class StrictReader {
     return text
   }
 
-  /** Fault for an unexpected value: `shape` if it is JSON, otherwise `syntax`. */
+  /** Error for an unexpected value: `shape` if it is valid JSON, otherwise `syntax`. */
   #otherThan(wanted: string, name: string): JsonFault {
     const first = this.#peek()
     const start = this.#at
@@ -289,7 +289,7 @@ class StrictReader {
     return this.#shape(`${name} must be ${wanted}`)
   }
 
-  /** The next byte that is not blank. The end of the body is a syntax fault. */
+  /** Returns the next non-whitespace byte. Reaching the end of the body is a syntax error. */
   #peek(): number {
     for (; this.#at < this.#bytes.length; this.#at += 1) {
       const byte = this.#bytes[this.#at] ?? 0

@@ -1,11 +1,11 @@
-// The JSON schema validator: draft 2020-12, as in OpenAPI 3.1. Strict about schemas, and never coerces, adds or removes
-// anything in clients' input. Each schema is compiled once, when the first route with it is made.
+// The JSON Schema validator (draft 2020-12, as in OpenAPI 3.1). It is strict about schemas, and never coerces, adds to
+// or removes from client input. Each schema is compiled once, when the first route uses it.
 import { Ajv2020, type AnySchema, type ValidateFunction } from 'ajv/dist/2020.js'
 import { allSchemas } from './schemas/all.ts'
 
 const ajv = new Ajv2020({
   strict: true,
-  // These formats are for generators of clients. The validator uses the bounds beside them.
+  // These formats are hints for client generators; validation uses the explicit bounds.
   formats: { int64: true, double: true },
   allowUnionTypes: true,
   coerceTypes: false,
@@ -14,7 +14,7 @@ const ajv = new Ajv2020({
 })
 for (const schema of allSchemas) ajv.addSchema(schema)
 
-/** By the schema's text: fastify gives each route a copy of its schemas. There are as many as the code has. */
+/** Keyed by serialized schema, because fastify copies schemas for each route. Bounded by the schemas in the code. */
 const compiled = new Map<string, ValidateFunction>()
 
 export function compileSchema<T = unknown>(schema: AnySchema): ValidateFunction<T> {

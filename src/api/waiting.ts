@@ -1,5 +1,5 @@
-// Requests that wait for a message to become final, or for room. Every wait ends after its time, when the client is
-// gone, or when the server closes. The number of waits is bounded.
+// Long polling: requests that wait for finality or for pool capacity. Every wait ends on timeout, client disconnect or
+// server shutdown, and the number of waits is bounded.
 import type { ServerResponse } from 'node:http'
 import type { MessageId } from '../types/index.ts'
 import type { FinalBlockEvent, MessageState, SubmissionPort } from './ports.ts'
@@ -14,7 +14,7 @@ export class Waits {
     this.#maxWaiting = maxWaiting
   }
 
-  /** Runs `wait` with a signal that ends it. Undefined, without running it, if too many wait already. */
+  /** Runs `wait` with an abort signal. Returns undefined without running it if too many requests are waiting. */
   async run<T>(
     context: { readonly response: ServerResponse; readonly timeoutMs: number },
     wait: (signal: AbortSignal) => Promise<T>,
@@ -34,18 +34,18 @@ export class Waits {
     }
   }
 
-  /** Ends all waits. No more can begin. */
+  /** Aborts all waits and rejects new ones. */
   close(): void {
     this.#isClosed = true
     for (const end of this.#open) end()
   }
 }
 
-/** A queue of requests that wait for the same thing. Only the first one tries, however many there are. */
+/** A FIFO queue of requests that wait for the same resource. Only the head of the queue retries. */
 export class WaitingLine {
   #last: Promise<void> = Promise.resolve()
 
-  /** Runs `attempt` when those before it are done. Undefined, without running it, if `signal` aborts first. */
+  /** Runs `attempt` after all earlier entries. Returns undefined without running it if `signal` aborts first. */
   async inTurn<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T | undefined> {
     const before = this.#last
     const { promise: isDone, resolve: done } = Promise.withResolvers<void>()
@@ -72,8 +72,7 @@ interface Waiter {
   wake: () => void
 }
 
-/** Wakes requests that wait for messages, with one subscription. A final block costs one look-up for each of its
- *  messages. */
+/** Wakes requests that wait for finality, using a single subscription. A final block costs one lookup per message. */
 export class FinalityWaiters {
   readonly #submission: SubmissionPort
   readonly #maxMessages: number
@@ -99,13 +98,14 @@ export class FinalityWaiters {
     return this.#waitedCount + messageCount <= this.#maxMessages
   }
 
-  /** States of messages in order, when none is pending any more or `signal` aborts; in that case some still are. */
+  /** Returns the messages' states, in order, once none is pending or `signal` aborts; after an abort, some may still be
+   *  pending. */
   async settled(ids: readonly MessageId[], signal: AbortSignal): Promise<readonly MessageState[]> {
     const waiter: Waiter = { open: new Set(ids), states: new Map(), wake: () => {} }
     const all = [...waiter.open]
     this.#add(waiter, all)
     try {
-      // Asked after the waiter was added, so that a block that became final in between is noticed either way.
+      // Query after registering the waiter, so that a block finalized in between is not missed.
       await this.#poll(waiter)
       if (waiter.open.size > 0 && !signal.aborted) {
         await new Promise<void>((resolve) => {

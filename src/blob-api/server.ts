@@ -66,7 +66,7 @@ export class BlobServer {
     })
   }
 
-  /** Connections beyond this number are refused from now on. Those that are open stay. */
+  /** Sets the connection limit for new connections. Open ones are not closed. */
   limitConnections(count: number): void {
     this.#server.maxConnections = count
   }

@@ -21,7 +21,9 @@ const hexKey = /(?<![\p{L}\p{N}])(?:0x)?([0-9a-f]{64})(?![\p{L}\p{N}])/giu
 /** What mail programs, lists, tables and spreadsheets put around a name. */
 const decoration = /^[\s>*•|,;:="'`“”„‘’<–—-]+|[\s>*|,;:="'`“”„‘’<–—-]+$/g
 
-/** The fast primitives, for a `Trust`. */
+/** Determines a request's client address. Behind a reverse proxy, every connection comes from the proxy and the client
+ *  is in X-Forwarded-For, to which each proxy appends the address that it saw. Only entries added by trusted proxies
+ *  are used. */
 export const nativeCrypto = { sha256, verifySignature, x25519 }
 
 /** Native cryptography for the signed messages of a chain. */

@@ -5,7 +5,7 @@ import type { FaultModel, ValidatorIndex } from '../types/index.ts'
 export interface Thresholds {
   /** W: the total voting power. */
   readonly powerTotal: number
-  /** f: the power that may be faulty. */
+  /** f: the tolerated faulty voting power. */
   readonly faultyMax: number
   /** l: the power that may be Byzantine. */
   readonly lyingMax: number

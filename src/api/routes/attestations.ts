@@ -1,5 +1,5 @@
-// Signatures of validators for contracts on Ethereum (docs/ethereum.md): of a block, of a namespace's range, and of the lists
-// of those who sign.
+// Attestation routes for Ethereum contracts (docs/ethereum.md): validators' signatures over a block, over a
+// namespace's block range, and over the attester lists.
 import type { FastifyInstance } from 'fastify'
 import {
   type Attestation,
@@ -29,7 +29,7 @@ import { requireKept } from './pruned.ts'
 import { heightOf, numberText, sendJson } from './replies.ts'
 
 const tags = ['proofs']
-/** A reply ends with the height of the list at this place. */
+/** A response has this many lists, plus any others at the same height as the last. */
 const changesMax = 32
 
 const card = {

@@ -1,4 +1,4 @@
-// `/v1/blocks`: one final block or a page of them. A final block never changes, so caches may keep it for ever.
+// `/v1/blocks`: one final block or a page of them. Final blocks are immutable, so they can be cached forever.
 import type { FastifyInstance } from 'fastify'
 import type { BlockId } from '../../types/index.ts'
 import { blockText, idOfBlock, orderText } from '../block-json.ts'
@@ -12,8 +12,8 @@ import { heightOf, immutable, numberOf, numberText, revalidate, sendJson, sendTa
 
 const defaultLimit = 10
 const maxLimit = 100
-/** A page ends with the block that exceeds this length of text, which 4 MiB of data have in base64: a block may have
- *  megabytes of them, or a hundred thousand messages without any. */
+/** A page ends with the block that exceeds this text length, equal to 4 MiB in base64. One block can hold megabytes of
+ *  data, or a hundred thousand empty messages. */
 const maxPageLength = Math.floor((4 * 1024 * 1024 * 4) / 3)
 
 export function registerBlockRoutes(scope: FastifyInstance, context: ApiContext): void {

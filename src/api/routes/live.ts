@@ -1,4 +1,4 @@
-// The network now and in the last minutes, as this node sees it: `/v1/live` and `/v1/heights`.
+// `/v1/live` and `/v1/heights`: current and recent consensus activity, as seen by this node.
 import type { FastifyInstance } from 'fastify'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'

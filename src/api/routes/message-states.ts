@@ -1,5 +1,5 @@
-// `/v1/messages/states`: states of many messages by their ids, with an optional wait. Each request is short, so that
-// proxies with a time limit do not cut it off. Clients that want to wait longer ask again.
+// `/v1/messages/states`: looks up the states of many messages, with optional long polling. Each wait is short enough
+// for proxy timeouts; clients that want to wait longer repeat the request.
 import type { FastifyInstance } from 'fastify'
 import type { MessageId } from '../../types/index.ts'
 import type { ApiContext } from '../context.ts'

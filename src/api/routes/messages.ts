@@ -1,5 +1,5 @@
-// `/v1/messages`: submits one message, a list, or a stream of lines, optionally waits until they are final, and looks
-// up a message.
+// `/v1/messages`: submits one message, an array or an NDJSON stream, optionally waiting for finality, and looks up a
+// message by id.
 import type { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { MessageId } from '../../types/index.ts'
@@ -18,14 +18,14 @@ import { heightOf, sendJson } from './replies.ts'
 
 export function registerMessageRoutes(scope: FastifyInstance, context: ApiContext): void {
   readJsonBodies(scope, context)
-  // Passed on as a stream, whose lines are read one by one.
+  // Pass the body through as a stream, to be read line by line.
   scope.addContentTypeParser(linesType, async (_request: FastifyRequest, payload: Readable) => payload)
   addSubmit(scope, context)
   registerMessageStates(scope, context)
   addLookUp(scope, context)
 }
 
-/** Sent to a client that waited in vain. */
+/** Sent when `wait=final` times out. */
 const notYetFinal =
   'The messages are accepted but not yet final. Repeat the request to keep waiting, or poll /v1/messages/{id}.'
 
@@ -95,7 +95,7 @@ function addSubmit(scope: FastifyInstance, context: ApiContext): void {
   }
   scope.post<SubmitRoute>('/v1/messages', { schema }, async (request, reply) => {
     const { ids, duplicates = [] } = await submit(context, request, reply)
-    // Made now, so that its time is that of the promise and not of the end of a wait.
+    // Created before waiting, so that it carries the time of acceptance.
     const receipt = request.query.receipt === 'true' ? `,"receipt":${context.ports.receipt(ids)}` : ''
     const more = `${duplicates.length === 0 ? '' : `,"duplicates":[${duplicates.join()}]`}${receipt}`
     const accepted = `"ids":[${ids.length === 0 ? '' : `"${ids.join('","')}"`}]${more}`
@@ -126,8 +126,8 @@ async function submit(
   return submission
 }
 
-/** States when no message is pending; undefined if that takes too long or too many requests wait. The answer is then
- *  202. */
+/** Returns the states once no message is pending; undefined on timeout or if too many requests are waiting, which
+ *  results in a 202. */
 async function waitForFinal(
   { waits, finality, options }: ApiContext,
   reply: FastifyReply,

@@ -1,4 +1,4 @@
-// The node's view of itself: status, peers, pool, current height, evidence, genesis, limits.
+// Read-only routes about the node: status, peers, pool, current height, evidence, genesis and limits.
 import type { FastifyInstance } from 'fastify'
 import { bytesToHex, encodeEvidence } from '../../codec/index.ts'
 import type { SignedPayload } from '../../types/index.ts'

@@ -1,5 +1,5 @@
-// The operator's own view of a node: alarms with their remedies, unreachable peers, the disk and the log level. Only
-// programs and pages of this machine may ask.
+// Operator routes: alarms with their remedies, unreachable peers, disk usage and the log level. Restricted to clients
+// on the node's machine.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { isLoopback } from '../client-address.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
@@ -68,8 +68,8 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   )
 }
 
-/** A proxy on this machine speaks for strangers, and a page of another origin for its author. Anybody may own a name
- *  that resolves to this machine. */
+/** Loopback alone is not enough: a local proxy forwards outsiders' requests, a cross-origin page acts for its author,
+ *  and anyone can point a DNS name at this machine (DNS rebinding). */
 function requireOperator({ raw, headers }: FastifyRequest): void {
   const host = hostOf(`http://${headers.host ?? ''}`)
   const isLocal = isLoopback(raw.socket.remoteAddress ?? '') && (host === 'localhost' || isLoopback(host))

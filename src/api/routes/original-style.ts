@@ -1,5 +1,5 @@
-// Input and output in the style of the original's routes: any JSON content type, strict reading of the raw body, and
-// replies and refusals in plain text.
+// Request and response handling for the original DISEQ's routes: any JSON content type, strict parsing of the raw
+// body, and plain-text responses and errors.
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import { compressedBody, isCompressed, jsonType, unsupportedMediaType } from '../body-type.ts'
@@ -12,10 +12,10 @@ import type { JsonRead } from '../strict-json.ts'
 
 const plainText = 'text/plain; charset=utf-8'
 const anyJsonType = /^\s*application\/(?:[^;\s/]+\+)?json\s*(?:;|$)/i
-/** Characters of a list written at a time. A pool or a block has megabytes of decimal numbers. */
+/** Characters per write when streaming a list. A pool or a block can be megabytes of decimal numbers. */
 const chunkLength = 64 * 1024
 
-/** Makes a scope pass the raw body to its routes. The original checked the content type before the body. */
+/** Passes raw bodies to the scope's routes. Like the original DISEQ, checks the content type before the body. */
 export function takeJsonBodies(scope: FastifyInstance, context: ApiContext): void {
   scope.addHook('onRequest', async (request) => {
     if (request.method !== 'POST') return
@@ -28,8 +28,8 @@ export function takeJsonBodies(scope: FastifyInstance, context: ApiContext): voi
   )
 }
 
-/** Options of a route. `body` and `params` describe the input of its strict reader. ajv does not check them, because it
- *  cannot distinguish 120 from 120.0. */
+/** Builds a route's options. `body` and `params` only document what the strict parser accepts; ajv does not validate
+ *  them, because it cannot distinguish 120 from 120.0. */
 export function originalRoute(about: {
   readonly summary: string
   readonly description?: string
@@ -50,14 +50,14 @@ export function sendText(reply: FastifyReply, text: string): FastifyReply {
   return reply.header('content-type', plainText).send(text)
 }
 
-/** @param tooLarge the route's refusal of an array over its limit. */
+/** @param tooLarge creates the route's error for an array that exceeds its limit. */
 export function readOrRefuse<T>(read: JsonRead<T>, tooLarge: (reason: string) => ApiError): T {
   if (read.ok) return read.value
   if (read.fault === 'size') throw tooLarge(read.reason)
   throw new ApiError(read.fault === 'syntax' ? 'invalid-json' : 'invalid-body', read.reason)
 }
 
-/** A list as the original printed it, or as JSON on request, written piece by piece as fast as the client reads. */
+/** Streams a list with backpressure, in the original DISEQ's format or as JSON on request. */
 export function listReply<T>(
   request: FastifyRequest,
   reply: FastifyReply,
@@ -90,7 +90,7 @@ function* piecesOf<T>(
   yield `${piece}]`
 }
 
-/** Only if the header names JSON itself, because clients of the original accept any type. */
+/** JSON must be requested explicitly, because the original DISEQ's clients accept any type. */
 function asksForJson(accept: string | undefined): boolean {
   if (accept === undefined) return false
   return accept

@@ -1,6 +1,6 @@
-// The original's routes, with its replies byte for byte and its statuses. Where it refused, crashed or answered
-// wrongly, we answer with a sentence. All replies are plain text, JSON included. `/commit` and `/propose` are in
-// `signed.ts`.
+// The original DISEQ's routes, with the same status codes and byte-identical responses. Where the original rejected a
+// request, crashed or responded incorrectly, we return a one-sentence error. All responses are text/plain, even JSON.
+// `/commit` and `/propose` are in `signed.ts`.
 import type { FastifyInstance } from 'fastify'
 import type { ApiContext } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
@@ -17,7 +17,7 @@ const maxU32 = 0xffff_ffff
 const keyBits = 256
 const jsonMessages = listOf(schemaOfShape(messageShape))
 
-/** Adds the routes to a scope of their own, so that their way of reading bodies does not affect others. */
+/** Registers the routes in their own scope, so that their body parsing does not affect other routes. */
 export function registerOriginalRoutes(scope: FastifyInstance, context: ApiContext): void {
   takeJsonBodies(scope, context)
   addSchedule(scope, context)
@@ -149,7 +149,7 @@ function notAKey(): ApiError {
   return new ApiError('invalid-body', `A key must be an array of ${keyBits} numbers, each 0 or 1.`)
 }
 
-/** 32 bytes from 256 bits, the most significant first. */
+/** Packs 256 bits into 32 bytes, most significant bit first. */
 function keyOfBits(bits: Uint8Array): Uint8Array {
   if (bits.length !== keyBits || bits.some((bit) => bit > 1)) throw notAKey()
   const key = new Uint8Array(keyBits / 8)

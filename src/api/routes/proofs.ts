@@ -1,5 +1,5 @@
-// Proofs: finality of a message, all messages of a namespace, keys of the trie, headers. docs/proofs.md has their
-// formats, and `diseq/verify` verifies them with the genesis file alone.
+// Proof routes: message finality, namespace completeness, trie keys and headers. docs/proofs.md specifies the formats,
+// and `diseq/verify` verifies them with only the genesis file.
 import { createHash } from 'node:crypto'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
@@ -89,8 +89,8 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
   )
 }
 
-/** The namespace may also stand in the query, because proxies decode `%2F` in a path, and no URL can have `.` or `..`
- *  as a part. */
+/** The namespace can also be passed in the query, because proxies decode `%2F` in paths and a path segment cannot be
+ *  `.` or `..`. */
 const namespaceWays = [
   { path: '/v1/namespace-proofs', place: 'querystring', suffix: 'ByQuery' },
   { path: '/v1/namespaces/:namespace/blocks', place: 'params', suffix: '' },
@@ -115,7 +115,7 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
       summary: "Get a namespace's messages in one block, with a completeness or absence proof",
       tags,
       params: objectOf({ ...(isInQuery ? {} : { namespace: namespaceParam }), height: heightParam }),
-      // Without a namespace in the query, this route has always ignored unknown parameters.
+      // For compatibility, the path form of this route ignores unknown query parameters.
       querystring: isInQuery
         ? objectOf({ namespace: namespaceParam, sets }, { optional: ['sets'] })
         : { type: 'object', properties: { sets } },
@@ -281,7 +281,7 @@ function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
   )
 }
 
-/** Links are added only on request, because verifiers of release 0.1.0 refuse fields that they do not know. */
+/** Adds validator set links only on request, because 0.1.0 verifiers reject unknown fields. */
 async function withSets(
   ports: ApiContext['ports'],
   { query }: FastifyRequest,
@@ -297,12 +297,12 @@ function proofReply(name: string, description: string): Record<number, Schema> {
   return { ...problems(['invalid-parameter', 'not-found', 'pruned']), 200: json(description, ref(name)) }
 }
 
-/** Reply of a route whose result may be fixed for ever. */
+/** Response schemas for a route whose result may be immutable. */
 function fixedProofReply(name: string, description: string): Record<number, Schema> {
   return { ...proofReply(name, description), 304: noContent }
 }
 
-/** The proven fact never changes, but another node may prove it with other votes. */
+/** Sends a cacheable proof. The proven fact never changes, though another node may prove it with different votes. */
 function sendFixedProof(
   request: FastifyRequest,
   reply: FastifyReply,

@@ -1,8 +1,8 @@
-// Refusals for blocks that a node has pruned (`history: eras`): 410, with the first height that it has.
+// Errors for pruned blocks (`history: eras`): 410, with the oldest retained height.
 import { ApiError } from '../errors.ts'
 import type { ChainPort } from '../ports.ts'
 
-/** @throws ApiError `pruned` if this node had the block of a height and has it no more. */
+/** @throws ApiError `pruned` if the block at this height has been pruned. */
 export function requireKept(ports: Pick<ChainPort, 'firstHeight'>, height: number): void {
   const firstHeight = ports.firstHeight()
   if (height === 0 || height >= firstHeight) return
@@ -10,7 +10,7 @@ export function requireKept(ports: Pick<ChainPort, 'firstHeight'>, height: numbe
   throw new ApiError('pruned', sentence, { firstHeight })
 }
 
-/** End of a sentence about something that the chain does not have, as far as this node knows. */
+/** Suffix for a not-found message, naming the oldest retained block if the node has pruned. */
 export function sinceKept(ports: Pick<ChainPort, 'firstHeight'>): string {
   const firstHeight = ports.firstHeight()
   return firstHeight === 1 ? '' : `, whose first block is ${firstHeight}`

@@ -1,4 +1,5 @@
-// Replies of `/v1`: JSON that caches never keep unless the route says so, and numbers in queries.
+// Helpers for `/v1` routes: JSON responses, which are not cached unless the route says so, and numeric query
+// parameters.
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parseTime } from '../../codec/index.ts'
 import { ApiError } from '../errors.ts'
@@ -7,13 +8,13 @@ import { problems } from '../schemas/routes.ts'
 
 const jsonType = 'application/json; charset=utf-8'
 
-/** `text`: JSON, already written. */
+/** `text`: already serialized JSON. */
 export function sendJson(reply: FastifyReply, text: string): FastifyReply {
   return reply.header('content-type', jsonType).send(text)
 }
 
-/** As `sendJson`, with an ETag: 304 without a body if the client has the reply. The tag is weak, because nodes may have
- *  different quorums of votes for one block. */
+/** Like `sendJson`, with an ETag: responds with 304 if the client's copy is current. The tag is weak, because nodes may
+ *  hold different quorums of votes for the same block. */
 export function sendTagged(
   request: FastifyRequest,
   reply: FastifyReply,
@@ -25,17 +26,17 @@ export function sendTagged(
   return sendJson(reply, content.text())
 }
 
-/** For replies that never change. */
+/** For responses that never change. */
 export const immutable = 'public, max-age=31536000, immutable'
-/** For replies that a client has to request again each time, although the answer may be 304. */
+/** For responses that clients must revalidate on every use. */
 export const revalidate = 'no-cache'
 
-/** Schema of a number in a query. Queries are text and nothing is coerced, so the schema checks the text's form. */
+/** Schema for a numeric query parameter. Query values are strings and are not coerced, so it checks a pattern. */
 export function numberText(description: string): { type: 'string'; pattern: string; description: string } {
   return { type: 'string', pattern: patterns.number, description }
 }
 
-/** Number of a parameter that passed `numberText`, at most `max`. */
+/** Parses a parameter validated by `numberText`, capped at `max`. */
 export function numberOf(
   text: string | undefined,
   bounds: { readonly fallback: number; readonly max: number },
@@ -43,8 +44,7 @@ export function numberOf(
   return Math.min(text === undefined ? bounds.fallback : Number(text), bounds.max)
 }
 
-/** Height of a parameter that passed its pattern. Greater ones than a double holds count as the greatest that it does,
- *  which no chain reaches. */
+/** Parses a validated height. It is capped at the largest safe integer, which no chain will reach. */
 export function heightOf(text: string): number {
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER)
 }
@@ -62,10 +62,10 @@ export function timeOf(text: string): number {
   return time.value
 }
 
-/** Refusals of a route without input. */
+/** Error responses of a route that takes no input. */
 export const plainProblems = problems([])
 
-/** Whether `if-none-match` names this tag, weak or strong. */
+/** Whether `if-none-match` matches this tag, using weak comparison. */
 export function isTagKnown(header: string | undefined, etag: string): boolean {
   if (header === undefined) return false
   return (

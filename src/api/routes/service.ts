@@ -1,5 +1,4 @@
-// Routes that machines and people look at first: the probes, the metrics, the API's description, and the page for
-// people.
+// Service routes: health checks, metrics, the OpenAPI document and the explorer.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
@@ -32,7 +31,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   })
 }
 
-/** Only if the node has metrics. */
+/** Registers `/metrics` only if the node provides metrics. */
 export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): void {
   if (ports.metricsText === undefined) return
   const schema = {
@@ -49,7 +48,7 @@ export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): 
   })
 }
 
-/** The description is made from the schemas of all routes, after they were added. */
+/** The OpenAPI document is generated lazily, after all routes have been added. */
 export function registerDescription(scope: FastifyInstance): void {
   let text: string | undefined
   const schema = {
@@ -63,7 +62,7 @@ export function registerDescription(scope: FastifyInstance): void {
   })
 }
 
-/** The page for people, and its files. Where it was not built, a line that says so and links that need no script. */
+/** Serves the explorer and its assets, or a script-free placeholder with links if it was not built. */
 export function registerPage(scope: FastifyInstance, { options }: ApiContext): void {
   const schema = {
     summary: 'Open the explorer, which verifies what it shows in the browser',

@@ -1,6 +1,5 @@
-// `/commit` and `/propose`: signed statements of validators that do not come by gossip. This file checks only their
-// form, and the node verifies them like gossip. Also lists the signed statements of the current height in the same
-// form.
+// `/commit` and `/propose`: signed validator statements submitted over HTTP instead of gossip. This file checks only
+// their format; the node verifies them like gossip. It also lists the current height's statements in the same format.
 import type { FastifyInstance } from 'fastify'
 import {
   bytesToHex,
@@ -25,7 +24,7 @@ const signedShape = { bytes: 'bytes', signature: 'bytes', validator: 'bytes' } a
 const signedMaxBytes = commitmentBytesMax(highestLimits.maxCommitmentEntries)
 const signedSchema = schemaOfShape(signedShape, { signature: signatureBytes, validator: hashBytes })
 
-/** Adds both to a scope of their own. */
+/** Registers both routes in their own scope. */
 export function registerSignedRoutes(scope: FastifyInstance, context: ApiContext): void {
   takeJsonBodies(scope, context)
   addSignedRoute(scope, context, {
@@ -68,7 +67,7 @@ function addSignedRoute(
   })
 }
 
-/** The original crashed on keys and signatures of another length. */
+/** The original DISEQ crashed on keys and signatures of the wrong length. */
 function signedOf({ bytes, signature, validator }: BodyOf<typeof signedShape>): SignedSubmission {
   if (validator.length !== hashBytes)
     throw new ApiError('rejected', `The validator's key must be ${hashBytes} bytes.`)
@@ -78,7 +77,7 @@ function signedOf({ bytes, signature, validator }: BodyOf<typeof signedShape>): 
   return { bytes, signature, validator: bytesToHex(validator) as PublicKey }
 }
 
-/** The current height in the form of `/get/commitments`: each entry is a body that `/commit` accepts. */
+/** The current height's statements for `/get/commitments`. Each entry is a body that `/commit` accepts. */
 export const commitmentsOfHeight = {
   schema: listOf(signedSchema),
   forms: { asText: debugSigned, asJson: jsonSigned },

@@ -1,4 +1,5 @@
-// `/v1/stream`: final blocks as Server-Sent Events, from any height on and as long as the client listens.
+// `/v1/stream`: final blocks as Server-Sent Events, starting at any height and continuing until the client
+// disconnects.
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
@@ -15,9 +16,9 @@ interface Query {
   readonly from?: string
   readonly since?: string
   readonly to?: string
-  /** As the header of this name. */
+  /** Equivalent to the Last-Event-ID header. */
   readonly lastEventId?: string
-  /** As often as the query names one. */
+  /** One entry per occurrence in the query. */
   readonly namespace?: readonly string[]
   readonly pending?: 'true' | 'false'
   readonly genesisHash?: string
@@ -88,7 +89,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
     }
     const raw = openStream(reply)
-    // The client may have left during the search for `since`.
+    // The client may have disconnected during the search for `since`.
     if (raw === undefined || raw.destroyed) return reply
     const sink = sinkOf(raw)
     const forget = [readers.add(sink, { from: start, to, namespaces })]
@@ -100,14 +101,14 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
   })
 }
 
-/** A query that names one namespace has it as text. */
+/** A single `namespace` parameter is parsed as a string, so wrap it in an array. */
 function listNamespaces(request: FastifyRequest, _reply: FastifyReply, done: () => void): void {
   const query = request.query as { namespace?: unknown }
   if (query.namespace !== undefined) query.namespace = [query.namespace].flat()
   done()
 }
 
-/** Each once and in one order, so that readers of the same ones share events. */
+/** Deduplicates and sorts, so that clients with the same namespaces share cached events. */
 function namespacesOf({ namespace }: Query): readonly string[] | undefined {
   if (namespace === undefined) return undefined
   const namespaces = [...new Set(namespace)].sort()
@@ -116,7 +117,7 @@ function namespacesOf({ namespace }: Query): readonly string[] | undefined {
   return namespaces
 }
 
-/** Refuses a height of another chain. A client that continued from it would join two chains. */
+/** Rejects a position from another chain. A client that resumed from it would splice two chains together. */
 function requireChain(wanted: string | undefined, own: string): void {
   if (wanted === undefined || wanted === own) return
   throw new ApiError(
@@ -125,7 +126,7 @@ function requireChain(wanted: string | undefined, own: string): void {
   )
 }
 
-/** The first height to send. A client that returns sends the header to the URL with which it began. */
+/** The first height to send. Last-Event-ID takes precedence, because a reconnecting client reuses its original URL. */
 function startOf(lastEventId: string | string[] | undefined, from: string | undefined): number | undefined {
   if (lastEventId === undefined) return from === undefined ? undefined : heightOf(from)
   if (typeof lastEventId !== 'string' || !isHeight.test(lastEventId)) {
@@ -134,8 +135,8 @@ function startOf(lastEventId: string | string[] | undefined, from: string | unde
   return heightOf(lastEventId) + 1
 }
 
-/** Takes over the reply, with the headers that hooks have set (CORS), to write without end. Undefined for HEAD, which gets
- *  these headers alone. */
+/** Hijacks the response for streaming, keeping the headers set by hooks (CORS). Returns undefined for HEAD, which gets
+ *  only the headers. */
 export function openStream(reply: FastifyReply): ServerResponse | undefined {
   reply.hijack()
   const { raw } = reply

@@ -1,4 +1,4 @@
-// The validators of any height, and the proofs of their changes.
+// Routes for the validator set at any height, and for proofs of its changes.
 import type { FastifyInstance } from 'fastify'
 import { rulesOf } from '../../codec/index.ts'
 import type { ApiContext } from '../context.ts'
@@ -14,7 +14,7 @@ export function registerValidatorRoutes(scope: FastifyInstance, context: ApiCont
   addSetChain(scope, context)
 }
 
-/** Activity of a validator that is none at the next height. */
+/** Activity reported for a validator that is not active at the next height. */
 const noActivity: ValidatorActivity = {
   signing: { isSigning: false, code: 'follows', reason: 'has no voting power yet' },
   missedVotes: 0,

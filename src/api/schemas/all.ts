@@ -1,4 +1,4 @@
-// All named schemas, for the validator and the description.
+// All named schemas, for ajv and the OpenAPI document.
 import { proofSchemas } from './proofs.ts'
 import { type Schema, sharedSchemas } from './shared.ts'
 

@@ -1,4 +1,4 @@
-// Parts of schemas: objects, lists and the values that many fields have.
+// Schema building blocks: objects, arrays and common field types.
 import { patterns } from './patterns.ts'
 
 export type Schema = Readonly<Record<string, unknown>>
@@ -15,8 +15,8 @@ export function objectOf(
   return { type: 'object', ...named, properties, required, additionalProperties: false }
 }
 
-/** As `objectOf`, for an object that clients send. Null in an optional field means the same as its absence, because many
- *  clients write absent fields so. */
+/** Like `objectOf`, for request bodies. Optional fields accept null, because many clients serialize omitted fields that
+ *  way. */
 export function inputOf(
   properties: Readonly<Record<string, TypedSchema>>,
   options: { readonly optional: readonly string[]; readonly description?: string },
@@ -42,7 +42,7 @@ export function nullable(schema: TypedSchema): Schema {
 
 export const hexHash = { type: 'string', pattern: patterns.hash } as const
 export const hexSignature = { type: 'string', pattern: '^[0-9a-f]{128}$' } as const
-/** Generated clients use a signed 32-bit integer if there is no format, and would show times as negative numbers. */
+/** Without a format, generated clients use a signed 32-bit integer and would show times as negative. */
 export const u32 = { type: 'integer', format: 'int64', minimum: 0, maximum: 0xffff_ffff } as const
 export const integer = {
   type: 'integer',

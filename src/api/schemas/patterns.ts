@@ -1,8 +1,8 @@
-// Patterns of parameters. Paths and queries are text and nothing is coerced, so schemas check the text's form.
+// Patterns for path and query parameters. These are strings and are not coerced, so schemas validate them by pattern.
 
 export const patterns = {
   hash: '^[0-9a-f]{64}$',
-  /** Twenty digits hold every 64-bit integer. Programs use the largest one of their language for "no limit". */
+  /** Twenty digits fit any 64-bit integer. Clients pass their language's maximum to mean "no limit". */
   number: '^(0|[1-9][0-9]{0,19})$',
   positive: '^[1-9][0-9]{0,19}$',
   position: '^(0|[1-9][0-9]{0,19})(/(0|[1-9][0-9]{0,9}))?$',

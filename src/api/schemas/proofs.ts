@@ -1,4 +1,4 @@
-// Shapes of proofs for the API's description. docs/proofs.md explains their meaning and verification.
+// Proof schemas for the OpenAPI document. docs/proofs.md explains their meaning and verification.
 import { hexHash, hexSignature, integer, listOf, objectOf, ref, type Schema, timeMs, u32 } from './shared.ts'
 
 const base64 = { type: 'string', contentEncoding: 'base64' } as const
@@ -30,8 +30,8 @@ const trieNodes = listOf({
 })
 const merkleProof = {
   anyOf: [
-    // This variant comes first: readers that ignore unknown fields take the first variant that fits, and the other fits
-    // both.
+    // This variant must come first: parsers that ignore unknown fields pick the first match, and the second variant
+    // matches both forms.
     objectOf(
       {
         absent: { type: 'boolean', description: 'Always true.' },

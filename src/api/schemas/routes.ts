@@ -1,14 +1,14 @@
-// Schema parts that many routes share: replies with their media types, and refusals.
+// Response schemas shared by many routes: success responses with their media types, and errors.
 import { type ProblemCode, statusOf } from '../errors.ts'
 import { ref, type Schema } from './shared.ts'
 
-/** A success reply of JSON. */
+/** A successful JSON response. */
 export function json(description: string, schema: Schema): Schema {
   return { description, content: { 'application/json': { schema } } }
 }
 
-/** A successful reply of the original: text, even if the text is JSON. `also`: the JSON that clients can request
- *  instead. */
+/** A successful response of an original DISEQ route: text/plain, even if the text is JSON. `also`: the JSON that
+ *  clients can request instead. */
 export function plain(
   description: string,
   options: { readonly pattern?: string; readonly also?: Schema } = {},
@@ -21,19 +21,19 @@ export function plain(
 
 export const noContent: Schema = { type: 'null', description: 'No further details.' }
 
-/** The refusals of a route, by status, as problem documents. */
+/** A route's error responses by status code, as problem documents. */
 export function problems(codes: readonly ProblemCode[]): Record<number, Schema> {
   return refusals(codes, 'application/problem+json', ref('Problem'))
 }
 
-/** The refusals of a route of the original: a sentence as text. */
+/** The error responses of an original DISEQ route, as plain text. */
 export function sentences(codes: readonly ProblemCode[]): Record<number, Schema> {
   return refusals(codes, 'text/plain', { type: 'string' })
 }
 
-/** Problems with which any route may answer. */
+/** Errors that any route may return. */
 const everywhere: readonly ProblemCode[] = ['bad-url', 'rate-limited', 'internal', 'busy']
-/** Problems with which any route with a body may answer. */
+/** Errors that any route with a body may return. */
 export const bodyProblems: readonly ProblemCode[] = [
   'invalid-json',
   'request-timeout',

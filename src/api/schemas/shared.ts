@@ -1,4 +1,4 @@
-// The named schemas to which routes refer. The same objects check input and describe it.
+// The named schemas that routes refer to. The same objects both validate and document input.
 import { faultModels, maxNamespaceBytes } from '../../codec/index.ts'
 import { problemCodes } from '../errors.ts'
 import { notReadyCodes, phases, signingCodes, warningCodes } from '../ports.ts'

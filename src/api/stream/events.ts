@@ -1,27 +1,27 @@
-// Final blocks as the bytes of Server-Sent Events. An event is made once and shared by all readers, so a thousand
-// readers cost a thousand writes but one encoding.
+// Encodes final blocks as Server-Sent Events. Each event is encoded once and shared, so a thousand readers cost a
+// thousand writes but only one encoding.
 import type { Height } from '../../types/index.ts'
 import { blockText, idOfBlock } from '../block-json.ts'
 import { messageToJson } from '../message-input.ts'
 import type { BlockView } from '../ports.ts'
 
-/** Undefined: whole blocks. */
+/** Undefined selects whole blocks. */
 export type Namespaces = readonly string[] | undefined
 
-/** Bytes of one event. Readers of one block hold the same object, so events are compared by identity. */
+/** An encoded event. Readers of the same block share the object, so events are compared by identity. */
 export interface StreamEvent {
   readonly bytes: Buffer
-  /** The block has nothing of the namespace. The event only moves the reader's place. */
+  /** The block has no messages in the namespaces, so the event only advances the reader's position. */
   readonly isQuiet: boolean
 }
 
-/** Memory for blocks and events that several readers need at about the same time. */
+/** Cache size for events that several readers need at about the same time. */
 const cachedBytesMax = 32 * 1024 * 1024
 const cachedEventsMax = 4_096
-/** Most blocks read from disk at a time, so that readers of old blocks do not delay consensus. */
+/** Maximum concurrent block reads, so that readers of old blocks do not delay consensus. */
 const readsAtOnceMax = 4
 
-/** Events by height and namespace, made on the first request. */
+/** Event cache by height and namespaces, filled on demand. */
 export class StreamEvents {
   readonly #readBlock: (height: Height) => Promise<BlockView | undefined>
   readonly #events = new Map<string, StreamEvent>()
@@ -34,7 +34,7 @@ export class StreamEvents {
     this.#readBlock = readBlock
   }
 
-  /** The event, if it is still kept. */
+  /** Returns the event if it is cached. */
   known(height: Height, namespaces: Namespaces): StreamEvent | undefined {
     return this.#events.get(keyOf(height, namespaces))
   }
@@ -45,7 +45,7 @@ export class StreamEvents {
     if (known !== undefined) return known
     const view = await this.#block(height)
     if (view === undefined) return undefined
-    // Another reader may have made it meanwhile.
+    // Another reader may have cached it in the meantime.
     return (
       this.known(height, namespaces) ??
       this.#keep(keyOf(height, namespaces), eventOf(view, height, namespaces))
@@ -63,7 +63,7 @@ export class StreamEvents {
     return event
   }
 
-  /** Readers that ask at the same time share the read. */
+  /** Concurrent requests for a block share one read. */
   #block(height: Height): Promise<BlockView | undefined> {
     const underWay = this.#blocks.get(height)
     if (underWay !== undefined) return underWay
@@ -78,7 +78,7 @@ export class StreamEvents {
     try {
       return await this.#readBlock(height)
     } finally {
-      // Passes the place to the next in line, or frees it.
+      // Hand the slot to the next waiter, or free it.
       const next = this.#waiting.shift()
       if (next === undefined) this.#reading -= 1
       else next()
@@ -97,20 +97,20 @@ function eventOf(view: BlockView, height: Height, namespaces: Namespaces): Strea
   return { bytes: encode(height, 'block', text), isQuiet: false }
 }
 
-/** Characters that other languages treat as line ends. JSON escapes the remaining ones itself. */
+/** Characters that some languages treat as line terminators. JSON already escapes the others. */
 const foreignLineEnds = /[\u0085\u2028\u2029]/g
 
 function encode(height: Height, event: string, json: string): Buffer {
   return encodeEvent(event, json, `id: ${height}\n`)
 }
 
-/** One `data` line has the whole JSON, whatever a reader treats as a line end. */
+/** Keeps the JSON on one `data` line, whatever the client treats as a line terminator. */
 export function encodeEvent(event: string, json: string, id = ''): Buffer {
   const line = json.replace(foreignLineEnds, (end) => `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`)
   return Buffer.from(`${id}event: ${event}\ndata: ${line}\n\n`)
 }
 
-/** The messages of these namespaces in a block, with their places; undefined if there are none. */
+/** Serializes a block's messages in these namespaces, with their indexes; undefined if there are none. */
 function namespacesText(view: BlockView, height: Height, namespaces: readonly string[]): string | undefined {
   if (view.kind === 'genesis') return undefined
   const messages = view.messages.flatMap(({ id, message }, index) =>

@@ -1,5 +1,5 @@
-// `/v1/live`: this node's present view of the network, sent again after each change. Nothing is queued: a slow client
-// gets the newest view next, so it costs one unsent event.
+// `/v1/live`: sends this node's current view of the network whenever it changes. Nothing is queued: a slow client
+// skips to the latest view, so it costs at most one buffered event.
 import type { StreamSink } from './readers.ts'
 
 export interface LiveOptions {
@@ -11,7 +11,7 @@ export interface LiveOptions {
   readonly now: () => number
 }
 
-/** Interval at which the view is checked. A network makes a block in some tens of milliseconds. */
+/** Polling interval. Blocks can be as little as tens of milliseconds apart. */
 const pollMs = 200
 
 interface LiveClient {
@@ -38,7 +38,7 @@ export class LiveClients {
     return this.#clients.size < this.#options.maxClients
   }
 
-  /** Sends the view to the client at once, and then after each change. The returned function ends that. */
+  /** Sends the view immediately, then on each change. Returns a function that removes the client. */
   add(sink: StreamSink): () => void {
     const client: LiveClient = { sink, isBusy: false, told: undefined, reportedAt: 0 }
     this.#clients.add(client)

@@ -1,11 +1,11 @@
-// Messages as they enter this node's pool, for readers of `/v1/stream` that ask for them (`pending=true`). They are news,
-// not a record: a reader that is slow misses some, and is told how many.
+// Streams messages as they enter this node's pool, for `/v1/stream` with `pending=true`. Delivery is best effort: a
+// slow reader misses some and is told how many.
 import { messageToJson } from '../message-input.ts'
 import type { PoolMessage } from '../ports.ts'
 import { encodeEvent } from './events.ts'
 import type { StreamSink } from './readers.ts'
 
-/** Data of one event: a busy pool takes megabytes a second. */
+/** Maximum data per event. A busy pool receives megabytes per second. */
 const eventBytesMax = 256 * 1024
 
 interface PendingReader {
@@ -20,12 +20,13 @@ export class PendingReaders {
   readonly #readers = new Set<PendingReader>()
   #unsubscribe: (() => void) | undefined
 
-  /** @param subscribe calls the listener with messages that enter the pool; the function returned ends that. */
+  /** @param subscribe subscribes to messages entering the pool and returns the unsubscribe function. */
   constructor(subscribe: (listener: (messages: readonly PoolMessage[]) => void) => () => void) {
     this.#subscribe = subscribe
   }
 
-  /** @param namespaces undefined: messages of any, and those without one. The function returned ends it. */
+  /** Returns a function that removes the reader.
+   *  @param namespaces undefined selects all messages, including those without a namespace. */
   add(sink: StreamSink, namespaces: readonly string[] | undefined): () => void {
     const reader: PendingReader = { sink, namespaces, isBusy: false, missedCount: 0 }
     this.#readers.add(reader)

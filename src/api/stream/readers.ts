@@ -1,6 +1,6 @@
-// Readers of `/v1/stream`. Each has a place in the chain and gets one event after another, as fast as it reads. Nothing
-// is queued beyond its connection's buffer; later events are read from disk when it is ready. So a slow reader costs a
-// bounded buffer and misses nothing. A reader that takes nothing at all is told so and disconnected.
+// Delivers blocks to `/v1/stream` readers with backpressure. Each reader has a position in the chain and receives
+// events at its own pace. Nothing is queued beyond its connection's buffer; later events are read from disk when it is
+// ready, so a slow reader costs bounded memory and misses nothing. A stalled reader is notified and disconnected.
 import type { Height } from '../../types/index.ts'
 import type { Namespaces, StreamEvent, StreamEvents } from './events.ts'
 
@@ -18,9 +18,9 @@ export interface StreamBounds {
   readonly maxReaders: number
   /** A reader with this many unsent bytes gets no further event. One event may exceed the bound. */
   readonly readerBufferBytes: number
-  /** Most unsent bytes of different events, for all connections together. */
+  /** Limit on buffered bytes across all connections, counting shared events once. */
   readonly maxBufferedBytes: number
-  /** A reader that takes nothing for so long is told so and disconnected. */
+  /** A reader that reads nothing for this long is notified and disconnected. */
   readonly stallTimeoutMs: number
   /** Interval of the heartbeat for readers without new events. */
   readonly heartbeatMs: number
@@ -29,7 +29,7 @@ export interface StreamBounds {
 export interface StreamSource {
   readonly events: StreamEvents
   tipHeight(): Height
-  /** The first height from `from` on whose block may have a message of these namespaces. */
+  /** The first height at or after `from` whose block may contain a message in these namespaces. */
   nextHeightWith(namespaces: readonly string[], from: Height): Promise<Height>
   onFinalBlock(listener: () => void): () => void
   /** Milliseconds. */
@@ -46,20 +46,19 @@ interface Reader {
   /** Events in its connection's buffer. */
   readonly held: Set<StreamEvent>
   heldBytes: number
-  /** Time at which it last read something, or got an event after a pause. */
+  /** When it last consumed data, or was sent an event after being idle. */
   movedAt: number
   isServed: boolean
   isClosed: boolean
-  /** Blocks without events moved its place since the last event. */
+  /** Its position has advanced past blocks without events, and the client has not been sent it yet. */
   isPositionUnreported: boolean
 }
 
-/** Most readers served in one turn of the event loop, so that a thousand readers leave time for consensus. */
+/** Readers served per event loop turn, so that a thousand readers cannot starve consensus. */
 const readersPerTurn = 50
-/** Time for a disconnected reader to take its last bytes. */
+/** Grace period for a closing reader to receive its last bytes. */
 const endGraceMs = 5_000
-/** Approximate time after which a client returns, spread so that the clients of a stopped node do not return at
- *  once. */
+/** Reconnect delay for clients, with jitter so that a stopped node's clients do not all return at once. */
 const retryMinMs = 500
 const retrySpreadMs = 1_500
 
@@ -69,7 +68,7 @@ export class StreamReaders {
   readonly #source: StreamSource
   readonly #bounds: StreamBounds
   readonly #readers = new Set<Reader>()
-  /** Readers held back by the common bound. */
+  /** Readers held back by the global buffer limit. */
   readonly #starved = new Set<Reader>()
   /** Number of connections that hold each event. */
   readonly #holders = new Map<StreamEvent, number>()
@@ -89,7 +88,7 @@ export class StreamReaders {
     return this.#readers.size
   }
 
-  /** Number of readers disconnected because they took nothing. */
+  /** Number of readers disconnected for stalling. */
   get letGoCount(): number {
     return this.#letGoCount
   }
@@ -108,7 +107,7 @@ export class StreamReaders {
     this.#timer.unref()
   }
 
-  /** Ends all streams. The clients return, to this node or another. */
+  /** Ends all streams. Clients will reconnect, to this node or another. */
   stop(): void {
     this.#unsubscribe?.()
     this.#unsubscribe = undefined
@@ -117,8 +116,8 @@ export class StreamReaders {
     for (const reader of this.#readers) this.#end(reader, retryLine())
   }
 
-  /** Sends every final block from `from` on to the sink, future ones included. Call the returned function when the
-   *  connection is gone. */
+  /** Streams final blocks to the sink, starting at `from` and including future ones. Call the returned function when
+   *  the connection closes. */
   add(
     sink: StreamSink,
     {
@@ -141,15 +140,15 @@ export class StreamReaders {
       isPositionUnreported: false,
     }
     this.#readers.add(reader)
-    // Sends the place first, so that a client that is cut off before the first block returns to where it began.
+    // Send the position first, so that a client disconnected before the first block resumes where it started.
     const place = from === 0 ? '' : `id: ${from - 1}\n`
     sink.write(Buffer.from(`${retryLine()}${place}: final blocks from ${from} on\n\n`), () => undefined)
     this.#serve(reader)
     return () => this.#forget(reader)
   }
 
-  /** Serves all readers with new events, some in each turn. Rounds do not overlap; another follows if a block arrived
-   *  meanwhile. */
+  /** Serves new events to all readers, spread over several event loop turns. Rounds do not overlap; another follows if
+   *  a block arrived in the meantime. */
   #round(): void {
     if (this.#isRoundUnderWay) {
       this.#isRoundWanted = true
@@ -173,7 +172,7 @@ export class StreamReaders {
     turn()
   }
 
-  /** Sends a reader its events until it has all, or its buffer is full. */
+  /** Sends events to a reader until it has caught up or its buffer is full. */
   #serve(reader: Reader): void {
     if (reader.isServed) return
     reader.isServed = true
@@ -201,11 +200,11 @@ export class StreamReaders {
       return
     }
     this.#give(reader, event)
-    // In another turn, because a long series of blocks without events would otherwise block the event loop.
+    // Yield, because a long run of blocks without events would otherwise block the event loop.
     setImmediate(() => this.#serve(reader))
   }
 
-  /** After one block without its namespaces, a reader that is behind skips all further ones. */
+  /** After one block without its namespaces, a lagging reader skips ahead to the next block that may have them. */
   async #skipQuiet(reader: Reader): Promise<void> {
     const { namespaces, next } = reader
     const last = Math.min(reader.to, this.#source.tipHeight())
@@ -224,7 +223,7 @@ export class StreamReaders {
   #give(reader: Reader, event: StreamEvent): void {
     reader.next += 1
     if (event.isQuiet) {
-      // The next heartbeat sends its place, so that a namespace with few messages costs little.
+      // The next heartbeat carries the position, which keeps sparse namespaces cheap.
       reader.isPositionUnreported = true
       return
     }
@@ -302,7 +301,7 @@ export class StreamReaders {
   }
 }
 
-/** An event without data moves the place to which a client returns, without informing its program. */
+/** An event without data updates the client's resume position without being dispatched to the application. */
 function positionOf(reader: Reader): Buffer {
   return Buffer.from(`id: ${reader.next - 1}\n\n`)
 }
