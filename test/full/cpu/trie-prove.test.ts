@@ -21,6 +21,7 @@ import {
   insertLeaves,
   proveAbsence,
   proveInclusion,
+  rootAt,
   rootToJsonText,
   verifyAbsence,
   verifyInclusion,
