@@ -4,20 +4,21 @@ import type { Turns } from './turns.ts'
 export interface Call {
   readonly method: string
   readonly params: readonly unknown[]
-  /** The client's. */
+  /** The client's address. */
   readonly address: string
-  /** Aborts when nobody waits for the answer any more. */
+  /** Aborts when the response is no longer awaited. */
   readonly signal: AbortSignal
-  /** Shared by calls whose blobs keep their order. */
+  /** Shared by calls whose blobs must stay in order. */
   readonly turns?: Turns
 }
 
 export interface CallHandler {
-  /** Called when the server listens, and when it has closed. */
+  /** Called when the server starts listening, and after it has closed. */
   start?(): void
   stop?(): void
   /** @throws RpcError */
   answer(call: Call): Promise<unknown>
-  /** The values of a subscription; undefined for a method with one answer. @throws RpcError for wrong parameters. */
+  /** Returns a subscription's values; undefined for a request-response method.
+   *  @throws RpcError for invalid parameters. */
   channel(call: Call): AsyncIterable<unknown> | undefined
 }

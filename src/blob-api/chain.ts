@@ -1,4 +1,4 @@
-// Reads blobs from blocks. A blob is a message in the namespace's DISEQ namespace, or several if it is large.
+// Reads blobs from blocks. A blob is one message in the corresponding DISEQ namespace, or several if it is large.
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Message, MessageId } from '../types/index.ts'
 import { commitmentOf } from './commitment.ts'
@@ -14,23 +14,23 @@ export interface Blob {
   readonly namespace: Uint8Array
   readonly data: Uint8Array
   readonly commitment: Uint8Array
-  /** Place of its message in the block. */
+  /** Index of its message in the block. */
   readonly index: number
   readonly id: MessageId
 }
 
-/** Messages to look for: blobs themselves, or those that name the pieces of large ones. */
+/** A kind of message to look for: a whole blob, or one that references the pieces of a large blob. */
 interface Wanted {
   readonly namespace: Uint8Array
-  /** Data of the blob; undefined if the message is none. */
+  /** Returns the blob's data; undefined if the message is not a valid blob. */
   readonly dataOf: (message: Message) => Uint8Array | Promise<Uint8Array | undefined>
 }
 
-/** Blocks that stay in memory: a client asks for the same one several times, once for each namespace and its header. */
+/** Block cache size. A client requests the same block repeatedly: once per namespace, and for its header. */
 const keptBlocksMax = 4
-/** Bytes of blobs whose commitments are computed before other work has its turn: some 3 ms. */
+/** Blob bytes to compute commitments for before yielding to the event loop: about 3 ms of work. */
 const turnBytes = 256 * 1024
-/** A share, which even the smallest blob takes. */
+/** One share, the minimum that a blob occupies. */
 const leastBytes = 512
 
 export class BlobChain {
@@ -42,10 +42,10 @@ export class BlobChain {
     this.#ports = ports
   }
 
-  /** @throws RpcError where there is no such block yet, or this node has let it go. */
+  /** @throws RpcError if the block does not exist yet or has been pruned. */
   async block(height: number): Promise<BlockView> {
     const kept = this.#kept.get(height)
-    // A proof of a pruned block cannot be made, even if the block is still in memory.
+    // A pruned block cannot be proven, even if it is still cached.
     if (kept !== undefined && height >= this.#ports.firstHeight()) return kept
     const tip = this.#ports.tipHeight()
     if (height > tip) throw fromTheFuture(tip, height)
@@ -92,7 +92,7 @@ export class BlobChain {
     return blobs
   }
 
-  /** @throws RpcError where the block has no such blob. */
+  /** @throws RpcError if the block has no such blob. */
   async blob(height: number, namespace: Uint8Array, commitment: Uint8Array): Promise<Blob> {
     const blobs = await this.blobs(height, [namespace])
     const found = blobs.find((blob) => Buffer.compare(blob.commitment, commitment) === 0)
@@ -100,7 +100,7 @@ export class BlobChain {
     return found
   }
 
-  /** @param data the blob's, which is that of the message unless it names pieces. */
+  /** @param data the blob's data, which equals the message's unless it references pieces. */
   #commitment(namespace: Uint8Array, message: Message, data: Uint8Array): Uint8Array {
     const known = this.#commitments.get(message)
     if (known !== undefined) return known

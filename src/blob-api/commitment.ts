@@ -1,6 +1,6 @@
-// Commitments of blobs by Celestia's published rules (specifications: shares, namespaces, data square layout), version 0.
-// A blob is cut into shares of 512 bytes. Subtrees over them, as wide as the size asks for, are hashed with the namespace,
-// and the commitment is the root over the subtrees' roots. Clients compute it too, and compare.
+// Computes blob commitments according to Celestia's specifications (shares, namespaces, data square layout), version
+// 0. A blob is split into 512-byte shares, which are hashed with the namespace into subtrees whose width depends on
+// the blob's size. The commitment is the Merkle root of the subtree roots. Clients compute it too, and compare.
 import { sha256 } from '../crypto/native/index.ts'
 
 const shareBytes = 512
@@ -9,10 +9,10 @@ export const namespaceBytes = 29
 /** Namespace, info byte, length of the data. */
 const firstHeaderBytes = namespaceBytes + 1 + 4
 const headerBytes = namespaceBytes + 1
-/** Most subtrees before they get wider than a leaf. */
+/** Maximum number of subtrees; larger blobs get wider subtrees. */
 const subtreeRootThreshold = 64
 
-/** The commitment, 32 bytes. @param data at least one byte. */
+/** Returns the 32-byte commitment. @param data must not be empty. */
 export function commitmentOf(namespace: Uint8Array, data: Uint8Array): Uint8Array {
   const leaves = sharesOf(namespace, data).map((share) => leafHash(namespace, share))
   const roots: Uint8Array[] = []
@@ -45,8 +45,8 @@ function sharesOf(namespace: Uint8Array, data: Uint8Array): Uint8Array[] {
   return shares
 }
 
-/** Leaves of the widest subtree: a power of two, so that at most 64 subtrees cover the blob, yet no wider than the
- *  smallest square that holds it. */
+/** Leaves in the widest subtree: a power of two such that at most 64 subtrees cover the blob, capped at the width of
+ *  the smallest square that holds it. */
 function subtreeWidth(shareCount: number): number {
   const wanted = powerOfTwoFrom(Math.ceil(shareCount / subtreeRootThreshold))
   return Math.min(wanted, powerOfTwoFrom(Math.ceil(Math.sqrt(shareCount))))
@@ -58,12 +58,12 @@ function powerOfTwoFrom(least: number): number {
   return power
 }
 
-/** Hash of a share with the lowest and highest namespace below it, which are the blob's. */
+/** A share's hash, prefixed with its minimum and maximum namespace, which are both the blob's. */
 function leafHash(namespace: Uint8Array, share: Uint8Array): Uint8Array {
   return Buffer.concat([namespace, namespace, sha256(Buffer.concat([zero, namespace, share]))])
 }
 
-/** @param nodes as many as a power of two. */
+/** @param nodes their count must be a power of two. */
 function subtreeRoot(namespace: Uint8Array, nodes: readonly Uint8Array[]): Uint8Array {
   let level = nodes
   while (level.length > 1) {
@@ -77,7 +77,7 @@ function subtreeRoot(namespace: Uint8Array, nodes: readonly Uint8Array[]): Uint8
   return level[0] ?? zero
 }
 
-/** RFC 6962's root of leaf hashes. */
+/** The RFC 6962 Merkle root of leaf hashes. */
 function merkleRoot(hashes: readonly Uint8Array[]): Uint8Array {
   const [only] = hashes
   if (only !== undefined && hashes.length === 1) return only

@@ -1,9 +1,9 @@
-// Blobs that are larger than a message. Most of the data goes ahead as pieces, messages in a namespace beside the blob's.
-// When all are final, a last message names their places and carries the rest of the data; its place is the blob's. So what a
-// block shows depends on this block and those before it alone.
+// Splits and reassembles blobs that are larger than a message. Most of the data is sent first as pieces, which are
+// messages in a companion namespace. Once they are final, a last message references their positions and carries the
+// remaining data; its position is the blob's. A block's blobs therefore depend only on that block and earlier ones.
 //
-// The sender of a last message pays for it with data of its own, in proportion to what readers have to fetch. Without this
-// rule, and with a limit for all blobs of a block instead, a few small messages of a stranger would hide everybody's blobs.
+// To limit read amplification, the last message must carry data in proportion to what readers have to fetch. With a
+// per-block limit instead, an attacker could hide everyone's blobs with a few small messages.
 import { ByteWriter, decodeAll, messageIdOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height, MessageId } from '../types/index.ts'
@@ -11,17 +11,17 @@ import { belowTail } from './errors.ts'
 import { maxBlobBytes, pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
 import type { BlobPorts } from './ports.ts'
 
-/** The last message carries at least this part of the blob, */
+/** The last message must carry at least 1/64 of the blob, */
 const leastPart = 64
-/** and so much for each piece. */
+/** and at least this many bytes per piece. */
 const bytesForPiece = 1024
 const maxPieces = 1_000
 /** Id, height, index. */
 const placeBytes = 32 + 8 + 4
-/** For the fields of a message beside its data. */
+/** Allowance for a message's fields other than its data. */
 const fieldsBytes = 128
 
-/** Place of a piece in the chain. */
+/** A piece's position in the chain. */
 export interface PiecePosition {
   readonly id: MessageId
   readonly height: Height
@@ -33,8 +33,8 @@ export function lastNamespaceOf(namespace: string): string {
   return `${namespace}/b`
 }
 
-/** Data of the pieces, none for a blob that fits a message, and what is left for the last one. Undefined: messages are too
- *  small for such a blob. */
+/** Splits a blob into pieces (none if it fits in one message) and the remainder for the last message. Returns undefined
+ *  if the message size limit is too small for this blob. */
 export function cutBlob(
   data: Uint8Array,
   { maxMessageBytes }: { readonly maxMessageBytes: number },
@@ -50,7 +50,7 @@ export function cutBlob(
   return { pieces, rest: data.subarray(end) }
 }
 
-/** Data of the last message. */
+/** Encodes the last message's data. */
 export function lastMessageOf(places: readonly PiecePosition[], rest: Uint8Array): Uint8Array {
   const writer = new ByteWriter(2 + places.length * placeBytes + rest.length).u16(places.length)
   for (const { id, height, index } of places) writer.hex(id, 32).u64(height).u32(index)
@@ -59,13 +59,14 @@ export function lastMessageOf(places: readonly PiecePosition[], rest: Uint8Array
 
 export interface JoinOptions {
   readonly ports: Pick<BlobPorts, 'firstHeight' | 'messageAt'>
-  /** DISEQ's namespace of the blob. */
+  /** The blob's DISEQ namespace. */
   readonly namespace: string
   /** Block of the last message. */
   readonly height: Height
 }
 
-/** The blob of a last message; undefined if it is none. @throws RpcError if this node has pruned a piece. */
+/** Reassembles a blob from its last message; undefined if that is invalid. @throws RpcError if a piece has been
+ *  pruned. */
 export async function joinBlob(last: Uint8Array, options: JoinOptions): Promise<Uint8Array | undefined> {
   const { ports, namespace, height } = options
   const opened = openLast(last, height)
@@ -78,7 +79,7 @@ export async function joinBlob(last: Uint8Array, options: JoinOptions): Promise<
   for (const { id, ...place } of places) {
     const piece = await ports.messageAt(place)
     if (piece === undefined && place.height < ports.firstHeight()) {
-      // Another piece may still show that this is no blob.
+      // Keep going: another piece may still prove the blob invalid.
       missing ??= place.height
       continue
     }
@@ -106,7 +107,7 @@ function openLast(
   })
   if (!opened.ok) return undefined
   const { places, rest } = opened.value
-  // Genesis has no messages, and would pass for a pruned block on every node.
+  // Genesis has no messages, and every node would mistake it for a pruned block.
   const oldest = Math.max(1, height - pieceWindowBlocks)
   const isInWindow = places.every((place) => place.height >= oldest && place.height <= height)
   return isInWindow && places.length * bytesForPiece <= rest.length ? opened.value : undefined

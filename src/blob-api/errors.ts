@@ -1,8 +1,8 @@
-// Errors as clients of a Celestia node know them. They tell errors apart by their text, so each text below must stay.
+// Errors that a Celestia node's clients recognize. They match on the text, so the strings below must not change.
 
 import type { Height } from '../types/index.ts'
 
-/** JSON-RPC's own codes, and 1 for errors of a method. Clients show only the text of the latter. */
+/** The standard JSON-RPC codes, and 1 for application errors, of which clients show only the text. */
 export const rpcCodes = { parse: -32700, request: -32600, method: -32601, params: -32602, failed: 1 } as const
 
 export class RpcError extends Error {
@@ -33,7 +33,7 @@ export function belowTail(height: Height, tail: Height): RpcError {
   return new RpcError(`requested header (${height}) is below Tail (${tail})`)
 }
 
-/** Said wherever a client asks for shares or samples of a block. */
+/** Returned whenever a client requests a block's shares or samples. */
 export const noSampling =
   'DISEQ does not use data availability sampling: every node stores all block data, and blob.GetProof proves that a blob is final'
 

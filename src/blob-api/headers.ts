@@ -1,5 +1,5 @@
-// Headers in the form of Celestia's extended headers. Fields without a counterpart in DISEQ are empty: there are no
-// rows and columns to sample.
+// Formats block headers as Celestia extended headers. Fields without a DISEQ counterpart are empty; there are no rows
+// or columns to sample.
 import { bytesToHex, hexToBytes } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Validator } from '../types/index.ts'
@@ -7,7 +7,7 @@ import type { BlockView } from './chain.ts'
 
 export interface HeaderContext {
   readonly chainId: string
-  /** Those of the header's height, by index. Who has left keeps the place, with power 0. */
+  /** The validators at the header's height, by index. Former validators keep their index, with power 0. */
   readonly validators: readonly Pick<Validator, 'votingKey' | 'power'>[]
 }
 
@@ -51,14 +51,14 @@ export function headerJson(view: BlockView, { chainId, validators }: HeaderConte
     validator_set: { validators: members, proposer },
     commit: { height, round, block_id: blockId(id), signatures: [] },
     dah: { row_roots: [], column_roots: [] },
-    // Rollups read these where they find no others.
+    // Rollups fall back on these fields.
     height: String(height),
     chain_id: chainId,
     time,
   }
 }
 
-/** A validator as Tendermint's JSON has it. Its address is the beginning of the key's hash. */
+/** A validator in Tendermint's JSON format. Its address is a prefix of the key's hash. */
 function memberJson({ votingKey, power }: HeaderContext['validators'][number]) {
   const key = hexToBytes(votingKey)
   return {

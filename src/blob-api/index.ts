@@ -1,4 +1,4 @@
-// The JSON-RPC API of a Celestia node, as far as rollups use it, over DISEQ's chain.
+// The blob API: the subset of Celestia's node JSON-RPC API that rollups use, served from DISEQ's chain.
 export { Methods } from './methods.ts'
 export { ProxyMethods } from './proxy/proxy-methods.ts'
 export { Upstreams } from './proxy/upstreams.ts'

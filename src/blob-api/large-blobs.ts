@@ -1,18 +1,18 @@
-// Large blobs in the form of earlier releases: a message lists the ids of pieces, without data of its own. Nobody writes it
-// any more (cut-blobs.ts has today's form), and such blobs stay as they were.
+// Reads large blobs in the legacy format, in which a message lists the ids of the pieces and has no data of its own.
+// New blobs use the format in cut-blobs.ts; existing ones stay readable.
 import type { Height, MessageId } from '../types/index.ts'
 import { belowTail } from './errors.ts'
 import type { BlobPorts } from './ports.ts'
 
-/** Most bytes of a blob, as of Celestia's. */
+/** Maximum blob size, the same as Celestia's. */
 export const maxBlobBytes = 8 * 1024 * 1024
-/** Pieces stand in the block of the message that names them, or in so many before it. A node that pruned older blocks can
- *  then read all blobs but those of its first blocks. */
+/** Pieces must be in the referencing message's block, or at most this many blocks earlier. A pruning node can then read
+ *  all blobs except those in its oldest blocks. */
 export const pieceWindowBlocks = 1_024
-/** Most bytes that readers put together for one block and namespace. Later lists count for nothing, because a few small
- *  messages could otherwise make every reader handle gigabytes. */
+/** Reassembly budget per block and namespace. Lists beyond it are ignored, because a few small messages could otherwise
+ *  make every reader process gigabytes. */
 export const joinedBytesMax = 32 * 1024 * 1024
-/** Part of it that each block with pieces uses up, beside their bytes. */
+/** Charged to that budget for each block with pieces, in addition to their bytes. */
 const blockCostBytes = 512 * 1024
 const maxPieces = 1_000
 const idBytes = 32
@@ -26,23 +26,23 @@ export function listNamespaceOf(namespace: string): string {
   return `${namespace}/l`
 }
 
-/** Data of such a message. */
+/** Encodes a list message's data. */
 export function listOfPieces(ids: readonly MessageId[]): Uint8Array {
   return new Uint8Array(Buffer.from(ids.join(''), 'hex'))
 }
 
 export interface ListOptions {
   readonly ports: Pick<BlobPorts, 'block' | 'firstHeight' | 'messagePositions' | 'validatorSet'>
-  /** DISEQ's namespace of the blob. */
+  /** The blob's DISEQ namespace. */
   readonly namespace: string
   /** Block of the list. */
   readonly height: Height
-  /** Shared by the lists of the namespace in that block, in their order; at first `joinedBytesMax`. */
+  /** Shared by the namespace's lists in that block, in order; initially `joinedBytesMax`. */
   readonly budget: { leftBytes: number }
 }
 
-/** Data of the blob whose pieces a message lists; undefined if it lists none, or too much.
- *  @throws RpcError if this node has pruned a piece. */
+/** Reassembles the blob whose pieces a message lists; undefined if the list is invalid or exceeds a limit.
+ *  @throws RpcError if a piece has been pruned. */
 export async function joinListed(list: Uint8Array, options: ListOptions): Promise<Uint8Array | undefined> {
   const { ports, namespace, height, budget } = options
   const count = list.length / idBytes
@@ -54,7 +54,7 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
   let blockHeight = 0
   let view: Awaited<ReturnType<BlobPorts['block']>>
   for (const place of await ports.messagePositions(ids, height)) {
-    // Before the first era a piece may stand in any block, also in one whose ids this node has pruned.
+    // Before the first era, a piece may be in any block, including one whose ids this node has pruned.
     const first = ports.firstHeight()
     if (place === undefined && oldest === undefined && first > 1) throw belowTail(first - 1, first)
     if (place === undefined || place.height < (oldest ?? 1)) return undefined
@@ -75,8 +75,8 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
   return data.length > maxBlobBytes ? undefined : data
 }
 
-/** With eras some nodes do not know older messages. Those that made lists sent them right after the pieces. Undefined
- *  before the first era. */
+/** The lowest height allowed for a piece, or undefined before the first era. With eras, some nodes lack older messages;
+ *  lists were always sent right after their pieces. */
 async function oldestPiece(
   ports: Pick<BlobPorts, 'validatorSet'>,
   height: Height,

@@ -1,17 +1,17 @@
-// Finds the id of a request that is too large to be kept. Clients match an answer with its request by the id, and send the
-// same again if they find none.
+// Extracts the id from a request that is too large to buffer. Clients match responses to requests by id, and retry if
+// none matches.
 
 const [quote, backslash] = [0x22, 0x5c]
 const opening = new Set([0x5b, 0x7b])
 const closing = new Set([0x5d, 0x7d])
-/** A request's own fields are short, and its blobs stand deeper. */
+/** A request's top-level fields are short; its blobs are nested deeper. */
 const keptBytes = 4_096
 
-/** Bytes that are looked at together. */
+/** Bytes scanned at a time. */
 const windowBytes = 4_096
 
 export class LargeRequest {
-  /** The request without everything that stands inside of its fields. */
+  /** The request's top level, without nested values. */
   readonly #outline: number[] = []
   #depth = 0
   #isText = false
@@ -25,7 +25,7 @@ export class LargeRequest {
     return this
   }
 
-  /** JSON text of the id. Undefined if there is none, as in a list of requests. */
+  /** The id as JSON text; undefined if there is none, as in a batch. */
   get id(): string | undefined {
     const text = Buffer.from(this.#outline).toString()
     return /"id"\s*:\s*("(?:[^"\\]|\\.)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)/.exec(text)?.[1]
@@ -42,7 +42,7 @@ export class LargeRequest {
   }
 }
 
-/** Bytes from `start` on that can neither end a text nor escape its next character. */
+/** Number of bytes from `start` until the next quote or backslash. */
 function plainLength(part: Uint8Array, start: number): number {
   let at = start
   while (at < part.length) {

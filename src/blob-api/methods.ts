@@ -1,4 +1,4 @@
-// The methods of the blob API, by name. Each takes its parameters by place, as the API has them.
+// Implements the blob API's methods on a node. Parameters are positional.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Call, CallHandler } from './calls.ts'
@@ -116,7 +116,7 @@ export class Methods implements CallHandler {
     }
   }
 
-  /** Looks again and again, because on an idle chain a node becomes ready without a new block. */
+  /** Polls, because on an idle chain a node becomes ready without a new block. */
   async #untilReady(signal: AbortSignal): Promise<null> {
     while (!this.#ports.readiness().isReady) {
       await pause(readinessPollMs, undefined, { signal }).catch(() => {
@@ -128,13 +128,13 @@ export class Methods implements CallHandler {
 
   async #header(height: number): Promise<unknown> {
     const block = await this.#chain.block(height)
-    // Genesis has no header, and the validators of block 1.
+    // Genesis has no header of its own, so use the validators of block 1.
     const known = await this.#ports.validatorSet(Math.max(1, height))
     const { chainId } = this.#ports.status()
     return headerJson(block, { chainId, validators: known?.set.validators ?? [] })
   }
 
-  /** One sync from the first block on: DISEQ's nodes fetch whole blocks in their order, and keep no list of times away. */
+  /** Reports a single sync from the first block: DISEQ nodes fetch whole blocks in order and keep no sync history. */
   async #syncState(): Promise<unknown> {
     const { finalHeight, startedAt } = this.#ports.status()
     const from = Math.min(this.#ports.firstHeight(), finalHeight)
@@ -152,7 +152,7 @@ export class Methods implements CallHandler {
     }
   }
 
-  /** Headers after the given one, up to but without `to`. */
+  /** Headers after the given one, up to but excluding `to`. */
   async #range(from: unknown, to: number): Promise<unknown[]> {
     const first =
       heightOf(fieldsOf(fieldsOf(from, 'from').header, 'from.header').height, 'from.header.height') + 1

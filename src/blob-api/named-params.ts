@@ -1,4 +1,4 @@
-// Parameters by name, in the place that each has.
+// Converts named JSON-RPC parameters to positional ones.
 import { wrongParams } from './errors.ts'
 
 const names: Readonly<Record<string, readonly string[]>> = {
@@ -15,12 +15,12 @@ const names: Readonly<Record<string, readonly string[]>> = {
   'header.WaitForHeight': ['height'],
 }
 
-/** @throws RpcError for names that the method does not have. */
+/** @throws RpcError for an unknown parameter name. */
 export function byPlace(method: string, params: unknown): readonly unknown[] {
   if (params === undefined || params === null) return []
   if (Array.isArray(params)) return params
   if (typeof params !== 'object') throw wrongParams('params: expected a list or an object')
-  // Other methods take no parameters, or are answered by the reason why there is no such method.
+  // Other methods either take no parameters or get a "method not found" error.
   const known = Object.hasOwn(names, method) ? names[method] : undefined
   if (known === undefined) return []
   const other = Object.keys(params).find((name) => !known.includes(name))

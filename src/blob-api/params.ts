@@ -1,4 +1,4 @@
-// Reads parameters of calls. Each function throws the sentence for the client.
+// Parsers for JSON-RPC parameters. Each throws an error meant for the client.
 import type { BlockId } from '../types/index.ts'
 import { wrongParams } from './errors.ts'
 
@@ -9,9 +9,9 @@ export function bytesOf(value: unknown, at: string): Uint8Array {
 }
 
 export function heightOf(value: unknown, at = 'height'): number {
-  // Heights have 64 bits in Celestia, and no chain is that high yet.
+  // Celestia heights are 64-bit. Losing precision is harmless, since no chain is that long.
   if (typeof value === 'bigint' && value > 0n && value < 2n ** 64n) return Number(value)
-  // Clients of header.* write some heights as text.
+  // Clients of header.* send some heights as strings.
   const height = typeof value === 'string' && /^\d{1,16}$/.test(value) ? Number(value) : value
   if (typeof height === 'number' && Number.isSafeInteger(height) && height >= 0) return height
   throw wrongParams(`${at}: expected a non-negative integer`)
@@ -29,7 +29,7 @@ export function fieldsOf(value: unknown, at: string): Readonly<Record<string, un
   throw wrongParams(`${at}: expected an object`)
 }
 
-/** The hash of a header, as clients write it: hex in capitals. */
+/** Parses a header hash, which clients send as uppercase hex. */
 export function hashOf(value: unknown): BlockId {
   if (typeof value === 'string' && /^[0-9a-f]{64}$/i.test(value)) return value.toLowerCase() as BlockId
   throw wrongParams('hash: expected 64 hex digits')

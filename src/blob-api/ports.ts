@@ -1,4 +1,5 @@
-// Functions of the node that the blob API needs. They are among those of the HTTP API, so a node implements them once.
+// The node functions that the blob API needs. They are a subset of the HTTP API's ports, so a node implements them
+// once.
 import type { ApiPorts } from '../api/ports.ts'
 
 export type BlobPorts = Pick<

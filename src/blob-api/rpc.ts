@@ -1,17 +1,17 @@
-// JSON-RPC 2.0 requests: reads them, calls their methods, and writes the responses as text.
+// JSON-RPC 2.0: parses requests, dispatches them and serializes the responses.
 import { weighJson } from '../codec/index.ts'
 import type { Call, CallHandler } from './calls.ts'
 import { nodeFailed, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
 import { byPlace } from './named-params.ts'
 
-/** Most lists, objects and fields of a call or batch, which has room for ten thousand blobs. */
+/** Maximum JSON arrays, objects and fields in a call or batch; enough for ten thousand blobs. */
 const maxParts = 100_000
 
-/** Told of errors that are not the client's fault. */
+/** Called for internal errors. */
 export type OnFailure = (error: unknown, method: string) => void
 
-/** JSON text of an id, which comes back as it was written: some clients count beyond 2^53. */
+/** An id as raw JSON text. It is echoed verbatim, because some clients use ids above 2^53. */
 export type RequestId = string
 
 export interface RpcRequest {
@@ -25,7 +25,8 @@ const maxBatchedRequests = 100
 /** Id in the response to a request that could not be read. */
 export const noId = 'null'
 
-/** A request or a list of them, or the response to a text that has too much in it. @throws RpcError if it is not JSON. */
+/** Parses a request or batch, or returns the error response if it is too complex. @throws RpcError if it is not
+ *  JSON. */
 export function parseRequests(bytes: Buffer): { readonly value: unknown } | { readonly response: string } {
   const { excess } = weighJson(bytes, maxParts)
   if (excess !== undefined) return { response: overSizeText(bytes, excess) }
@@ -50,7 +51,7 @@ class WrittenNumber {
   }
 }
 
-/** Keeps all digits of ids and of whole numbers. */
+/** JSON reviver that preserves the precision of ids and large integers. */
 function withAllDigits(key: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
   if (typeof value !== 'number') return value
   if (key === 'id') return new WrittenNumber(source)
@@ -66,7 +67,7 @@ export function requestOf(value: unknown): RpcRequest {
   return { id: text, method, params: byPlace(method, params) }
 }
 
-/** Undefined unless the value can be an id. */
+/** Returns undefined if the value is not a valid id. */
 export function idText(id: unknown): RequestId | undefined {
   if (id instanceof WrittenNumber) return id.text
   if (typeof id === 'bigint') return String(id)
@@ -77,7 +78,7 @@ function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {}
 }
 
-/** The response to a request, or to several in a list; undefined if none is due. Never rejects. */
+/** Responds to a request or batch; undefined if no response is required. Never rejects. */
 export async function respondToAll(
   methods: CallHandler,
   value: unknown,
@@ -93,7 +94,7 @@ export async function respondToAll(
   return listText(await Promise.all(value.map((each) => respond(methods, each, context, onFailure))))
 }
 
-/** The same error for a request, or for each of a list; undefined if no response is due. */
+/** The error response to a request, or to each request in a batch; undefined if no response is required. */
 export function refusalText(value: unknown, error: unknown): string | undefined {
   return isBatch(value)
     ? listText(value.map((each) => refusalOfOne(each, error)))

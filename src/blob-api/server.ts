@@ -1,5 +1,5 @@
-// The blob API's own address: JSON-RPC by HTTP POST and by WebSocket, on any path, as clients of a Celestia node expect.
-// It is for the rollup's own machines. Tokens are ignored, and there is no rate limit beside the pool's.
+// The blob API server: JSON-RPC over HTTP POST and WebSocket on any path, as Celestia clients expect. It is meant for
+// the rollup's own machines: auth tokens are ignored, and there is no rate limit other than the mempool's.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
@@ -11,15 +11,15 @@ import { errorText, noId, type OnFailure, parseRequests, respondToAll } from './
 import { ClientSocket } from './socket.ts'
 import { Turns } from './turns.ts'
 
-/** Room for the largest blob, 8 MiB in base64. */
+/** Fits the largest blob, 8 MiB, encoded as base64. */
 export const blobRequestBytes = 12_000_000
 
 export interface BlobServerOptions {
-  /** Most bytes of a request. */
+  /** Maximum request size. */
   readonly maxBodyBytes: number
   readonly maxConnections: number
-  /** Origins of web pages that may call; `*` for all. Others are refused, since a page could otherwise reach a node on
-   *  the machine of its reader. */
+  /** Allowed CORS origins; `*` for all. Others are rejected, since any web page could otherwise reach a node on its
+   *  visitor's machine. */
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
 }
@@ -27,13 +27,14 @@ export interface BlobServerOptions {
 const maxCallsPerConnection = 100
 const stallTimeoutMs = 30_000
 const pingIntervalMs = 30_000
-/** Most bytes of a WebSocket's frame, as a multiple of the largest request: clients learn why it is refused. */
+/** Maximum WebSocket frame size, as a multiple of the request limit, so that oversized requests get an error
+ *  response. */
 const frameFactor = 4
 const requestTimeoutMs = 60_000
 const closeGraceMs = 2_000
-/** Bodies in memory at a time, as a multiple of the largest. */
+/** Memory budget for request bodies, as a multiple of the request limit. */
 const maxBodiesInFlight = 8
-/** Smaller bodies are never refused for lack of memory, so uploads cannot fail a read. `maxConnections` bounds them. */
+/** Smaller bodies are exempt from the budget, so uploads cannot make reads fail. `maxConnections` bounds them. */
 const smallBodyBytes = 8_192
 
 const greeting = `This is the blob API of a DISEQ node. Point a rollup that expects a Celestia node at this address: it accepts JSON-RPC (blob.* and header.*) over POST or WebSocket.\n${noSampling}.\n`
@@ -55,7 +56,7 @@ export class BlobServer {
       (request, response) => void this.#answer(request, response),
     )
     this.#server.maxConnections = options.maxConnections
-    // Makes room for clients that send requests.
+    // Close idle connections to make room for active clients.
     this.#server.on('drop', () => this.#server.closeIdleConnections())
     this.#sockets = new WebSocketServer({ noServer: true, maxPayload: frameFactor * options.maxBodyBytes })
     this.#server.on('upgrade', (request, socket, head) => {
@@ -71,7 +72,7 @@ export class BlobServer {
     this.#server.maxConnections = count
   }
 
-  /** Port 0: a free one. Resolves with the address; rejects if it is in use. */
+  /** Resolves with the bound address; rejects if it is in use. Port 0 picks a free port. */
   async listen({
     host,
     port,
@@ -88,7 +89,7 @@ export class BlobServer {
     return { host: bound.address, port: bound.port }
   }
 
-  /** Ends waits and subscriptions, and cuts off clients that do not leave. */
+  /** Aborts waits and subscriptions, and disconnects any clients that remain after a grace period. */
   async close(): Promise<void> {
     clearInterval(this.#pings)
     this.#closing.abort()
@@ -116,8 +117,8 @@ export class BlobServer {
     })
   }
 
-  /** Keeps connections open through proxies. Many clients answer no pings, so nobody waits for that: once a client's machine
-   *  is gone, the system ends the connection, because nothing confirms the bytes. */
+  /** Keeps connections alive through proxies. Many clients do not answer pings, so pongs are not required; if a
+   *  client's machine disappears, TCP drops the connection when the ping goes unacknowledged. */
   #pingAll(): void {
     for (const client of this.#sockets.clients) client.ping()
   }
@@ -153,7 +154,7 @@ export class BlobServer {
       const parsed = parseRequests(body.bytes)
       if ('response' in parsed) return void send(200, parsed.response)
       const text = await respondToAll(this.#methods, parsed.value, context, onFailure)
-      // A connection that becomes idle only now would delay the stop.
+      // A connection that became idle after shutdown began would delay it.
       if (this.#closing.signal.aborted) response.setHeader('connection', 'close')
       if (text === undefined) response.writeHead(204).end()
       else send(200, text)
@@ -163,7 +164,7 @@ export class BlobServer {
     }
   }
 
-  /** Reads a body to its end even if it is refused, because clients read the reply only then. */
+  /** Reads the whole body even if it is rejected, because clients read the response only after sending it. */
   async #readBody(request: IncomingMessage): Promise<{ bytes: Buffer } | { refusal: RpcError; id: string }> {
     const { maxBodyBytes } = this.#options
     const refused = new LargeRequest()

@@ -1,7 +1,7 @@
-// One client's WebSocket. Calls run side by side, each answered when it is done. A subscription is a channel in the way of
-// go-jsonrpc: the response names it, `xrpc.ch.val` brings each value, and `xrpc.cancel` with the request's id ends it.
-// Clients in Rust call `Unsubscribe` with the channel instead. The next value is made when the connection has taken the one
-// before, so a slow client costs no memory.
+// Handles one client's WebSocket. Calls run concurrently and are answered as they complete. Subscriptions are
+// go-jsonrpc channels: the response has the channel number, `xrpc.ch.val` delivers each value, and `xrpc.cancel` with
+// the request id ends it. Rust clients call `Unsubscribe` with the channel instead. Each value is produced only after
+// the previous one was sent (backpressure), so a slow client costs no memory.
 import type { RawData, WebSocket } from 'ws'
 import type { CallHandler } from './calls.ts'
 import { RpcError, rpcCodes } from './errors.ts'
@@ -23,11 +23,11 @@ import { Turns } from './turns.ts'
 export interface SocketOptions {
   readonly methods: CallHandler
   readonly address: string
-  /** Most bytes of a request. */
+  /** Maximum request size. */
   readonly maxBodyBytes: number
-  /** Most calls and subscriptions of one connection at a time. */
+  /** Maximum concurrent calls and subscriptions per connection. */
   readonly maxCalls: number
-  /** A client that takes nothing for so long is disconnected. */
+  /** A client that reads nothing for this long is disconnected. */
   readonly stallTimeoutMs: number
   readonly onFailure: OnFailure
 }
@@ -36,7 +36,7 @@ export class ClientSocket {
   readonly #socket: WebSocket
   readonly #options: SocketOptions
   readonly #running = new Map<RequestId | symbol, AbortController>()
-  /** Subscriptions by their channels' numbers. Each is also among the running calls. */
+  /** Subscriptions by channel number. Each is also in `#running`. */
   readonly #channels = new Map<unknown, AbortController>()
   readonly #turns = new Turns()
   #channelCount = 0
@@ -48,7 +48,7 @@ export class ClientSocket {
     socket.on('close', () => {
       for (const running of this.#running.values()) running.abort()
     })
-    // `close` follows. The sender broke the protocol, or is gone.
+    // A protocol violation or a lost connection; `close` follows.
     socket.on('error', () => undefined)
   }
 
@@ -76,7 +76,7 @@ export class ClientSocket {
     return this.#run(value, request)
   }
 
-  /** @param request undefined for a list of requests. */
+  /** @param request undefined for a batch. */
   async #run(value: unknown, request: RpcRequest | undefined): Promise<void> {
     const { maxCalls, methods, onFailure, address } = this.#options
     if (this.#running.size >= maxCalls) {
@@ -85,7 +85,7 @@ export class ClientSocket {
     }
     const running = new AbortController()
     const id = request?.id
-    // Some clients use an id again before they have its answer. Only the first of such calls can be cancelled.
+    // Some clients reuse an id before its response arrives. Only the first such call can be canceled.
     const key = id === undefined || this.#running.has(id) ? Symbol('call') : id
     this.#running.set(key, running)
     const call = { address, signal: running.signal, turns: this.#turns }
@@ -93,7 +93,7 @@ export class ClientSocket {
       const values = request && methods.channel({ ...request, ...call })
       if (request === undefined || values === undefined)
         await this.#send(await respondToAll(methods, value, call, onFailure))
-      // Without an id nobody would learn the channel's number, or could cancel it.
+      // Without an id, the client could neither learn the channel number nor cancel.
       else if (id !== undefined) await this.#stream(request, values, running)
     } catch (error) {
       if (!(error instanceof RpcError)) onFailure(error, request?.method ?? '')
@@ -117,7 +117,7 @@ export class ClientSocket {
         await this.#notify('xrpc.ch.val', [channel, value])
       }
     } catch (error) {
-      // Otherwise it reached a blob that this node has pruned.
+      // An RpcError here means that the subscription reached a pruned blob.
       if (!(error instanceof RpcError)) this.#options.onFailure(error, method)
     }
     this.#channels.delete(channel)
@@ -128,7 +128,7 @@ export class ClientSocket {
     return this.#send(JSON.stringify({ jsonrpc: '2.0', method, params }))
   }
 
-  /** Resolves when the system has taken the text, or the connection is closed. @param text undefined: nothing is due. */
+  /** Resolves when the OS has accepted the text or the connection is closed. @param text undefined sends nothing. */
   #send(text: string | undefined): Promise<void> {
     if (text === undefined) return Promise.resolve()
     const stalled = setTimeout(() => this.#socket.terminate(), this.#options.stallTimeoutMs)

@@ -1,5 +1,5 @@
-// `blob.Submit`: the blobs of a call become a group of messages, so that one block takes all of them, and the answer is
-// its height. Each gets a timestamp of its own: equal blobs count as often as they are sent.
+// `blob.Submit`: submits a call's blobs as an atomic group of messages, so that they land in one block, and returns
+// its height. Each message gets a unique timestamp, so identical blobs are not deduplicated.
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { FinalityWaiters } from '../api/waiting.ts'
@@ -13,13 +13,13 @@ import { bytesOf, fieldsOf, listOf } from './params.ts'
 import type { BlobPorts } from './ports.ts'
 import type { Turn, Turns } from './turns.ts'
 
-/** Below the minute that clients wait by default. */
+/** Below the clients' default timeout of one minute. */
 const submitTimeoutMs = 50_000
-/** Most messages that calls wait for at a time. */
+/** Maximum number of messages awaited by all calls combined. */
 const maxWaitedMessages = 100_000
 const u32Range = 2 ** 32
 
-/** A message of a call without its timestamp, which it gets when it is sent. */
+/** A message without its timestamp, which is assigned on submission. */
 interface Part {
   readonly namespace: string
   readonly data: Uint8Array
@@ -34,7 +34,7 @@ interface Cut {
 }
 
 interface Wait {
-  /** The client's. */
+  /** The client's address. */
   readonly address: string
   readonly end: AbortSignal
   readonly turn?: Turn | undefined
@@ -58,8 +58,8 @@ export class BlobSubmissions {
     this.#waiters.stop()
   }
 
-  /** Height of the block that took the blobs: they can be read there. While the node has no room it tries again, until the
-   *  time is over. @param blobs as the client sent them. */
+  /** Returns the height of the block that includes the blobs. Retries until the timeout while the pool is full.
+   *  @param blobs as sent by the client. */
   async submit(
     blobs: unknown,
     {
@@ -81,7 +81,7 @@ export class BlobSubmissions {
     try {
       const parts: Part[] = []
       for (const cut of cuts) parts.push(await this.#fitting(cut, wait))
-      // Earlier calls began earlier, so their time is over before this one's.
+      // This wait is bounded: earlier calls time out before this one does.
       await turn?.isDue
       if (wait.end.aborted) throw new RpcError(timedOut)
       return await this.#sendGroup(parts, { ...wait, turn })
@@ -96,7 +96,7 @@ export class BlobSubmissions {
       const height = Math.max(...heights)
       const isWhole = parts.every(({ oldestPiece = height }) => oldestPiece >= height - pieceWindowBlocks)
       if (!isWhole) throw new RpcError(timedOut)
-      // Otherwise somebody sent a message of the group alone meanwhile, through another node.
+      // Heights differ only if someone meanwhile submitted one of the messages separately through another node.
       if (heights.every((each) => each === height)) return height
     }
   }
@@ -107,7 +107,8 @@ export class BlobSubmissions {
     return { blob, ...cut }
   }
 
-  /** The blob itself, or the last message of a large one, whose pieces are final then. */
+  /** Returns a small blob as is. For a large one, submits the pieces, waits for finality and returns the last
+   *  message. */
   async #fitting({ blob, pieces, rest }: Cut, wait: Wait): Promise<Part> {
     const { namespace } = blob
     if (pieces.length === 0) return blob
@@ -119,7 +120,7 @@ export class BlobSubmissions {
     return { namespace: lastNamespaceOf(namespace), data: lastMessageOf(places, rest), oldestPiece }
   }
 
-  /** Places of the messages once all are final. While the node has no room it tries again. */
+  /** Submits the messages and returns their positions once all are final. Retries while the pool is full. */
   async #send(
     parts: readonly Part[],
     { address, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },

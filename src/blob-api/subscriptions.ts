@@ -1,4 +1,4 @@
-// The methods that stream a value for each block. Clients need a WebSocket for them.
+// Subscription methods, which stream one value per block over a WebSocket.
 import type { Height } from '../types/index.ts'
 import type { Call } from './calls.ts'
 import { belowTail, fromTheFuture, wrongParams } from './errors.ts'
@@ -28,7 +28,7 @@ export class Subscriptions {
     this.#source = source
   }
 
-  /** Undefined for other methods. @throws RpcError for wrong parameters. */
+  /** Returns undefined for other methods. @throws RpcError for invalid parameters. */
   channel({ method, params: [namespace, from], signal }: Call): AsyncIterable<unknown> | undefined {
     if (!isSubscription(method)) return undefined
     if (method === 'header.Subscribe') return this.#headers(signal)
@@ -46,7 +46,7 @@ export class Subscriptions {
     for await (const tip of this.#tips(signal)) if (tip >= height) return
   }
 
-  /** The first height that a subscriber wants; undefined: the next one. @throws RpcError if it is pruned. */
+  /** The subscription's first height; undefined means the next block. @throws RpcError if it has been pruned. */
   #startOf(from: unknown): Height | undefined {
     const start = from === undefined || from === null ? 0 : heightOf(from, 'fromHeight')
     const tail = this.#source.firstHeight()
@@ -61,7 +61,7 @@ export class Subscriptions {
   ): AsyncGenerator<unknown> {
     for await (const height of this.#heights(signal, start)) {
       const { chainId, time, blobs } = await this.#source.blobs(height, namespace, signal)
-      // Celestia's nodes write these names with capitals, and clients outside of Go tell letter case apart.
+      // Celestia nodes capitalize these names, and non-Go clients are case-sensitive.
       yield { Blobs: blobs, Height: height, Header: { chain_id: chainId, height, time } }
     }
   }
@@ -70,14 +70,14 @@ export class Subscriptions {
     for await (const height of this.#heights(signal)) yield await this.#source.header(height, signal)
   }
 
-  /** Each height from `start` on, or that becomes final from now on, in order. Queues nothing: a slow reader gets its next one
-   *  later. */
+  /** Yields each final height in order, from `start` or the next block. Nothing is queued: a slow reader simply gets
+   *  its next height later. */
   async *#heights(signal: AbortSignal, start = this.#source.tipHeight() + 1): AsyncGenerator<Height> {
     let told = start - 1
     for await (const tip of this.#tips(signal)) while (told < tip && !signal.aborted) yield ++told
   }
 
-  /** The latest height now, and after each final block since the last look. Ends when `signal` aborts. */
+  /** Yields the latest height immediately, and again whenever new blocks are final. Ends when `signal` aborts. */
   async *#tips(signal: AbortSignal): AsyncGenerator<number> {
     let wake = () => {}
     let isNew = true

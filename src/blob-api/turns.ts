@@ -1,15 +1,15 @@
-// Orders the `blob.Submit` calls of one WebSocket, or of one JSON-RPC batch, within each namespace. The calls run
-// concurrently, so a later one would otherwise overtake one that sends pieces or waits for room.
+// Orders the `blob.Submit` calls of one WebSocket or JSON-RPC batch, per namespace. Calls run concurrently, so a later
+// one could otherwise overtake one that is sending pieces or waiting for pool capacity.
 
 interface Progress {
-  /** Resolves when later small blobs may go to the node. */
+  /** Resolves when later small blobs may be submitted. */
   readonly isPassable: Promise<unknown>
   /** Resolves when this call and all before it have ended. */
   readonly hasEnded: Promise<unknown>
 }
 
 export interface Turn {
-  /** Resolves when the call may give its blobs to the node. */
+  /** Resolves when the call may submit its blobs. */
   readonly isDue: Promise<unknown>
   onAccepted(): void
   /** Call when the blobs are final, or the call has failed. */
@@ -20,8 +20,8 @@ export class Turns {
   /** The newest running call of each namespace. */
   readonly #last = new Map<string, Progress>()
 
-  /** Small blobs of a namespace are messages of one namespace, which the node keeps in order once it has accepted them. A large
-   *  blob's last message is in another, so around a call with one, finality has to be awaited. */
+  /** Small blobs share one DISEQ namespace, whose messages the node keeps in order once accepted. A large blob's last
+   *  message is in a different namespace, so calls before and after it must wait for finality. */
   take(namespaces: ReadonlySet<string>, hasLarge: boolean): Turn {
     const before = [...namespaces].flatMap((namespace) => this.#last.get(namespace) ?? [])
     const accepted = Promise.withResolvers<void>()

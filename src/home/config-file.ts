@@ -1,11 +1,11 @@
-// Writes config.yaml with every option and its description. Options at their default are commented out.
+// Generates config.yaml with every option and its description. Options left at their default are commented out.
 import { stringify } from 'yaml'
 import { environmentNameOf, type NodeConfig, optionKeys, optionOf } from './options.ts'
 
 const introduction =
   '# Node configuration. Commented-out lines show the defaults. Environment variables and `diseq start` flags\n# override this file; each option lists its variable.\n'
 
-/** Text of a config file that sets `values` and explains all other options. `notes` stand at the top. */
+/** Renders a config file that sets `values` and documents all other options, with `notes` at the top. */
 export function configFileText(values: Partial<NodeConfig>, notes: readonly string[] = []): string {
   const parts = [...notes.map((note) => `${`# ${note}`.trimEnd()}\n`), introduction]
   let group = ''
@@ -24,7 +24,7 @@ export function configFileText(values: Partial<NodeConfig>, notes: readonly stri
   return parts.join('')
 }
 
-/** Comment lines of at most 110 characters. */
+/** Wraps text into comment lines of at most 110 characters. */
 function wrapComment(text: string): string {
   const lines: string[] = []
   let line = '#'

@@ -1,6 +1,6 @@
-// A node's config: defaults, then config.yaml in the home, then DISEQ_* environment variables, then flags. Later
-// sources take precedence. All values are checked against the table in options.ts, and an error names the option and
-// its source.
+// Loads a node's configuration from, in increasing precedence: defaults, config.yaml in the home, DISEQ_* environment
+// variables and flags. Values are validated against the table in options.ts, and errors name the option and its
+// source.
 import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
 import { isOfService } from './environment.ts'
 import { HomeError } from './home-error.ts'
@@ -28,24 +28,24 @@ export {
   optionOf,
 } from './options.ts'
 
-/** Sentences for faults that the library describes to programmers. */
+/** Operator-friendly replacements for some of the YAML library's error messages. */
 const yamlFaults: Partial<Record<ErrorCode, string>> = {
   DUPLICATE_KEY: 'duplicate option',
   MULTIPLE_DOCS: 'unexpected second YAML document',
 }
 
-/** Variables with the prefix that are not node options: `--home` and `--node` of the command line. */
+/** DISEQ_* variables that are not node options: the CLI's `--home` and `--node`, and the passphrase. */
 const otherEnvironmentNames: readonly string[] = ['DISEQ_HOME', 'DISEQ_NODE', ...passphraseNames]
 
-/** Options as text, as flags have them. */
+/** Unparsed option values from command-line flags. */
 export type Flags = Partial<Record<OptionKey, string>>
 const yamlForm = 'expected "option: value" lines, and "- value" for each list item'
 
 type Environment = Readonly<Record<string, string | undefined>>
 type Values = Partial<Record<OptionKey, unknown>>
 
-/** Loads the config of the node at `home`. A home without config.yaml has the defaults.
- *  @throws HomeError 'wrong-config' with the option, its source, and the allowed values. */
+/** Loads the configuration of the node at `home`. config.yaml is optional.
+ *  @throws HomeError 'wrong-config', naming the option, its source and the allowed values. */
 export function loadConfig({
   home,
   flags = {},
@@ -65,11 +65,11 @@ export function defaultConfig(): NodeConfig {
   return Object.fromEntries(optionKeys.map((key) => [key, optionOf(key).default])) as NodeConfig
 }
 
-/** Options that a config file sets. @param path for errors. @throws HomeError 'wrong-config'. */
+/** Parses the options set in a config file. @param path for errors. @throws HomeError 'wrong-config'. */
 export function readConfigFile(text: string, path: string): Partial<NodeConfig> {
   const lines = new LineCounter()
-  // Web pages and chats replace blanks by other characters, which YAML takes for letters. No option has one within its
-  // value.
+  // Text pasted from web pages and chats may contain Unicode spaces, which YAML does not treat as whitespace. No
+  // option value contains one.
   const document = parseDocument(withQuotes(text.replace(/\p{Zs}/gu, ' ')), {
     lineCounter: lines,
     strict: true,
@@ -100,15 +100,14 @@ export function readConfigFile(text: string, path: string): Partial<NodeConfig> 
   return values as Partial<NodeConfig>
 }
 
-/** Puts quotes around values that YAML reads as something else than text: `[::]:8080` and `*`. Removes the fence of a
- *  Markdown text. */
+/** Quotes values that YAML would not parse as strings (`[::]:8080` and `*`), and strips Markdown code fences. */
 function withQuotes(text: string): string {
   return text
     .replace(/^ *```.*$/gm, '')
     .replace(/^( *(?:- +|\w+ *: +))(\*(?::\d+)?|\[[\da-f:.]+\]:\d+)(?= *(?: #.*)?$)/gim, '$1"$2"')
 }
 
-/** @throws HomeError for a reference to nothing, which the library finds only now. */
+/** @throws HomeError for an unresolved alias, which the library detects only at this stage. */
 function contentOf(document: Document, path: string): unknown {
   try {
     return document.toJS()
@@ -162,7 +161,7 @@ function unknownOption(place: string, name: string, known: readonly string[]): H
   return new HomeError('wrong-config', `${place}: unknown option${suggestion(name, known)}`)
 }
 
-/** Checks rules between options. */
+/** Validates constraints between options. */
 function checkTogether(config: NodeConfig): NodeConfig {
   if (config.viewTimeoutCapMs < config.viewTimeoutMs) {
     const { viewTimeoutCapMs, viewTimeoutMs } = config

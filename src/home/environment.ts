@@ -1,8 +1,8 @@
-// Recognises variables that begin with DISEQ_ but are not our options. Kubernetes and Docker links put the addresses of
-// a service named `diseq`, or `diseq-` and more, into the environment of the containers beside it.
+// Recognizes DISEQ_* variables that are not our options. Kubernetes and Docker links inject the addresses of any
+// service named `diseq` or `diseq-*` into the environment of neighboring containers.
 
-/** Endings of such variables after the service's name, with the form of their values. Both have to match, so that a
- *  misspelt option is still refused. */
+/** Name suffixes of these variables, with the format of their values. Both must match, so that a misspelled option is
+ *  still rejected. */
 const serviceForms: readonly (readonly [RegExp, RegExp])[] = [
   [/_SERVICE_HOST$/, /^[0-9a-fA-F.:]+$/],
   [/_SERVICE_PORT(_[A-Z0-9_]+)?$/, /^\d{1,5}$/],
@@ -11,12 +11,12 @@ const serviceForms: readonly (readonly [RegExp, RegExp])[] = [
   [/_PORT_\d+_(TCP|UDP|SCTP)_PROTO$/, /^(tcp|udp|sctp)$/],
   [/_PORT_\d+_(TCP|UDP|SCTP)_PORT(_START|_END)?$/, /^\d{1,5}$/],
   [/_PORT_\d+_(TCP|UDP|SCTP)_ADDR$/, /^[0-9a-fA-F.:]+$/],
-  // Docker's links only: the names of both containers, and the variables of the other one.
+  // Docker links only: both containers' names, and the linked container's environment.
   [/_NAME$/, /^\/[\w.-]+\/[\w.-]+$/],
   [/^DISEQ(_[A-Z0-9_]+)?_ENV_\w+$/, /^/],
 ]
 
-/** Whether a variable has the address of a service, as Kubernetes and Docker links write it. */
+/** Whether a variable was injected by Kubernetes service discovery or a Docker link. */
 export function isOfService(name: string, value: string): boolean {
   return serviceForms.some(([ending, form]) => ending.test(name) && form.test(value))
 }

@@ -1,5 +1,5 @@
-// Makes the examples in config/: every option of a node at its default, and a genesis of four validators. Their keys
-// come from published seeds, so that nobody mistakes it for a usable genesis.
+// Generates the examples in config/: a node configuration with all defaults, and a genesis file with four validators.
+// Their keys come from public seeds, so that no one mistakes it for a usable genesis file.
 import { genesisToJson } from '../codec/index.ts'
 import { sha256, vrfSeedFromVotingSeed } from '../crypto/native/index.ts'
 import { configFileText } from './config-file.ts'
@@ -22,7 +22,7 @@ export function exampleGenesisText(): string {
   return genesisToJson(makeGenesis({ chainId: 'example', records, time: exampleTime }))
 }
 
-/** A seed that every reader of this file knows. */
+/** A publicly known seed. */
 function seedOf(label: string): Uint8Array {
   return sha256(new TextEncoder().encode(`diseq example ${label}`))
 }

@@ -1,5 +1,5 @@
-// Settles a fork of a stopped node (protocol X1): says which two blocks are final, and goes on with the one that the
-// operator names. If the node has the other one, its database is put aside, and the node fetches the chain again.
+// Resolves a fork on a stopped node (protocol X1): reports the two final blocks and follows the one that the operator
+// chooses. If the node has the other block, its database is moved aside and it resyncs.
 import { existsSync, mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { publicKeyOf } from '../crypto/native/index.ts'
@@ -13,14 +13,14 @@ import { readFile } from './text.ts'
 interface KnownFork {
   readonly genesis: Genesis
   readonly fork: Fork
-  /** The block that this node has at that height; undefined without one. */
+  /** This node's block at that height, if any. */
   readonly own: BlockId | undefined
-  /** The highest height for which this validator has voted to finalize a block (protocol X3); 0 if it never did. */
+  /** The highest height at which this validator voted to finalize (protocol X3); 0 if it never did. */
   readonly finalizedTo: Height
 }
 
-/** The fork that waits for a decision, or else the last one; undefined if the node met none.
- *  @throws HomeError; StorageError `home-locked` while the node runs. */
+/** Returns the unresolved fork, or else the latest one; undefined if the node has seen none.
+ *  @throws HomeError; StorageError `home-locked` while the node is running. */
 export async function readFork(home: string): Promise<KnownFork | undefined> {
   const { genesis } = readIdentity(home)
   const paths = homePaths(home)
@@ -54,8 +54,9 @@ function finalizedBy(home: string): Height {
   return Math.max(0, ...heights)
 }
 
-/** Lets the node go on with a block of the fork. Returns the folder with the old database if it had the other one.
- *  @param name the block's id, or at least its first eight digits. @throws as `readFork`. */
+/** Resolves the fork in favor of a block. If the node had the other block, returns the old database's new path.
+ *  @param name the block's id, or a prefix of at least eight digits.
+ *  @throws the same errors as `readFork`. */
 export async function followBlock(home: string, name: string): Promise<string | undefined> {
   const known = await readFork(home)
   if (known === undefined)
@@ -74,10 +75,10 @@ export async function followBlock(home: string, name: string): Promise<string | 
   const paths = homePaths(home)
   const aside =
     own === undefined || own === followed ? undefined : freeName(`${paths.database}-left-at-${fork.height}`)
-  // First, so that a crash between the two leaves a node that still waits for the decision.
+  // Move the database first, so that a crash between the two steps leaves the fork unresolved.
   if (aside !== undefined) {
     renameSync(paths.database, aside)
-    // A link that leads nowhere counts as one to a disk that is not mounted.
+    // A dangling symlink would be mistaken for an unmounted disk.
     if (paths.database !== join(home, 'database')) mkdirSync(paths.database)
   }
   const file = new ForkFile(paths.forks)

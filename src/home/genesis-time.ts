@@ -1,4 +1,4 @@
-// Whether the time in a genesis can be right. Block times go on from it, so a wrong one is seen in every block.
+// Sanity check of the genesis time. Block times increase from it, so a wrong value affects every block.
 import type { Genesis } from '../types/index.ts'
 
 interface GenesisTimeProblem {
@@ -7,14 +7,14 @@ interface GenesisTimeProblem {
   readonly reason: string
 }
 
-/** More than clocks of honest machines differ by. */
+/** More than the clock skew between honest machines. */
 const futureMaxMs = 60_000
-/** No DISEQ genesis is older: such a time is in seconds, or of a clock without battery. */
+/** No DISEQ chain is older. An earlier time is in seconds, or comes from a clock with a dead battery. */
 const earliestMs = Date.UTC(2020, 0, 1)
-/** So long nobody waits with the first block. */
+/** No real chain waits this long for its first block. */
 const unusedMaxMs = 365 * 24 * 3_600_000
 
-/** @param isUnused whether the chain is known to have no block yet. */
+/** @param isUnused whether the chain is known to have no blocks yet. */
 export function genesisTimeProblem(
   { time }: Pick<Genesis, 'time'>,
   { nowMs, isUnused }: { readonly nowMs: number; readonly isUnused: boolean },

@@ -1,4 +1,4 @@
-// Makes a genesis from validators' records, and reads that of a home.
+// Creates a genesis file from validator records, and reads a home's genesis file.
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import {
@@ -20,15 +20,15 @@ import { checkValidatorRecord } from './validator-record.ts'
 
 export { defaultDeltaMs, deltaMsBounds, genesisToJson } from '../codec/index.ts'
 
-/** JSON text of a record, and the file that contains it. */
+/** A record's JSON text and the file that it came from. */
 interface RecordFile {
   readonly source: string
   readonly text: string
 }
 
-/** Makes a genesis with the validators of these records, in their order.
- *  @throws HomeError 'wrong-record' with the files, for a record without valid proofs or with another's key;
- *  'wrong-genesis' if it breaks the chain's rules. */
+/** Creates a genesis with these records' validators, in order.
+ *  @throws HomeError 'wrong-record', naming the files, for invalid proofs or a duplicate key; 'wrong-genesis' if the
+ *  result violates the protocol's rules. */
 export function makeGenesis({
   chainId,
   records,
@@ -42,13 +42,13 @@ export function makeGenesis({
   chainId: string
   records: readonly RecordFile[]
   faultModel?: FaultModel
-  /** D of the synchronous model; `defaultDeltaMs` if absent. The other models have none. */
+  /** The synchronous model's delay bound D; defaults to `defaultDeltaMs`. Not allowed for other models. */
   deltaMs?: number
   time: TimeMs
   limits?: ProtocolLimits
-  /** By default the newest. */
+  /** Defaults to the latest version. */
   protocol?: number
-  /** By default 0: no eras. */
+  /** Defaults to 0: no eras. */
   eraBlocks?: number
 }): Genesis {
   const validators = records.map(({ text, source }) => ({
@@ -89,7 +89,7 @@ export function makeGenesis({
   return readGenesisText(text, 'this genesis')
 }
 
-/** Reads a genesis from the text of its file. @throws HomeError 'wrong-genesis' with file and field. */
+/** Parses a genesis file's text. @throws HomeError 'wrong-genesis', naming the file and the field. */
 export function readGenesisText(text: string, source: string): Genesis {
   const decoded = parseGenesis(text, { sha256, keys: { isValidPublicKey, isValidVrfKey } })
   if (!decoded.ok) throw new HomeError('wrong-genesis', `${source}: ${decoded.reason}`)
@@ -115,9 +115,9 @@ export function readGenesisFile(path: string): Genesis {
   )
 }
 
-/** The node's index among the validators; undefined if it is not one.
- *  @throws HomeError 'wrong-keys' if genesis has one of its keys but not the others. It would vote in vain, or two
- *  nodes would share an identity. */
+/** The node's index among the genesis validators; undefined if it is not one of them.
+ *  @throws HomeError 'wrong-keys' if only some of its keys match. Its votes would be invalid, or two nodes would share
+ *  an identity. */
 export function validatorIndexOf(genesis: Genesis, keys: NodeKeys): ValidatorIndex | undefined {
   const own = publicKeysOf(keys)
   const kinds = ['votingKey', 'vrfKey', 'nodeKey'] as const

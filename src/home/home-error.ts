@@ -1,27 +1,27 @@
-// Faults of a home, its config, its keys or a genesis. The operator has to repair them, so each is one sentence that
-// says what is wrong, where, and what to do.
+// Errors in a home, its configuration, its keys or a genesis file. The operator must fix them, so each message is one
+// sentence that says what is wrong, where, and what to do.
 
 export type HomeErrorCode =
-  /** An unknown or bad option in the file, the environment or a flag. */
+  /** An unknown or invalid option in the config file, the environment or a flag. */
   | 'wrong-config'
   /** A genesis that cannot be read, or does not match the keys of this home. */
   | 'wrong-genesis'
   | 'wrong-keys'
-  /** A validator's record that is malformed, does not prove its keys, or occurs twice. */
+  /** A validator record that is malformed, has invalid proofs, or is a duplicate. */
   | 'wrong-record'
-  /** A file of another kind than the one needed, such as a validator's record for a genesis. */
+  /** The wrong kind of file, such as a validator record instead of a genesis file. */
   | 'wrong-file'
-  /** A file in an encoding that could mean several texts, or that holds no text. */
+  /** A file whose encoding is ambiguous, or that is not text. */
   | 'not-text'
   /** The home's signing record was exported, so another home may sign with its key. */
   | 'exported'
-  /** A link of the home leads to a disk that is not there, or not yet. */
+  /** A symlink in the home points to a disk that is not mounted. */
   | 'not-mounted'
-  /** A required file or folder is missing. */
+  /** A required file or directory is missing. */
   | 'missing'
-  /** A file or folder exists that would be overwritten. */
+  /** An existing file or directory would be overwritten. */
   | 'exists'
-  /** Options contradict an existing folder. */
+  /** Options conflict with an existing directory. */
   | 'contradiction'
 
 export class HomeError extends Error {

@@ -1,11 +1,11 @@
-// Paths in the home of a node.
+// The layout of a node's home directory.
 import { join } from 'node:path'
 import { behindLinks } from '../storage/whole-file.ts'
 
 export interface HomePaths {
   readonly config: string
   readonly genesis: string
-  /** A block that the operator trusts from elsewhere, if there is one. */
+  /** Optional: a block that the operator trusts out of band. */
   readonly checkpoint: string
   readonly keys: string
   readonly votingSeed: string
@@ -14,40 +14,40 @@ export interface HomePaths {
   readonly vrfSeed: string
   /** LevelDB: the chain, the pool, the trie. */
   readonly database: string
-  /** A damaged database whose blocks go into the new one; only during a repair. */
+  /** The corrupted database whose blocks are being salvaged; exists only during repair. */
   readonly damagedDatabase: string
-  /** A database that begins at the newest era, while the node collects it (node/history/joining.ts). */
+  /** The database that state sync is downloading, which starts at the latest era. */
   readonly joiningDatabase: string
-  /** The database that such a one replaces; only for a moment. */
+  /** The old database, briefly, while the state sync database replaces it. */
   readonly leftDatabase: string
-  /** Record of this node's signatures. It is apart from the database, so that restoring one never sets the other
-   *  back. */
+  /** This node's signatures, for double-sign protection. Stored outside the database, so that restoring one never rolls
+   *  back the other. */
   readonly signingRecord: string
-  /** Socket of the signer that uses this home's keys and signing record. */
+  /** Socket of the remote signer that uses this home's keys and signing record. */
   readonly signerSocket: string
-  /** Two final blocks of one height, if the node met them, and the one that its operator chose. */
+  /** Forks that the node has detected, and the block that its operator chose in each. */
   readonly forks: string
-  /** Cards and signed lists of the validators that sign for contracts on Ethereum. */
+  /** Address bindings and signed lists of the validators that attest for Ethereum contracts. */
   readonly attesters: string
-  /** Addresses at which peers were last reached. */
+  /** The peers' last known addresses. */
   readonly peers: string
-  /** Says where the home went, in its old place. */
+  /** Left in a moved home's old directory, naming the new one. */
   readonly movedTo: string
   /** The node's log, which `devnet` writes. */
   readonly log: string
-  /** Id of the process that runs the node. */
+  /** PID of the running node. */
   readonly processId: string
-  /** HTTP address of the running node. Flags and variables may have chosen another than the config's. */
+  /** HTTP address of the running node, which flags or environment variables may have overridden. */
   readonly address: string
-  /** Made by who wants `heap` written; the node takes it away and writes. */
+  /** Create this file to request a heap snapshot; the node deletes it and writes `heap`. */
   readonly heapRequest: string
-  /** The node's memory, written on request. It contains the keys. */
+  /** Heap snapshot, written on request. It contains the secret keys. */
   readonly heap: string
 }
 
 export function homePaths(home: string): HomePaths {
   const keys = join(home, 'keys')
-  // Others take the place of the database, so they lie beside it, on its disk.
+  // Replacement databases are renamed into place, so they must be siblings on the same disk.
   const database = behindLinks(join(home, 'database'))
   return {
     config: join(home, 'config.yaml'),

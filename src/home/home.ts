@@ -1,4 +1,4 @@
-// The home of a node: config.yaml, genesis.json, keys/, and the running node's data. Makes homes and reads them.
+// Creates and reads a node's home directory: config.yaml, genesis.json, keys/ and the node's data.
 import { existsSync, rmSync } from 'node:fs'
 import { genesisToJson } from '../codec/index.ts'
 import { makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
@@ -19,20 +19,21 @@ export { type HomePaths, homePaths } from './home-paths.ts'
 export interface NodeIdentity {
   readonly genesis: Genesis
   readonly keys: NodeKeys
-  /** Undefined for a node that follows the chain without voting. */
+  /** Undefined for a follower. */
   readonly validatorIndex: ValidatorIndex | undefined
 }
 
-/** Reads genesis and keys of a home and checks that they match. @throws HomeError with the file. */
+/** Reads a home's genesis file and keys, and checks that they match. @throws HomeError naming the file. */
 export function readIdentity(home: string): NodeIdentity {
   const genesis = readGenesisFile(homePaths(home).genesis)
   const keys = readKeys(home)
   return { genesis, keys, validatorIndex: validatorIndexOf(genesis, keys) }
 }
 
-/** Makes a home: keys if it has none, then config and genesis. The genesis is written last, unless the operator has put it
- *  there. Replaces files that a full disk cut off. @throws HomeError 'exists' if it has a genesis, or a config that
- *  contradicts `config`; 'wrong-keys' if genesis names only some of its keys. */
+/** Creates a home: keys if it has none, then the config, and the genesis file last unless the operator already put it
+ *  there. Replaces files truncated by a full disk.
+ *  @throws HomeError 'exists' if it is already a home, or its config conflicts with `config`; 'wrong-keys' if the
+ *  genesis file matches only some of its keys. */
 export function makeHome({
   home,
   genesis,
@@ -73,19 +74,19 @@ export function makeHome({
   return identity
 }
 
-/** Whether the folder was made or used as a home. Keys alone come before a home, and so may its genesis. */
+/** Whether the directory was already initialized or used as a home. Keys and the genesis file may exist before that. */
 function hasMoreThanGenesis(home: string): boolean {
   const { config, database, signingRecord } = homePaths(home)
   return [config, database, signingRecord].some((path) => existsSync(path))
 }
 
-/** Whether a file has less than its due text: it is missing, or a full disk left only a beginning. */
+/** Whether a file is missing or holds only a prefix of the expected text, as after a write to a full disk. */
 function isCutOff(path: string, dueText: string): boolean {
   const text = existsSync(path) ? Buffer.from(readFile(path)).toString() : ''
   return text.length < dueText.length && dueText.startsWith(text)
 }
 
-/** An existing config stays as it is. @throws HomeError 'exists' if it lacks one of the given options. */
+/** An existing config is never modified. @throws HomeError 'exists' if it differs in any of the given options. */
 function checkConfig(path: string, config: Partial<NodeConfig>): void {
   const there = readConfigFile(readTextFile(path), path)
   for (const key of Object.keys(config) as (keyof NodeConfig)[]) {

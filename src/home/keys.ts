@@ -1,4 +1,4 @@
-// A node's secret keys as files of its home: three 32-byte seeds in hex, readable by their owner only.
+// A node's secret key files: three 32-byte seeds in hex, readable only by their owner.
 import { randomBytes } from 'node:crypto'
 import { existsSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
@@ -16,7 +16,7 @@ import { isThere, plainHex, readTextFile } from './text.ts'
 export interface NodeKeys {
   /** Signs votes, pool commitments and proposals. */
   readonly votingSeed: Uint8Array
-  /** Proves the node's randomness as a leader. Derived from the voting seed unless it has a file of its own. */
+  /** The VRF key for leader election. Derived from the voting seed unless it has its own file. */
   readonly vrfSeed: Uint8Array
   /** The libp2p identity; signs batches. */
   readonly nodeSeed: Uint8Array
@@ -29,7 +29,7 @@ interface PublicKeys {
   readonly peerId: PeerId
 }
 
-/** Makes keys from the system's random source. */
+/** Generates keys from the system's secure random source. */
 export function randomKeys({ hasOwnVrfSecret = false } = {}): NodeKeys {
   const votingSeed = randomSeed()
   const vrfSeed = hasOwnVrfSecret ? randomSeed() : vrfSeedFromVotingSeed(votingSeed)
@@ -51,14 +51,14 @@ export function hasKeys(home: string): boolean {
   return hasContent(paths.votingSeed) || hasContent(paths.nodeSeed)
 }
 
-/** Whether the home has a node's key and no voting key: its validator, if it has one, votes through a signer. */
+/** Whether the home has a node key but no voting key, so its validator, if any, uses a remote signer. */
 export function hasNodeKeyAlone(home: string): boolean {
   const { nodeSeed, votingSeed } = homePaths(home)
   return hasContent(nodeSeed) && !hasContent(votingSeed)
 }
 
-/** Writes new keys and syncs them before it returns, because a lost key is a lost validator.
- *  @throws HomeError 'exists' instead of overwriting any. */
+/** Writes new keys and fsyncs them before returning, because a lost key is a lost validator.
+ *  @throws HomeError 'exists' instead of overwriting keys. */
 export function writeKeys(home: string, keys: NodeKeys): void {
   const paths = homePaths(home)
   if (hasKeys(home)) {
@@ -82,7 +82,7 @@ export function writeKeys(home: string, keys: NodeKeys): void {
       written.push(path)
     }
   } catch (error) {
-    // Nobody has seen these keys. The next call makes new ones.
+    // These keys were never published, so the next call can generate new ones.
     for (const path of written) rmSync(path, { force: true })
     throw error
   }
@@ -93,7 +93,7 @@ export function readKeys(home: string): NodeKeys {
   return { ...readVotingKeys(home), nodeSeed: readNodeSeed(home) }
 }
 
-/** Reads the keys that a signer needs. @throws HomeError as `readKeys`. */
+/** Reads the keys that a remote signer needs. @throws HomeError like `readKeys`. */
 export function readVotingKeys(home: string): Omit<NodeKeys, 'nodeSeed'> {
   const paths = homePaths(home)
   const remedy = remedyFor(home)
@@ -102,7 +102,7 @@ export function readVotingKeys(home: string): Omit<NodeKeys, 'nodeSeed'> {
   return { votingSeed, vrfSeed }
 }
 
-/** Reads the key that a node needs whose validator has a signer of its own. @throws HomeError as `readKeys`. */
+/** Reads the node key, the only key needed with a remote signer. @throws HomeError like `readKeys`. */
 export function readNodeSeed(home: string): Uint8Array {
   const remedy = remedyFor(home)
   return readSeed(homePaths(home).nodeSeed, remedy)
@@ -113,14 +113,14 @@ export function peerIdOfHome(home: string): PeerId {
   return publicNodeKeyOf(home).peerId
 }
 
-/** Public half of the node's key. @throws HomeError as `readKeys`. */
+/** The node's public key and peer id. @throws HomeError like `readKeys`. */
 export function publicNodeKeyOf(home: string): Pick<PublicKeys, 'peerId' | 'nodeKey'> {
   const nodeKey = publicKeyOf(readNodeSeed(home))
   return { peerId: peerIdOf(nodeKey), nodeKey }
 }
 
-/** Secret files that other users of this machine can read. A node only warns about them, because containers often mount
- *  secrets that way. */
+/** Key files that other local users can read. The node only warns about them, because containers often mount secrets
+ *  that way. */
 export function exposedKeyFiles(home: string): string[] {
   if (process.platform === 'win32') return []
   const { votingSeed, vrfSeed, nodeSeed } = homePaths(home)
@@ -129,11 +129,11 @@ export function exposedKeyFiles(home: string): string[] {
   )
 }
 
-/** The second half is for files that a full disk cut off when they were made. */
+/** The second remedy is for files truncated by a full disk when they were created. */
 const restore =
   'restore it from your backup, or, if these keys were never used, delete the "keys" directory and generate new ones'
 
-/** @throws HomeError 'not-mounted' for a home that worked before and has no keys at all. */
+/** @throws HomeError 'not-mounted' if a previously used home has no keys at all. */
 function remedyFor(home: string): string {
   const paths = homePaths(home)
   requireDisk(paths.votingSeed)
@@ -150,8 +150,8 @@ function randomSeed(): Uint8Array {
   return new Uint8Array(randomBytes(32))
 }
 
-/** Encrypts the voting and VRF keys of a home, or decrypts them where `passphrase` is undefined. The node key stays as it
- *  is, so that a node whose validator has a signer starts without a passphrase. */
+/** Encrypts a home's voting and VRF keys, or decrypts them if `passphrase` is undefined. The node key stays
+ *  unencrypted, so that a node with a remote signer starts without a passphrase. */
 export function sealKeys(home: string, passphrase: string | undefined): void {
   const { votingSeed, vrfSeed } = homePaths(home)
   const salt = newSalt()
@@ -168,13 +168,13 @@ function writeSeed(path: string, seed: Uint8Array): void {
   replaceFileSync(path, `${toHex(seed)}\n`, { mode: 0o600, isNew: true })
 }
 
-/** Earlier builds left empty files on a full disk. Such a file holds no key. */
+/** Empty files, which older releases could leave on a full disk, hold no key. */
 function hasContent(path: string): boolean {
   return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0
 }
 
-/** @throws HomeError 'not-mounted' where a key, or its folder, is a link to something that is not there: another start may
- *  find it, and new keys would make another validator. */
+/** @throws HomeError 'not-mounted' if a key or its directory is a dangling symlink. The disk may be mounted later, and
+ *  new keys would create a different validator. */
 function requireDisk(path: string): void {
   for (const link of [path, dirname(path)]) {
     const target = behindLinks(link)

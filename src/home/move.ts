@@ -1,5 +1,5 @@
-// Moves the home of a stopped node (`diseq move`). Its signing record and its keys go together, so that the validator signs on
-// at once where they are, and can never sign where they were.
+// Moves a stopped node's home (`diseq move`). The signing record and the keys move together, so the validator can sign
+// immediately at the new location and can never double-sign from the old one.
 import {
   existsSync,
   mkdirSync,
@@ -17,12 +17,12 @@ import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { readTextFile } from './text.ts'
 
-/** @returns the folder of a database that lies elsewhere, behind a link, and did not move.
- *  @throws HomeError; StorageError `home-locked` while a node or a signer uses the home. */
+/** @returns the database's directory if it is symlinked elsewhere and was not moved.
+ *  @throws HomeError; StorageError `home-locked` while a node or a signer is using the home. */
 export async function moveHome(from: string, to: string): Promise<{ readonly databaseAt?: string }> {
   requireHome(from)
   const paths = homePaths(from)
-  // Behind a link: moving that alone would leave the home where it is, or lose it.
+  // Resolve symlinks: moving just the link would leave the home in place, or lose it.
   const [source, target] = [realpathSync(from), resolve(to)]
   if (target === source || target.startsWith(source + sep))
     throw new HomeError(
@@ -53,7 +53,8 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
   return paths.database === join(from, 'database') ? {} : { databaseAt: paths.database }
 }
 
-/** Links of the home must lead to the same place from everywhere, or a node would begin without its database or record. */
+/** Makes relative symlinks that leave the home absolute. Otherwise the moved node would start without its database or
+ *  signing record. */
 function anchorLinks(home: string): void {
   for (const entry of readdirSync(home, { withFileTypes: true })) {
     const path = join(home, entry.name)

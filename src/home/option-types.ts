@@ -1,28 +1,28 @@
-// Types of config options: each reads values from YAML and from text (environment and flags), refuses wrong ones, and
-// writes them again. The table in `options.ts` uses them.
+// The value types used by the option table in `options.ts`. Each parses and validates values from YAML and from
+// strings (environment variables and flags), and serializes them back.
 import { isIP } from 'node:net'
 import { isListenable, parseAddress, parseDnsaddr } from '../network/peers/address.ts'
 import { plainValue } from './text.ts'
 
-/** Address to listen on for HTTP. */
+/** An HTTP listen address. */
 export interface HostPort {
   /** A name, an IPv4 address, or an IPv6 address without brackets. */
   readonly host: string
   readonly port: number
 }
 
-/** The value, or a description of the allowed values (follows "…: " in an error) and the part that is not allowed, if
- *  not the whole text is wrong. */
+/** The parsed value, or a description of what was expected (for the error message) plus the offending part if only part
+ *  of the input is invalid. */
 export type Read<T> = { readonly value: T } | { readonly needed: string; readonly wrong?: unknown }
 
 export interface OptionType<T> {
-  /** Form of the value, for help and documentation: `HOST:PORT`. */
+  /** Placeholder for help and documentation, such as `HOST:PORT`. */
   readonly form: string
   /** Converts the value of a YAML key. */
   fromYaml(value: unknown): Read<T>
   /** Reads an environment variable or a flag. */
   fromText(text: string): Read<T>
-  /** The value as YAML writes it. */
+  /** Converts the value for YAML output. */
   toYaml(value: T): unknown
   readonly isList?: true
 }
@@ -43,7 +43,7 @@ export function integer({ min, max }: { min: number; max: number }): OptionType<
   }
 }
 
-/** A value as a keyword: in lower case, with `on` for true and `off` for false, whether those are booleans or text. */
+/** Normalizes a keyword to lowercase, mapping true to `on` and false to `off`, whether given as booleans or strings. */
 export function keywordOf(value: unknown): string | undefined {
   if (typeof value !== 'string' && typeof value !== 'boolean') return undefined
   const word = String(value).toLowerCase()
@@ -74,7 +74,7 @@ export const hostPortOrOff: OptionType<HostPort | undefined> = {
   toYaml: (value) => (value === undefined ? 'off' : formatHostPort(value)),
 }
 
-/** Addresses to listen on, in libp2p's form. */
+/** Listen addresses, as multiaddrs. */
 export const listenAddresses = textList({
   form: 'MULTIADDR',
   split: addressesIn,
@@ -82,7 +82,7 @@ export const listenAddresses = textList({
   read: where(isListenable),
 })
 
-/** Addresses at which others reach this node. */
+/** Addresses at which peers can reach this node. */
 export const ownAddresses = textList({
   form: 'MULTIADDR',
   split: addressesIn,
@@ -96,19 +96,19 @@ const peerAddressRule = {
   needed: 'expected a host, TCP port and peer id, such as /ip4/192.0.2.1/tcp/9080/p2p/12D3KooW…',
 }
 const hasPeerId = (text: string) => parseAddress(text)?.peer !== undefined
-/** Most entries of a list of peers, each of which always gets a connection. */
+/** Maximum length of a peer list, since every listed peer is guaranteed a connection. */
 const listedMax = 100
 
-/** Addresses of peers. Each ends in the peer's id, so that nobody else can answer in its place. */
+/** Peer addresses. Each must end in the peer's id, so that no one can impersonate it. */
 export const peerAddresses = textList({ ...peerAddressRule, read: where(hasPeerId), max: listedMax })
 
-/** The same, or DNS names that list such addresses. */
+/** Peer addresses, or DNS names that list them. */
 export const bootstrapAddresses = textList({
   ...peerAddressRule,
   read: where((text) => hasPeerId(text) || parseDnsaddr(text) !== undefined),
 })
 
-/** Ids of nodes, whose keys are all Ed25519. A peer's whole address stands for its id. */
+/** Peer ids, which are always Ed25519. A full address is accepted in place of an id. */
 export const peerIds = textList({
   form: 'PEER-ID',
   // Text from an email may have bullets and invisible characters.
@@ -118,21 +118,21 @@ export const peerIds = textList({
   max: listedMax,
 })
 
-/** Origins of web pages that may use the API; `*` for all. */
+/** CORS origins that may use the API; `*` for all. */
 export const origins = textList({
   form: 'ORIGIN',
   needed: 'expected an origin such as https://example.org, or * for all',
   read: readOrigin,
 })
 
-/** IP addresses, or ranges of them. */
+/** IP addresses or CIDR ranges. */
 export const proxies = textList({
   form: 'IP|CIDR',
   needed: 'expected an IP address or a CIDR range such as 10.0.0.0/8',
   read: where(isAddressOrRange),
 })
 
-/** Formats HOST:PORT for people. */
+/** Formats HOST:PORT, with brackets around an IPv6 address. */
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
@@ -148,8 +148,8 @@ function readHostPort(text: string): Read<HostPort> {
   return { value: { host, port } }
 }
 
-/** Whether a text can be the name or IPv4 address of a host. The system also reads short addresses such as 127.1, whose
- *  last number fills the rest. */
+/** Whether a string is a valid host name or IPv4 address. The OS also accepts short forms such as 127.1, whose last
+ *  number fills the remaining bytes. */
 function isHostName(text: string): boolean {
   const labels = text.replace(/\.$/, '').split('.')
   if (!/^[\d.]+$/.test(text)) return labels.every((label) => /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/i.test(label))
@@ -163,12 +163,12 @@ function readHostPortOrOff(value: unknown): Read<HostPort | undefined> {
   return 'needed' in read ? { needed: 'expected HOST:PORT, such as 127.0.0.1:8090, or off' } : read
 }
 
-/** The text itself, if it is valid. */
+/** Turns a predicate into a parser that returns valid text unchanged. */
 function where(isValid: (text: string) => boolean): (text: string) => string | undefined {
   return (text) => (isValid(text) ? text : undefined)
 }
 
-/** The origin as browsers send it: in lower case, and without the slash that people copy along. */
+/** Normalizes an origin to the form that browsers send: lowercase, without a trailing slash. */
 function readOrigin(text: string): string | undefined {
   if (text === '*') return text
   if (!/^[a-z][a-z0-9+.-]*:\/\/[^/?#@]+\/?$/i.test(text) || !URL.canParse(text)) return undefined
@@ -183,26 +183,26 @@ function isAddressOrRange(text: string): boolean {
   return rest.length === 0 && isIP(address) !== 0 && /^\d{1,3}$/.test(prefix) && Number(prefix) <= prefixMax
 }
 
-/** The addresses in a text. A mail program may have wrapped one of them: no address has a blank. */
+/** Splits text into multiaddrs. They never contain whitespace, so any that an email client wrapped are rejoined. */
 function addressesIn(text: string): readonly string[] {
   return text.split(/[,;]|\s+(?=\S?\/(?:ip[46]|dns[46]?|dnsaddr)\/)/).map((part) => part.replace(/\s+/g, ''))
 }
 
-/** A YAML list of texts. Elsewhere commas, semicolons or blanks separate them. */
+/** A list of strings: a YAML sequence, or values separated by commas, semicolons or whitespace. */
 function textList(rule: {
   form: string
   needed: string
-  /** The value in its one form; undefined if it is invalid. */
+  /** Returns the value in canonical form; undefined if it is invalid. */
   read: (text: string) => string | undefined
   split?: (text: string) => readonly string[]
-  /** Most entries. */
+  /** Maximum number of entries. */
   max?: number
 }): OptionType<readonly string[]> {
   const { split = (text) => text.split(/[,;\s]+/) } = rule
   const check = (texts: readonly unknown[]): Read<readonly string[]> => {
     const value: string[] = []
     for (const text of texts) {
-      // `-` with nothing behind it sets nothing.
+      // Ignore an empty `-` item.
       if (text === null) continue
       if (typeof text !== 'string') return { needed: rule.needed, wrong: text }
       for (const part of split(text).map(plainValue)) {

@@ -1,5 +1,5 @@
-// The table of a node's options. The check of config.yaml, the environment variables, the flags of `start`, the
-// commented example in config/ and the documentation all come from it.
+// The table of node options. It drives config.yaml validation, environment variables, the flags of `start`, the
+// commented example in config/ and the documentation.
 import {
   bootstrapAddresses,
   hostPort,
@@ -21,9 +21,9 @@ interface Option<T> {
   readonly default: T
   /** One or two sentences, with units and the meaning of 0. */
   readonly description: string
-  /** Heading in the example. */
+  /** Section heading in the example config. */
   readonly group: string
-  /** Differs between nodes of one machine, so `devnet` does not pass it on to all of its nodes. */
+  /** Differs between nodes on one machine, so `devnet` does not apply it to all of its nodes. */
   readonly isPerNode?: true
 }
 
@@ -194,7 +194,7 @@ const options = {
 export type OptionKey = keyof typeof options
 type Value<K extends OptionKey> = (typeof options)[K] extends Option<infer T> ? T : never
 
-/** All options of a node, checked. Times are in milliseconds. */
+/** A node's validated options. Times are in milliseconds. */
 export type NodeConfig = { readonly [K in OptionKey]: Value<K> }
 
 export const optionKeys = Object.keys(options) as OptionKey[]
@@ -209,7 +209,7 @@ export function flagNameOf(key: OptionKey): string {
   return `--${key.replace(/([A-Z])/g, '-$1').toLowerCase()}`
 }
 
-/** An option without its value's type, for code that treats all options alike. */
+/** An option with its value type erased, for generic code. */
 export function optionOf(key: OptionKey): Option<unknown> {
   return options[key] as Option<unknown>
 }

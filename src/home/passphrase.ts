@@ -1,4 +1,4 @@
-// The passphrase of encrypted keys: from a file, from a variable, or typed by somebody at the terminal.
+// Obtains the passphrase for encrypted keys from a file, an environment variable or a terminal prompt.
 import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, readSync, writeSync } from 'node:fs'
 import { HomeError } from './home-error.ts'
@@ -8,21 +8,21 @@ export const passphraseNames = ['DISEQ_PASSPHRASE_FILE', 'DISEQ_PASSPHRASE'] as 
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Blocks until the passphrase is typed, if nothing else has it.
- *  @param purpose for the one who types it. @throws HomeError 'missing' if there is none and no terminal. */
+/** Blocks on a terminal prompt if no passphrase is configured.
+ *  @param purpose shown in the prompt. @throws HomeError 'missing' if there is no passphrase and no terminal. */
 export function readPassphrase(purpose: string, env: Environment = process.env): string {
   return readPassphrases(purpose, env)[0]
 }
 
-/** The same, and then as earlier releases read it, if that is different: they took a line end in the variable, and a carriage
- *  return, for a part of it, and encrypted keys with that. */
+/** Like `readPassphrase`, followed by the legacy form if it differs: earlier releases kept a trailing carriage return,
+ *  or a newline in the variable, and encrypted keys with it. */
 export function readPassphrases(
   purpose: string,
   env: Environment = process.env,
 ): readonly [string, ...string[]] {
   const path = withHomeFolder(env.DISEQ_PASSPHRASE_FILE ?? '')
   const earlier = path === '' ? (env.DISEQ_PASSPHRASE ?? '') : readTextFile(path).replace(/\n+$/, '')
-  // Editors end a file with a line end, and Kubernetes a variable, which nobody types.
+  // Strip the trailing newline that editors add to files and Kubernetes to variables.
   const given = earlier.replace(/[\r\n]+$/, '')
   const passphrase = given === '' && path === '' ? askAtTerminal(purpose) : given
   if (passphrase !== undefined && passphrase !== '')
@@ -31,8 +31,8 @@ export function readPassphrases(
   throw new HomeError('missing', `${path === '' ? purpose : path}: a passphrase is required; ${remedy}`)
 }
 
-/** As `readPassphrase`, for keys to encrypt. Asked for twice, because a slip would lose the keys.
- *  @param keys their folder, for the one who types it. @throws HomeError also if both differ. */
+/** Like `readPassphrase`, for encrypting keys. Prompts twice, because a typo would lose the keys.
+ *  @param keys their directory, shown in the prompt. @throws HomeError also if the two entries differ. */
 export function readNewPassphrase(keys: string): string {
   const [first, second] = [readPassphrase(keys), readPassphrase(`${keys}, again`)]
   if (first !== second)
@@ -40,7 +40,7 @@ export function readNewPassphrase(keys: string): string {
   return first
 }
 
-/** Undefined where there is no terminal. */
+/** Returns undefined if there is no terminal. */
 function askAtTerminal(purpose: string): string | undefined {
   let terminal: number
   try {

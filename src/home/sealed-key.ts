@@ -1,25 +1,25 @@
-// Keys that are encrypted at rest: a 32-byte seed under a key that scrypt makes of a passphrase. The file's text is one
-// line, `diseq-sealed-key scrypt LOG2N SALT NONCE BOX`, the last three in hex. AES-256-GCM also covers the name of the key,
-// so that files cannot be exchanged.
+// Key encryption at rest: a 32-byte seed is encrypted with AES-256-GCM under a key derived from a passphrase with
+// scrypt. The file is one line, `diseq-sealed-key scrypt LOG2N SALT NONCE BOX`, with the last three fields in hex. The
+// key's name is authenticated too, so files cannot be swapped.
 import { createCipheriv, createDecipheriv, randomBytes, scryptSync } from 'node:crypto'
 import { fromHex, toHex } from '../crypto/native/index.ts'
 
 const mark = 'diseq-sealed-key'
 const cipher = 'aes-256-gcm'
 const tagBytes = 16
-/** 64 MiB and a fifth of a second for each guess. */
+/** Each guess costs 64 MiB and about 200 ms. */
 const costLog2 = 16
 const costLog2Max = 20
 
-/** A validator's files share a salt, so that one derivation serves all that are read at once. Then it is forgotten: a
- *  snapshot of the heap would show the passphrase. */
+/** A validator's key files share a salt, so one derivation serves all files read together. The cache is then cleared,
+ *  because a heap snapshot would expose the passphrase. */
 let derived: { readonly from: string; readonly key: Buffer } | undefined
 
 export function isSealed(text: string): boolean {
   return text.trimStart().startsWith(mark)
 }
 
-/** @param name says which key it is. @param salt of the other keys of this home, from `newSalt`. */
+/** @param name identifies the key. @param salt shared with the home's other keys, from `newSalt`. */
 export function sealKey(
   seed: Uint8Array,
   { name, passphrase, salt }: KeySecret & { salt: Uint8Array },
@@ -31,7 +31,8 @@ export function sealKey(
   return `${mark} scrypt ${costLog2} ${toHex(salt)} ${toHex(nonce)} ${toHex(box)}`
 }
 
-/** The seed; `damaged` if the text is not whole, `refused` if the passphrase is another one, or the text was changed. */
+/** Returns the seed; `damaged` if the text is malformed, `refused` if the passphrase is wrong or the text was tampered
+ *  with. */
 export function openKey(text: string, { name, passphrase }: KeySecret): Uint8Array | 'damaged' | 'refused' {
   const match = /^diseq-sealed-key scrypt (\d{1,2}) ([\da-f]{32}) ([\da-f]{24}) ([\da-f]{96})$/.exec(
     text.trim(),
@@ -61,7 +62,7 @@ interface KeySecret {
 
 function keyOf(options: { passphrase: string; salt: Uint8Array; log2: number }): Buffer {
   const { salt, log2 } = options
-  // People type one text in several forms of Unicode.
+  // The same passphrase can be typed in different Unicode normalization forms.
   const passphrase = options.passphrase.normalize('NFKC')
   const from = `${log2} ${toHex(salt)} ${passphrase}`
   if (derived?.from !== from) {

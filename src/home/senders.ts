@@ -1,4 +1,4 @@
-// The files of signed messages: a sender's secret key, and a reader's list of senders.
+// Key files for signed messages: a sender's secret key, and a reader's list of senders.
 import { generateKeyPairSync } from 'node:crypto'
 import {
   createSigner,
@@ -18,12 +18,10 @@ export { decodeEnvelope } from '../codec/index.ts'
 /** PKCS #8 of an Ed25519 key (RFC 8410): a fixed prefix, then the seed. */
 const pkcs8 = /^302e020100300506032b657004220420([0-9a-f]{64})$/
 const hexKey = /(?<![\p{L}\p{N}])(?:0x)?([0-9a-f]{64})(?![\p{L}\p{N}])/giu
-/** What mail programs, lists, tables and spreadsheets put around a name. */
+/** Punctuation that email clients, lists, tables and spreadsheets put around a name. */
 const decoration = /^[\s>*•|,;:="'`“”„‘’<–—-]+|[\s>*|,;:="'`“”„‘’<–—-]+$/g
 
-/** Determines a request's client address. Behind a reverse proxy, every connection comes from the proxy and the client
- *  is in X-Forwarded-For, to which each proxy appends the address that it saw. Only entries added by trusted proxies
- *  are used. */
+/** Native cryptographic primitives, for a `Trust`. */
 export const nativeCrypto = { sha256, verifySignature, x25519 }
 
 /** Native cryptography for the signed messages of a chain. */

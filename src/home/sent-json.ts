@@ -1,6 +1,6 @@
-// Reads JSON files that people send each other: genesis, validators' records, requests for other validators, proofs. Mail
-// and chat programs wrap their lines, curl their quotation marks, and put a greeting or a Markdown fence around them. Undoing
-// this is safe: signatures protect the records and proofs, and operators compare the genesis hash.
+// Reads JSON files that people exchange: genesis files, validator records, change requests and proofs. Email and chat
+// clients wrap lines, substitute curly quotes, and add greetings or Markdown fences. Undoing that is safe: signatures
+// protect records and proofs, and operators compare the genesis hash.
 import { HomeError } from './home-error.ts'
 import { readTextFile } from './text.ts'
 
@@ -9,7 +9,7 @@ type SentKind = 'genesis' | 'validator-record' | 'signing-record' | 'set-request
 interface Description {
   readonly name: string
   readonly command: string
-  /** Recognises the kind by the beginning of the text. */
+  /** Recognizes this kind of file from the start of its text. */
   readonly isLike: (start: string) => boolean
 }
 
@@ -46,13 +46,13 @@ const descriptions: Readonly<Record<SentKind, Description>> = {
   },
 }
 
-/** Characters that show the kind. The largest validator's record is half as long. */
+/** Number of leading characters inspected. The largest validator record is half as long. */
 const startLength = 4_096
-/** Shortest value that only machines write: a peer id. Longer ones are keys, signatures and encoded bytes. */
+/** Length of the shortest machine-generated value, a peer id. Longer ones are keys, signatures and encoded bytes. */
 const machineValueLength = 40
 
-/** Text of a JSON file, as it was before it was sent. @throws HomeError 'wrong-file' if it is of another kind, and the
- *  errors of `readTextFile`. */
+/** Reads a JSON file, undoing any mangling in transit.
+ *  @throws HomeError 'wrong-file' if it is the wrong kind of file, and the errors of `readTextFile`. */
 export function readSentFile(path: string, wanted: SentKind): string {
   const text = readTextFile(path)
   const wrong = wrongKindOf(text, wanted)
@@ -60,7 +60,7 @@ export function readSentFile(path: string, wanted: SentKind): string {
   return originalJson(text)
 }
 
-/** Sentence for a text that is evidently something else than the wanted kind; undefined for any other text. */
+/** Returns an error message if the text is clearly not the wanted kind of file; otherwise undefined. */
 export function wrongKindOf(text: string, wanted: SentKind): string | undefined {
   const start = text.slice(0, startLength)
   const needed = `expected ${descriptions[wanted].name} from "${descriptions[wanted].command}"`
@@ -72,8 +72,8 @@ export function wrongKindOf(text: string, wanted: SentKind): string | undefined 
   return actual === undefined ? undefined : `this is ${actual.name}; ${needed}`
 }
 
-/** The JSON text within a message as mail and chat programs deliver it. Returns the text itself if it is JSON, or if no
- *  JSON can be found in it. */
+/** Extracts the JSON from an email or chat message. Returns the text unchanged if it is already JSON or contains
+ *  none. */
 export function originalJson(text: string): string {
   if (isJson(text)) return text
   const unquoted = text.replace(/^(?:[>|] ?)+/gm, '')
@@ -85,7 +85,7 @@ export function originalJson(text: string): string {
   return isJson(found) ? found : text
 }
 
-/** A string without the line breaks that a mail program put into it. It wraps names at a blank, and keys anywhere. */
+/** Removes line breaks that an email client inserted into a string. Names are wrapped at spaces, keys anywhere. */
 function unwrapped(string: string): string {
   if (!string.includes('\n')) return string
   const joined = string.replace(/\s*\n\s*/g, '')
@@ -101,7 +101,7 @@ function isJson(text: string): boolean {
     JSON.parse(text)
     return true
   } catch {
-    // The reader of the text describes the fault.
+    // The parser reports the error later.
     return false
   }
 }

@@ -1,5 +1,4 @@
-// Address of a validator's signer as an option: the path of its socket on this machine, or host, port and key of a signer
-// on another one.
+// The `signer` option, a remote signer's address: a local socket path, or the host, port and key of a TLS endpoint.
 import {
   formatHostPort,
   type HostPort,
@@ -12,17 +11,17 @@ import { plainHex, plainValue, withHomeFolder } from './text.ts'
 
 export type SignerAddress =
   | { readonly path: string }
-  /** `key`: hex of the Ed25519 key that the signer shows, and nobody else can. */
+  /** `key`: the signer's pinned Ed25519 public key, in hex. */
   | (HostPort & { readonly key: string })
 
-/** Most bytes of a socket's path. The system says only that a longer one is invalid. */
+/** Maximum length of a Unix socket path. The OS reports a longer one only as "invalid". */
 export const socketPathBytesMax = process.platform === 'linux' ? 107 : 103
 
 const scheme = 'tls://'
 const needed =
   'expected a path such as /run/diseq/signer.sock, the tls://HOST:PORT/KEY address that "diseq signer" prints, or off'
 
-/** A signer apart, or `off` for the home's own keys. */
+/** A remote signer's address, or `off` to use the home's own keys. */
 export const signerAddressOrOff: OptionType<SignerAddress | undefined> = {
   form: 'PATH|tls://HOST:PORT/KEY|off',
   fromYaml: (value) =>

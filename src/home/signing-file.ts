@@ -1,6 +1,5 @@
-// Opens the signing record of a stopped node, for operators who move or repair a validator. The database is opened
-// first, because it holds the home's lock, so that no node runs meanwhile, and knows the lowest number that the record
-// may have.
+// Opens a stopped node's signing record, for operators who move or repair a validator. The database is opened first,
+// because its lock keeps the node from running, and it stores the lowest number that the record may have.
 import { existsSync } from 'node:fs'
 import { publicKeyOf } from '../crypto/native/index.ts'
 import {
@@ -24,28 +23,28 @@ export interface OpenedRecord {
   readonly record: SigningRecord
   /** 0 if there is no database. */
   readonly databaseNumber: number
-  /** Reason why a node would sign nothing with the record as it is; undefined if it would. */
+  /** Why a node would refuse to sign with this record; undefined if it would sign. */
   readonly problem: string | undefined
 }
 
-/** Runs `action` on the record of a validator's home.
- *  @param options.replacesDamaged `action` writes a new record with a gap, so a damaged one counts as missing. A
- *  home of keys alone is taken for a validator's: only the chain knows who joined after genesis.
- *  @throws HomeError if the home's node is not a validator; StorageError `home-locked` while its node runs. */
+/** Runs `action` on the signing record in a validator's home.
+ *  @param options.replacesDamaged `action` writes a new record with a gap, so a corrupted one is treated as missing. A
+ *  home with only keys is assumed to be a validator's, since only the chain knows who joined after genesis.
+ *  @throws HomeError if the node is not a validator; StorageError `home-locked` while it is running. */
 export async function withSigningRecord<T>(
   home: string,
   action: (opened: OpenedRecord) => Promise<T>,
   { replacesDamaged = false } = {},
 ): Promise<T> {
   const genesis = readGenesisFile(homePaths(home).genesis)
-  // The home of a signer may have no node key.
+  // A remote signer's home may have no node key.
   const votingKey = publicKeyOf(readVotingKeys(home).votingSeed)
   const paths = homePaths(home)
   const database = existsSync(paths.database) ? await LevelStore.open(paths.database) : undefined
   let unlock = async () => {}
   let record: SigningRecord | undefined
   try {
-    // The last set has everybody who ever was a validator.
+    // The latest set lists every current and former validator.
     const sets = database === undefined ? [] : await readSets(database)
     const roll = sets.at(-1)?.set.validators ?? genesis.validators
     const isKnown =
@@ -64,7 +63,7 @@ export async function withSigningRecord<T>(
     }
     record = await SigningRecord.open({ ...owner, file, sign }).catch((error: unknown) => {
       if (!replacesDamaged || !isDamage(error)) throw error
-      // The damaged file stays until the new one replaces it: without any record a node may sign at once.
+      // Keep the corrupted file until it is replaced: a node with no record at all might sign immediately.
       const asMissing: RecordFile = {
         read: async () => undefined,
         append: (bytes) => file.append(bytes),

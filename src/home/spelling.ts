@@ -1,4 +1,4 @@
-// Suggests the known name that a misspelt one probably means.
+// "Did you mean" suggestions for misspelled names.
 
 /** ` (did you mean …?)`; empty if no known name is similar. */
 export function suggestion(name: string, known: readonly string[]): string {
@@ -15,12 +15,12 @@ export function suggestion(name: string, known: readonly string[]): string {
   return best === undefined ? '' : ` (did you mean ${best}?)`
 }
 
-/** An option's name without the differences between config file, flags and variables. */
+/** Normalizes an option name across the config file, flags and environment variables. */
 function plain(name: string): string {
   return name.toLowerCase().replace(/^diseq_|[-_]/g, '')
 }
 
-/** Number of letters to insert, delete or replace (Levenshtein). */
+/** Levenshtein distance. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index)
   for (let i = 1; i <= a.length; i++) {

@@ -1,4 +1,5 @@
-// Makes a network on one machine, or on one host for each node: a genesis, and a home for each node under one folder.
+// Generates a testnet, for one machine or for one host per node: a genesis file and each node's home, under one
+// directory.
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
@@ -20,11 +21,11 @@ export interface TestnetOptions {
   readonly baseHttpPort: number
   readonly baseP2pPort: number
   readonly faultModel: FaultModel
-  /** D of the synchronous model. By default `defaultDeltaMs`. */
+  /** The synchronous model's delay bound D; defaults to `defaultDeltaMs`. */
   readonly deltaMs?: number
   /** Name or address of each node, if each has its own machine or container. All nodes then use the base ports. */
   readonly hosts?: readonly string[]
-  /** Addresses of peers to join through, instead of the network's own nodes. */
+  /** Bootstrap peers to use instead of the network's own nodes. */
   readonly bootstrap?: readonly string[]
   /** Written into every node's config. */
   readonly permissioned?: NodeConfig['permissioned']
@@ -34,7 +35,7 @@ export interface TestnetNode {
   readonly name: string
   readonly home: string
   readonly http: HostPort
-  /** Options of one run, which override the home's config. */
+  /** Flags for a single run, which override the home's config. */
   readonly flags?: Flags
 }
 
@@ -54,14 +55,14 @@ export const defaultTestnetOptions: TestnetOptions = {
   faultModel: 'byzantine',
 }
 
-/** Records the options with which a folder was made. Written last. */
+/** Records the options that the directory was created with. Written last. */
 const descriptionFile = 'testnet.json'
 
-/** Makes the folder completely or not at all.
- *  @throws HomeError 'exists' if it is not empty; 'wrong-config' for impossible ports or hosts. */
+/** Creates the directory atomically.
+ *  @throws HomeError 'exists' if it is not empty; 'wrong-config' for invalid ports or hosts. */
 export function makeTestnet(output: string, wanted: TestnetOptions, time: TimeMs): Testnet {
   checkOptions(wanted)
-  // The default is written down, so that the same option is no contradiction later.
+  // Record the default, so that passing the same value later is not a conflict.
   const options =
     wanted.faultModel === 'synchronous' ? { ...wanted, deltaMs: wanted.deltaMs ?? defaultDeltaMs } : wanted
   if (existsSync(output) && readdirSync(output).length > 0) {
@@ -81,7 +82,7 @@ export function makeTestnet(output: string, wanted: TestnetOptions, time: TimeMs
   return describe(output, options)
 }
 
-/** The network in a folder; undefined if the folder is missing or empty.
+/** Reads the testnet in a directory; undefined if the directory is missing or empty.
  *  @throws HomeError 'exists' if it contains something else. */
 export function readTestnet(output: string): Testnet | undefined {
   if (!existsSync(output) || readdirSync(output).length === 0) return undefined
@@ -104,7 +105,8 @@ function parseOptions(text: string, path: string): TestnetOptions {
   }
 }
 
-/** @throws HomeError 'contradiction' with both values, if a wanted option differs from that of the folder. */
+/** @throws HomeError 'contradiction', with both values, if an option differs from the one that the testnet was created
+ *  with. */
 export function checkAgreement(output: string, made: TestnetOptions, wanted: Partial<TestnetOptions>): void {
   for (const key of Object.keys(wanted) as (keyof TestnetOptions)[]) {
     const [had, want] = [made[key], wanted[key]]
@@ -117,8 +119,8 @@ export function checkAgreement(output: string, made: TestnetOptions, wanted: Par
   }
 }
 
-/** The network on other ports for one run. The homes keep their own ports. @throws HomeError 'wrong-config' for ports
- *  that cannot work. */
+/** Overrides the testnet's ports for one run, without changing the homes.
+ *  @throws HomeError 'wrong-config' for invalid ports. */
 export function onPorts(network: Testnet, ports: TestnetPorts): Testnet {
   const options = { ...network.options, ...ports }
   checkOptions(options)
@@ -131,8 +133,7 @@ export function onPorts(network: Testnet, ports: TestnetPorts): Testnet {
   return { ...network, options, nodes }
 }
 
-/** Ports of this machine on which a network's nodes listen. @throws HomeError 'wrong-config' for ports that cannot
- *  work. */
+/** The local ports that the testnet's nodes listen on. @throws HomeError 'wrong-config' for invalid ports. */
 export function portsOf(options: TestnetOptions): number[] {
   checkOptions(options)
   const indexes = Array.from({ length: options.validators }, (_, index) => index)
@@ -177,7 +178,7 @@ function describe(output: string, options: TestnetOptions): Testnet {
   return { options, genesis: readGenesisFile(homePaths(join(output, 'node0')).genesis), nodes }
 }
 
-/** Addresses on which a node listens, and addresses through which it joins. */
+/** A node's listen and bootstrap addresses. */
 function addressesOf(
   index: number,
   options: TestnetOptions,
@@ -191,7 +192,7 @@ function addressesOf(
   }
 }
 
-/** Two nodes to join through. One is enough, and the second works while the first is down. */
+/** Picks two bootstrap peers: one is enough, and the second is a fallback. */
 function bootstrapOf(index: number, peerIds: readonly PeerId[], options: TestnetOptions): readonly string[] {
   if (options.bootstrap !== undefined) return options.bootstrap
   const others = peerIds.map((peerId, other) => ({ other, peerId })).filter(({ other }) => other !== index)

@@ -1,4 +1,4 @@
-// Reads files and values that people wrote, for commands and homes, with codec/text-encoding.ts.
+// Tolerant reading of human-edited files and values for commands and homes, based on codec/text-encoding.ts.
 import { existsSync, lstatSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -15,14 +15,14 @@ export {
   unitBytesOf,
 } from '../codec/index.ts'
 
-/** Text of a file without a byte-order mark and with LF as line ends. @throws HomeError 'not-text' with the file and
- *  its real format; the system's error if it cannot be read. */
+/** Reads a text file, stripping any BOM and normalizing line endings to LF.
+ *  @throws HomeError 'not-text', naming the file and its actual format; the OS error if it cannot be read. */
 export function readTextFile(path: string): string {
   return textOf(readFile(path), path)
 }
 
-/** Whether somebody wants a file here. A link that leads nowhere counts, because its file is missing and not left out.
- *  @throws the system's error if this user may not look, which `existsSync` takes for absence. */
+/** Whether a path exists. A dangling symlink counts, because its file is missing rather than deliberately omitted.
+ *  @throws the OS error if permission is denied, which `existsSync` reports as absence. */
 export function isThere(path: string): boolean {
   try {
     return lstatSync(path, { throwIfNoEntry: false }) !== undefined
@@ -32,7 +32,7 @@ export function isThere(path: string): boolean {
   }
 }
 
-/** The system's error does not name the file if it is a folder. */
+/** Adds the path to errors, because the OS error for a directory omits it. */
 export function readFile(path: string): Uint8Array {
   try {
     return readFileSync(path)
@@ -41,22 +41,22 @@ export function readFile(path: string): Uint8Array {
   }
 }
 
-/** As `readTextFile`, for bytes in memory. @param source for the error. */
+/** Like `readTextFile`, for bytes in memory. @param source for errors. */
 function textOf(bytes: Uint8Array, source: string): string {
   const decoded = decodeText(bytes)
   if (!decoded.ok) throw new HomeError('not-text', `${source}: ${decoded.reason}`)
   return withPlainLineEnds(decoded.value)
 }
 
-/** A path with the user's own folder in place of a leading `~`, which shells leave as it is in `--home=~/node` and in env
- *  files. A folder that really has this name keeps it. */
+/** Expands a leading `~`, which shells leave unexpanded in `--home=~/node` and in env files. A path that exists with a
+ *  literal `~` is left alone. */
 export function withHomeFolder(path: string): string {
   return /^~(\/|$)/.test(path) && !existsSync(path) ? join(homedir(), path.slice(1)) : path
 }
 
 const quotes = /^(?:"(.*)"|'(.*)'|“(.*)”|‘(.*)’)$/s
 
-/** Value of a variable or flag, without surrounding blanks and quotes that an env file or unit left there. */
+/** Strips the whitespace and quotes that an env file or systemd unit may leave around a value. */
 export function plainValue(text: string): string {
   const trimmed = text.trim()
   const quoted = quotes

@@ -1,6 +1,6 @@
-// The public record of a validator, which operators exchange to make a genesis. It proves that its maker holds every
-// secret. A genesis with a key that nobody holds might never reach its quorum, and one with a stolen key would count
-// one operator twice.
+// A validator's public record, which operators exchange to create a genesis file. It includes a proof of possession
+// for every key: a chain with a key that no one holds might never reach a quorum, and a stolen key would count one
+// operator twice.
 import { encodeValidators, hexToBytes, isHexOf, peerIdOf, plainHex } from '../codec/index.ts'
 import {
   createVrfProver,
@@ -21,13 +21,13 @@ interface ValidatorRecord extends Validator {
   readonly proofs: { readonly votingKey: string; readonly nodeKey: string; readonly vrfKey: string }
 }
 
-/** Stands for the genesis hash, which does not exist yet. No chain can have this hash. */
+/** Placeholder for the genesis hash, which does not exist yet. No chain can have this hash. */
 const noGenesis = '0'.repeat(64) as Hash
 
 const fieldNames = ['name', 'votingKey', 'vrfKey', 'peerId', 'nodeKey', 'power', 'proofs']
 const proofNames = ['votingKey', 'nodeKey', 'vrfKey']
 
-/** Makes the record of these keys. @throws HomeError 'wrong-record' for a name or power out of bounds. */
+/** Creates the record for these keys. @throws HomeError 'wrong-record' if the name or power is out of bounds. */
 export function validatorRecordOf(
   keys: NodeKeys,
   { name, power }: { name: string; power: number },
@@ -45,7 +45,7 @@ export function validatorRecordOf(
   return { ...validator, proofs }
 }
 
-/** Reads the validator of a record's JSON text and verifies all proofs.
+/** Parses a validator record and verifies all of its proofs.
  *  @param source the file, for errors. @throws HomeError 'wrong-record'. */
 export function checkValidatorRecord(text: string, source: string): Validator {
   const refuse = (why: string) => new HomeError('wrong-record', `${source}: ${why}`)
@@ -71,7 +71,7 @@ export function checkValidatorRecord(text: string, source: string): Validator {
   if (!isValidPublicKey(validator.votingKey)) throw refuse('votingKey: not a valid key')
   if (!isValidPublicKey(validator.nodeKey)) throw refuse('nodeKey: not a valid key')
   if (!isValidVrfKey(validator.vrfKey)) throw refuse('vrfKey: not a valid key')
-  // Voting and network need separate keys, so that a separate signer can take over the voting.
+  // The voting and node keys must differ, so that the voting key can move to a remote signer.
   if (validator.votingKey === validator.nodeKey) throw refuse('votingKey and nodeKey are the same key')
 
   const given = {
@@ -81,7 +81,7 @@ export function checkValidatorRecord(text: string, source: string): Validator {
   }
   const wrongKey = unprovenKeyOf(validator, given)
   if (wrongKey === undefined) return validator
-  // Some programs save an accent as a separate character. The proofs show that the name had none.
+  // Some programs decompose accented characters. If the proofs verify against the NFC name, that is the original.
   const composed = { ...validator, name: validator.name.normalize('NFC') }
   if (unprovenKeyOf(composed, given) === undefined) return composed
   throw refuse(
@@ -89,7 +89,7 @@ export function checkValidatorRecord(text: string, source: string): Validator {
   )
 }
 
-/** The first key whose proof does not hold. */
+/** The first key whose proof is invalid. */
 function unprovenKeyOf(
   validator: Validator,
   proofs: Readonly<Record<'votingKey' | 'nodeKey' | 'vrfKey', Uint8Array>>,
@@ -104,7 +104,7 @@ function unprovenKeyOf(
     : undefined
 }
 
-/** Bytes that the proofs cover: the validator as genesis encodes it, in a domain of its own. */
+/** The bytes that the proofs cover: the validator's genesis encoding, with its own domain tag. */
 function provenBytes(validator: Validator): Uint8Array {
   return signingInput({
     kind: 'validator-record',

@@ -1,4 +1,4 @@
-// Puts the signatures of a request together, and says who is missing.
+// Signs change requests, collects their signatures, and reports whose are missing.
 import { encodeReadyBody, rulesOf } from '../codec/index.ts'
 import { createSigner, signingInput, verifySignature } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
@@ -16,7 +16,7 @@ import type {
 } from '../types/index.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
 
-/** A file with a signature, as it was found. */
+/** A signature file and where it was found. */
 export interface FoundSignature {
   readonly source: string
   readonly file: SignatureFile
@@ -24,16 +24,16 @@ export interface FoundSignature {
 
 interface Collected {
   readonly change: SetChange
-  /** Approving power, and what is needed. */
+  /** Voting power that has approved, and the power required. */
   readonly power: number
   readonly needed: number
-  /** Validators with power now that have not approved. */
+  /** Current validators that have not approved. */
   readonly silent: readonly ValidatorIndex[]
-  /** Newcomers that have not said that they are ready. */
+  /** Incoming validators that have not declared themselves ready. */
   readonly unready: readonly ValidatorIndex[]
 }
 
-/** @throws HomeError 'wrong-file' for a signature of another request or with another key. */
+/** @throws HomeError 'wrong-file' for a signature of a different request or by the wrong key. */
 export function collectSignatures({
   request: file,
   found,
@@ -50,7 +50,7 @@ export function collectSignatures({
   for (const { source, file: signature } of found) {
     requireSigned(file, signature, source)
     if (signature.kind === 'approval') approvals.set(signature.approval.validator, signature.approval)
-    // The later word of a validator counts.
+    // A validator's latest declaration wins.
     else if ((ready.get(signature.ready.validator)?.time ?? 0) < signature.ready.time)
       ready.set(signature.ready.validator, signature.ready)
   }
@@ -68,7 +68,7 @@ export function collectSignatures({
   }
 }
 
-/** The validator's place in the request, by its voting key; undefined if it has none. */
+/** The validator's index in the request, found by its voting key; undefined if it is not listed. */
 export function ownIndex({ request }: RequestFile, votingSeed: Uint8Array): ValidatorIndex | undefined {
   const key = createSigner(votingSeed).publicKey
   const index = request.validators.findIndex(({ votingKey }) => votingKey === key)

@@ -1,4 +1,4 @@
-// The validator set that a request would follow, as the operator's own node tells it.
+// The current validator set, as reported by the operator's node, and whether a change request can apply to it.
 import { isDeepStrictEqual } from 'node:util'
 import { decodeSet, setOfGenesis } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
@@ -8,7 +8,7 @@ import type { Genesis, TimeMs, ValidatorSet } from '../types/index.ts'
 import type { RequestFile } from './files.ts'
 import { changedParameters } from './parameters.ts'
 
-/** Reads a set from a node's reply. @param encoded base64 of its encoding. @throws HomeError 'wrong-file' */
+/** Decodes a set from a node's response. @param encoded the set in base64. @throws HomeError 'wrong-file' */
 export function readCurrentSet(encoded: string, genesis: Genesis, node: string): ValidatorSet {
   const bytes = new Uint8Array(Buffer.from(encoded, 'base64'))
   if (Buffer.from(sha256(bytes)).toString('hex') === genesis.validatorsHash) return setOfGenesis(genesis)
@@ -17,14 +17,14 @@ export function readCurrentSet(encoded: string, genesis: Genesis, node: string):
   throw new HomeError('wrong-file', `${node}: cannot decode its validator set: ${decoded.reason}`)
 }
 
-/** Reason why a request cannot follow this set, no matter who signs it; undefined if it can. */
+/** Why a request cannot apply to this set, regardless of signatures; undefined if it can. */
 export function refusalOf(
   { request, genesisHash }: RequestFile,
   { set, genesis, time }: { readonly set: ValidatorSet; readonly genesis: Genesis; readonly time: TimeMs },
 ): string | undefined {
   if (genesisHash !== genesis.hash)
     return `it is for the chain with genesis ${genesisHash}, but this node has genesis ${genesis.hash}`
-  // An operator may have lost sight of the first call, which submitted it.
+  // The operator may be retrying a submission that had already succeeded.
   const isTaken =
     request.number === set.number &&
     isDeepStrictEqual(request.validators, set.validators) &&

@@ -1,4 +1,4 @@
-// The difference that a request makes, for the people who sign it.
+// Describes the effect of a change request, for the operators who sign it.
 import { rulesOf } from '../codec/index.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex } from '../types/index.ts'
 import { type ChangedParameter, changedParameters } from './parameters.ts'
@@ -10,7 +10,7 @@ interface ChangedValidator {
   readonly powerBefore: number
 }
 
-/** Power of a set and what of it decides. */
+/** A set's size, total voting power and thresholds. */
 export interface Strength {
   readonly memberCount: number
   readonly powerTotal: number
@@ -23,7 +23,7 @@ export interface Difference {
   readonly parameters: readonly ChangedParameter[]
   readonly before: Strength
   readonly after: Strength
-  /** Reasons to think twice, as sentences. */
+  /** Warnings to consider before signing. */
   readonly doubts: readonly string[]
 }
 
@@ -56,7 +56,7 @@ function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultModel: Fau
   return { memberCount: powers.filter((power) => power > 0).length, powerTotal, quorum, faultyMax }
 }
 
-/** Changes that nobody can take back. */
+/** Warns about irreversible changes. */
 function doubtOfParameter({ name, after }: ChangedParameter): string[] {
   if (name === 'protocol')
     return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]

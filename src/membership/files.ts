@@ -1,5 +1,5 @@
-// The files that operators send each other for a change of the validators: the request, and the signatures of those who
-// approve it or are ready for it. Each operator signs on their own machine, in any order.
+// The files that operators exchange to change the validator set: the change request, approvals and readiness
+// declarations. Each operator signs on their own machine, in any order.
 import { bytesToHex, decodeSetRequest, encodeSetRequest, hexToBytes, isHexOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
@@ -11,12 +11,12 @@ const requestType = 'diseq/1/set-request'
 const approvalType = 'diseq/1/set-approval'
 const readyType = 'diseq/1/set-ready'
 
-/** A request as its file has it. */
+/** A parsed change request file. */
 export interface RequestFile {
   readonly genesisHash: Hash
   readonly request: SetRequest
   readonly bytes: Uint8Array
-  /** SHA-256 of the bytes, by which signatures name the request. */
+  /** SHA-256 of the bytes, which identifies the request in signature files. */
   readonly hash: Hash
 }
 
@@ -41,7 +41,7 @@ export function signatureToJson(file: SignatureFile): string {
   return JSON.stringify(fields, null, 2)
 }
 
-/** Reads a request from the text of its file, also if a mail program changed its layout.
+/** Parses a change request file, even if an email client reformatted it.
  *  @param source the file, for errors. @throws HomeError 'wrong-file'. */
 export function readRequestFile(text: string, source: string): RequestFile {
   const wrongKind = wrongKindOf(text, 'set-request')
@@ -59,8 +59,8 @@ export function readRequestFile(text: string, source: string): RequestFile {
   return { genesisHash: plain(fields.genesis) as Hash, request: request.value, bytes, hash }
 }
 
-/** Reads a signature from the text of its file; undefined for a file of another kind, as a folder's `*.json` has them.
- *  @throws HomeError 'wrong-file' if it is damaged. */
+/** Parses a signature file; undefined for other kinds of file, which a `*.json` glob may also match.
+ *  @throws HomeError 'wrong-file' if it is corrupted. */
 export function readSignatureFile(text: string, source: string): SignatureFile | undefined {
   const value = jsonOf(text)
   const type = typeOf(value)
@@ -88,7 +88,7 @@ function jsonOf(text: string): unknown {
   try {
     return JSON.parse(originalJson(text))
   } catch {
-    // The caller names the kind of file that it needs.
+    // The caller reports which kind of file it expected.
     return undefined
   }
 }

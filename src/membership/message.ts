@@ -1,4 +1,4 @@
-// The message that carries a request into the chain.
+// Encodes the message that submits a change request to the chain.
 import { encodeSetChange } from '../codec/index.ts'
 import type { SetChange } from '../types/index.ts'
 

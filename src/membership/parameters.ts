@@ -1,4 +1,4 @@
-// Parameters of the chain that a request changes, as an operator names them.
+// Chain parameters that an operator sets by name, in a change request or a genesis file.
 import { defaultLimits, limitNames, protocolNumber, protocolOfForest } from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { suggestion } from '../home/spelling.ts'
@@ -8,7 +8,7 @@ import type { ProtocolLimits, SetPlan, ValidatorSet } from '../types/index.ts'
 export { protocolNumber }
 
 export interface WantedParameter {
-  /** One of `parameterNames`, in any letter case. */
+  /** One of `parameterNames`, case-insensitive. */
   readonly name: string
   readonly value: number
 }
@@ -24,12 +24,12 @@ type Parameters = Omit<SetPlan, 'validators'>
 const parameterNames = [...limitNames, 'eraBlocks', 'protocol'] as const
 type ParameterName = (typeof parameterNames)[number]
 
-/** The parameters of `set` with these changes. The bounds of limits are for the caller to check.
+/** Applies these changes to the parameters of `set`. The caller must check the limits' bounds.
  *  @throws HomeError 'contradiction' */
 export function parametersFrom(set: ValidatorSet, wanted: readonly WantedParameter[]): Parameters {
   const named = resolveNames(wanted)
   const { protocol, eraBlocks, ...limits } = { ...valuesOf(set), ...named }
-  // Eras need version 2 or any later one.
+  // Eras require protocol version 2 or later.
   const needsEras = named.eraBlocks !== undefined && (named.protocol ?? protocolOfEras) === protocolOfEras
   const changed = {
     protocol: needsEras ? Math.max(set.protocol, protocolOfEras) : protocol,
@@ -77,9 +77,9 @@ export function changedParameters(before: Parameters, after: Parameters): Change
   )
 }
 
-/** Size that a node's pool needs so that blocks and batches of such limits find room in it. */
+/** The mempool size needed to hold blocks and batches under these limits. */
 export function poolBytesFor({ maxBatchBytes, maxBlockBytes }: ProtocolLimits): number {
-  // The parts of the pool for blocks under vote, and for batches of strangers (`MempoolOptions`).
+  // Derived from the pool's shares for proposed blocks and for untrusted peers' batches (`MempoolOptions`).
   return Math.max(4 * maxBlockBytes, 27 * maxBatchBytes)
 }
 

@@ -1,18 +1,18 @@
-// Makes a request for other validators or limits out of what an operator wants changed.
+// Builds a change request from the validator and parameter changes that an operator specifies.
 import { decodeSetRequest, encodeSetRequest, maxRegistrySize, maxValidators } from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import type { SetRequest, TimeMs, Validator, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import { changedParameters, parametersFrom, type WantedParameter } from './parameters.ts'
 
-/** A wanted power of a validator, by its name or index. */
+/** A requested voting power for a validator. */
 export interface WantedPower {
-  /** An index, or a name that one validator has. */
+  /** An index, or a unique validator name. */
   readonly who: string
-  /** 0: it leaves. */
+  /** 0 removes the validator. */
   readonly power: number
 }
 
-/** The request for the set after `set`. @throws HomeError 'contradiction' if it cannot be made. */
+/** Builds the request for the set that follows `set`. @throws HomeError 'contradiction' if it is invalid. */
 export function proposeChange({
   set,
   added,
@@ -21,7 +21,7 @@ export function proposeChange({
   until,
 }: {
   readonly set: ValidatorSet
-  /** Newcomers, and former validators who come back. */
+  /** Incoming validators, new or returning. */
   readonly added: readonly Validator[]
   readonly powers: readonly WantedPower[]
   readonly parameters?: readonly WantedParameter[]
@@ -46,7 +46,7 @@ export function proposeChange({
       throw contradiction(
         `${nameOf(newcomer, index)}: already a validator; use --power to change its voting power`,
       )
-    // Name and keys at a place stay for ever.
+    // The name and keys at an index never change.
     change(index, known === undefined ? newcomer : { ...known, power: newcomer.power })
   }
   const plan = parametersFrom(set, parameters)
@@ -62,13 +62,13 @@ export function proposeChange({
       `the chain has had ${set.validators.length} validators, and its lifetime maximum is ${maxRegistrySize}`,
     )
   const request = { number: set.number + 1, until, ...plan, validators }
-  // The bounds of limits are those of genesis, and the decoder knows them.
+  // Round-trip through the decoder, which enforces the same bounds on limits as for genesis.
   const read = decodeSetRequest(encodeSetRequest(request))
   if (!read.ok) throw contradiction(read.reason)
   return request
 }
 
-/** Place of a validator that is named by its index, or by a name that only one with power has. */
+/** Resolves an index, or a name that is unique among the validators with voting power, to an index. */
 export function findValidator(validators: readonly Validator[], who: string): ValidatorIndex {
   const wanted = who.trim().normalize('NFC')
   if (/^\d{1,4}$/.test(wanted)) {
@@ -83,7 +83,7 @@ export function findValidator(validators: readonly Validator[], who: string): Va
   throw contradiction(`${wanted}: no validator has this name; see "diseq validators list"`)
 }
 
-/** Its former place, or the next free one. @throws HomeError if only some of the keys are known. */
+/** Returns its former index, or the next free one. @throws HomeError if only some of its keys are known. */
 function indexOf(newcomer: Validator, validators: readonly Validator[]): ValidatorIndex {
   const keys = ['votingKey', 'vrfKey', 'nodeKey'] as const
   const index = validators.findIndex((known) => keys.some((key) => known[key] === newcomer[key]))

@@ -1,5 +1,6 @@
-// The blob API, served from several nodes with failover. A rollup retries a height only if it is "from the future", and
-// ev-node skips it after any other error. So a read of a block that no node can serve now gets that error.
+// Serves the blob API from several upstream nodes, with failover. A rollup retries a height only on the "from the
+// future" error, and ev-node skips it after any other, so that error is returned for any block that no node can
+// currently serve.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Height } from '../../types/index.ts'
 import type { Call, CallHandler } from '../calls.ts'
@@ -21,12 +22,13 @@ type Request = Pick<Call, 'method' | 'params' | 'signal'>
 
 /** Methods whose first parameter is the height of the block that they read. */
 const blockReads = ['blob.Get', 'blob.GetAll', 'blob.GetProof', 'blob.Included']
-/** Below the minute that clients wait by default, and above the 50 s for which a node waits for submitted blobs. */
+/** Below the clients' default timeout of one minute, and above the 50 s that a node waits for submitted blobs. */
 const callTimeoutMs = 55_000
 const retryMs = 100
 const keptHeadersMax = 256
 const warningIntervalMs = 10_000
-/** Errors after which submitted blobs may still become final. The last is how earlier releases word an internal error. */
+/** Errors after which submitted blobs may still become final. The last is the internal error text of earlier
+ *  releases. */
 const inDoubtErrors = [timedOut, nodeFailed, "internal error; see the node's log"]
 const noneUp = 'no upstream node is available'
 
@@ -34,7 +36,7 @@ export class ProxyMethods implements CallHandler {
   readonly #upstreams: Upstreams
   readonly #log: ProxyLog
   readonly #subscriptions: Subscriptions
-  /** The most recently used last. */
+  /** LRU cache, with the most recently used entry last. */
   readonly #headers = new Map<Height, Header>()
   #warnedAtMs = Number.NEGATIVE_INFINITY
 
@@ -57,7 +59,7 @@ export class ProxyMethods implements CallHandler {
   }
 
   channel(call: Call): AsyncIterable<unknown> | undefined {
-    // Nothing says yet which block is the next one.
+    // The next height is not known yet.
     if (isSubscription(call.method) && this.#upstreams.tip === undefined) throw new RpcError(noneUp)
     return this.#subscriptions.channel(call)
   }
@@ -88,7 +90,7 @@ export class ProxyMethods implements CallHandler {
   }
 
   async #header(height: Height, signal: AbortSignal, untilMs = deadline()): Promise<Header> {
-    // No chain is higher, and a greater number would lose digits.
+    // No chain is this long, and a larger number would lose precision.
     const params = [Math.min(height, Number.MAX_SAFE_INTEGER)]
     const header =
       this.#headers.get(height) ??
@@ -104,12 +106,12 @@ export class ProxyMethods implements CallHandler {
     return header
   }
 
-  /** Tries each node once. @throws RpcError that is the same on every node, or else "from the future". */
+  /** Tries each node once. @throws RpcError that every node would return, or else "from the future". */
   async #readBlock<T>(height: Height, { method, params, signal }: Request, untilMs: number): Promise<T> {
     const nodes = this.#upstreams.candidates(height)
     let reason = noneUp
     for (const node of nodes) {
-      // A node that hangs leaves time for the others.
+      // Split the timeout, so that a hung node leaves time for the others.
       const timeoutMs = (untilMs - performance.now()) / (node === nodes.at(-1) ? 1 : 2)
       try {
         return await node.call<T>(method, params, signal, timeoutMs)
@@ -128,7 +130,7 @@ export class ProxyMethods implements CallHandler {
     throw new RpcError(`${fromTheFuture(this.#tip, height).message} (${reason})`)
   }
 
-  /** Calls of one connection may go to different nodes, so within a namespace each waits until the one before has ended. */
+  /** Calls on one connection may go to different nodes, so submissions are serialized per namespace. */
   async #submit(call: Call): Promise<unknown> {
     const untilMs = deadline()
     const [blobs] = call.params
@@ -144,8 +146,8 @@ export class ProxyMethods implements CallHandler {
     }
   }
 
-  /** Tries each node, and waits for one if none responds. Blobs go to a second node only if the first has certainly not
-   *  accepted them, because the chain would include both copies. */
+  /** Tries each node, retrying while none responds. Submissions are not idempotent, so they fail over only if the first
+   *  node has certainly not accepted them; otherwise the chain would include both copies. */
   async #forward({ method, params, signal }: Request, untilMs: number): Promise<unknown> {
     const isSubmit = method === 'blob.Submit'
     while (performance.now() < untilMs && !signal.aborted) {
@@ -177,12 +179,12 @@ function isFailure(error: unknown): error is RpcError | NoResponse {
   return error instanceof RpcError || error instanceof NoResponse
 }
 
-/** Whether every node would return this error: the call is wrong, or the block has no such blob. */
+/** Whether every node would return this error: the call is invalid, or the block has no such blob. */
 function isFinal(error: unknown): boolean {
   return error instanceof RpcError && (error.code !== rpcCodes.failed || error.message === blobNotFound)
 }
 
-/** Repeats a call until it succeeds, or the client has gone. */
+/** Retries a call until it succeeds or the client disconnects. */
 async function persist<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

@@ -30,16 +30,16 @@ interface Reply<T> {
 }
 
 interface Watcher {
-  /** Why a node with this genesis hash must not be used; undefined if it may be. */
+  /** Why a node with this genesis hash must not be used; undefined if it is acceptable. */
   objection(genesisHash: string): string | undefined
-  /** Called with each health check that passes. */
+  /** Called after each successful health check. */
   onUp(): void
   onDown(reason: string): void
 }
 
-/** A node that takes longer for its latest header is down. */
+/** Health check timeout. */
 const checkTimeoutMs = 10_000
-/** Time between two health checks of an idle node, and of one that is down. */
+/** Health check intervals for an idle node, and for one that is down. */
 const idleCheckMs = 2_000
 const downCheckMs = 250
 const noResponseInTime = 'no response in time'
@@ -100,7 +100,7 @@ export class Upstream {
     return genesis.commit.block_id.hash.toLowerCase()
   }
 
-  /** Checks its health after each of its blocks, until `signal` aborts. Never rejects. */
+  /** Runs a health check after each of the node's blocks, until `signal` aborts. Never rejects. */
   async watch(watcher: Watcher, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {

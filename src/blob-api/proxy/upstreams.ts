@@ -1,4 +1,4 @@
-// The nodes behind the proxy: which of them are up, and which one gets a call first.
+// The proxy's upstream nodes: tracks which are up, and the order in which to try them.
 import { setMaxListeners } from 'node:events'
 import type { Height } from '../../types/index.ts'
 import { Upstream } from './upstream.ts'
@@ -14,7 +14,7 @@ export class Upstreams {
   readonly #log: ProxyLog
   readonly #stopping = new AbortController()
   readonly #listeners = new Set<() => void>()
-  /** That of the first node that responded. A node of another chain would corrupt a rollup's state. */
+  /** Taken from the first node that responded. A node on another chain would corrupt a rollup's state. */
   #genesisHash: string | undefined
   /** The latest final block that any node has reported; undefined until one has responded. */
   tip: Height | undefined
@@ -25,7 +25,7 @@ export class Upstreams {
     setMaxListeners(0, this.#stopping.signal)
   }
 
-  /** Two of the nodes that respond now, if they belong to different chains. */
+  /** Returns the URLs of two reachable nodes that are on different chains, if there are any. */
   async conflict(): Promise<readonly [string, string] | undefined> {
     const hashes = await Promise.all(
       this.#nodes.map((node) => node.genesisHash(this.#stopping.signal).catch(() => undefined)),
@@ -49,25 +49,25 @@ export class Upstreams {
     this.#stopping.abort()
   }
 
-  /** The nodes that are up, in order of preference, but those that are known to have the block first. */
+  /** The nodes that are up: those known to have the block first, then in order of preference. */
   candidates(height: Height): readonly Upstream[] {
     const lag = ({ tip }: Upstream) => Math.max(0, height - tip)
     return this.#nodes.filter(({ isUp }) => isUp).sort((a, b) => lag(a) - lag(b))
   }
 
-  /** Puts a node that has failed a call behind the others. */
+  /** Moves a node that failed a call to the end of the preference order. */
   demote(node: Upstream): void {
     this.#nodes = [...this.#nodes.filter((other) => other !== node), node]
   }
 
-  /** Calls `listener` whenever `tip` rises. @returns a function that ends this. */
+  /** Calls `listener` whenever `tip` increases. @returns the unsubscribe function. */
   onTip(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
   }
 
   #watch(node: Upstream, passed: () => void, failed: () => void): void {
-    /** What the log last said about it. */
+    /** The state last logged for this node. */
     let logged: string | undefined
     const onUp = () => {
       if (logged !== 'up') this.#log.info({ upstream: node.url, height: node.tip }, 'upstream is up')
