@@ -1,12 +1,13 @@
-// DISEQ as its users know it: sends messages over HTTP and reads final blocks from one node's stream.
+// The benchmark target for DISEQ, using only the public API: submits messages over HTTP and reads final blocks from
+// one node's stream.
 import { get, type IncomingMessage } from 'node:http'
 import { HttpPool } from './http-connection.ts'
 import type { FinalMessages, Form, MeasuredProcess, SubmitResult, Target } from './target.ts'
 
-/** Base64 digits that contain the first nine bytes of a message. */
+/** The base64 characters that cover a message's first nine bytes. */
 const headDigits = 12
 const eventEnd = '\n\n'
-/** A node that is frozen accepts the connection and never answers. */
+/** A frozen node accepts the connection but never responds. */
 const openTimeoutMs = 30_000
 
 export class DiseqTarget implements Target {
@@ -75,7 +76,7 @@ export class DiseqTarget implements Target {
     })
   }
 
-  /** Sums of the metrics of all nodes that report them. */
+  /** Metrics summed over all nodes that report them. */
   async counters(): Promise<Record<string, number>> {
     const sums: Record<string, number> = {}
     for (const pool of this.#pools) {
@@ -83,7 +84,7 @@ export class DiseqTarget implements Target {
       if (reply.status !== 200) continue
       for (const line of reply.body.toString().split('\n')) {
         const [, name, value] = /^([a-z][a-z0-9_]*(?:\{[^}]*\})?) ([0-9.e+]+)$/.exec(line) ?? []
-        // A histogram's sum and count contain enough of it.
+        // Skip histogram buckets; the sum and count are enough.
         if (name !== undefined && !name.includes('_bucket')) sums[name] = (sums[name] ?? 0) + Number(value)
       }
     }
@@ -101,7 +102,7 @@ function readEvents(reply: IncomingMessage, onFinal: (block: FinalMessages) => v
   reply.setEncoding('latin1')
   let parts: string[] = []
   reply.on('data', (chunk: string) => {
-    // Blocks arrive in many chunks, which may cut an event's end in two.
+    // A block spans many chunks, and the event delimiter may straddle two.
     const last = parts.at(-1) ?? ''
     const isEnd = chunk.includes(eventEnd) || (last.endsWith('\n') && chunk.startsWith('\n'))
     parts.push(chunk)

@@ -1,4 +1,4 @@
-// Fills a chain with messages before a measurement, because a long chain behaves differently.
+// Prefills a chain before a measurement, because a long chain performs differently.
 import { setTimeout as pause } from 'node:timers/promises'
 import { Following } from './following.ts'
 import { Offer } from './offer.ts'
@@ -9,24 +9,24 @@ import { randomWorkload } from './workload.ts'
 interface FillOptions {
   /** Number of messages, at least 1. */
   readonly count: number
-  /** Called now and then with the number of final messages. */
+  /** Called periodically with the number of final messages. */
   readonly onProgress?: (finalCount: number) => void
-  /** Longest wait at the end for messages that the system accepted but does not make final. */
+  /** At the end, how long to wait without progress for accepted messages that are not final yet. */
   readonly quietMs?: number
-  /** Time without any final message after which the filling fails. */
+  /** The prefill fails if no message becomes final for this long. */
   readonly stallMs?: number
 }
 
-/** As small as possible for every system, because only their number matters. */
+/** The smallest size that works for every system; only the message count matters. */
 const messageBytes = 32
 const load = { rate: 'max', groupSize: 100, inFlight: 64 } as const
 const pendingMax = 20_000
 const pollMs = 50
 
 /** Sends messages as fast as the target accepts them, until at least `count` are final.
- *  @returns the number of final messages. Up to 20,000 that were already on their way come on top.
- *  @throws Error if the target cannot be followed, or makes nothing final for `stallMs`, with the last failure of a
- *  request. */
+ *  @returns the number of final messages, which may exceed `count` by up to 20,000 that were in flight.
+ *  @throws Error if the target's stream fails or nothing becomes final for `stallMs`; includes the last request
+ *  error. */
 export async function fillChain(
   target: Target,
   { count, onProgress, quietMs = 5_000, stallMs = 60_000 }: FillOptions,
@@ -49,7 +49,7 @@ export async function fillChain(
   })
   let movedMs = nowMs()
   let finalCount = 0
-  /** Milliseconds since the last message became final. */
+  /** Polls once, and returns the milliseconds since the last message became final. */
   const poll = async () => {
     await pause(pollMs)
     if (following.failure !== undefined) throw following.failure

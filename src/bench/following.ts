@@ -9,8 +9,8 @@ export class Following {
   #failure: Error | undefined
   #end: () => void = () => undefined
 
-  /** Reports each message of the workload that becomes final from now on to the tally. Messages that the workload made
-   *  before do not count; the next one is number 0 of the tally. */
+  /** Records in the tally each workload message that becomes final from now on. Messages generated earlier are ignored;
+   *  the next one is number 0 in the tally. */
   static async begin(target: Target, workload: Workload, tally: Tally): Promise<Following> {
     const following = new Following()
     const firstNumber = numbersFrom(workload)
@@ -34,7 +34,7 @@ export class Following {
     return following
   }
 
-  /** Reason why the target can no longer be followed; undefined while it can. */
+  /** The error that ended the target's stream; undefined while it is open. */
   get failure(): Error | undefined {
     return this.#failure
   }
@@ -45,6 +45,6 @@ export class Following {
 }
 
 function numbersFrom(workload: Workload): number {
-  // Number after the last message. Asking for it uses up one number and has no other effect.
+  // The next message number. Finding it consumes one number and has no other effect.
   return (workload.numberOf(workload.next()) ?? -1) + 1
 }

@@ -1,5 +1,5 @@
-// A keep-alive HTTP/1.1 connection with one request at a time. The generator shares the processor with the measured
-// system, and Node's own client would cost it five times as much a request.
+// A minimal keep-alive HTTP/1.1 client with one request per connection at a time. The load generator shares the CPU
+// with the system under test, and Node's own client costs five times as much per request.
 import { connect, type Socket } from 'node:net'
 import { type HttpReply, HttpReplyReader } from './http-reply.ts'
 
@@ -20,7 +20,7 @@ class HttpConnection {
     this.#address = new URL(address)
   }
 
-  /** Rejects if the connection fails or no reply comes. The next request opens a new connection. */
+  /** Rejects if the connection fails or the request times out. The next request reconnects. */
   request(path: string, body: Buffer | undefined, contentType: string): Promise<HttpReply> {
     if (this.#waiting !== undefined) throw new Error('a request is already in progress on this connection')
     const { host } = this.#address
@@ -31,7 +31,7 @@ class HttpConnection {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject }
       const socket = this.#open()
-      // One write, because two small ones are two system calls and perhaps two packets.
+      // A single write saves a system call and possibly a packet.
       socket.write(body === undefined ? head : Buffer.concat([Buffer.from(head), body]))
     })
   }
@@ -79,7 +79,7 @@ class HttpConnection {
   }
 }
 
-/** Idle connections to one address. There are as many connections as open requests. */
+/** A connection pool for one address, with one connection per concurrent request. */
 export class HttpPool {
   readonly #address: string
   readonly #idle: HttpConnection[] = []

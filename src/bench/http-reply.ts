@@ -1,9 +1,9 @@
-// Parses HTTP/1.1 replies from a connection's bytes: with `content-length`, as DISEQ sends them, or in chunks, as some
-// of its peers do.
+// An incremental HTTP/1.1 response parser. Supports `content-length`, which DISEQ uses, and chunked encoding, which
+// some of the compared systems use.
 
 export interface HttpReply {
   readonly status: number
-  /** Seconds of `retry-after`, if the reply has it. */
+  /** The `retry-after` header in seconds, if present. */
   readonly retryAfterSeconds: number | undefined
   readonly body: Buffer
 }
@@ -11,11 +11,11 @@ export interface HttpReply {
 const lineEnd = Buffer.from('\r\n')
 const headEnd = Buffer.from('\r\n\r\n')
 
-/** For a connection with one open request at a time. */
+/** Assumes one outstanding request per connection. */
 export class HttpReplyReader {
   #received: Buffer = Buffer.alloc(0)
 
-  /** Adds bytes and returns the reply if they complete it. @throws Error if the bytes are not a reply. */
+  /** Consumes bytes, and returns the response once it is complete. @throws Error for a malformed response. */
   take(chunk: Buffer): HttpReply | undefined {
     this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk])
     const end = this.#received.indexOf(headEnd)
@@ -39,7 +39,7 @@ export class HttpReplyReader {
 
 interface Body {
   readonly body: Buffer
-  /** Start of the next reply. */
+  /** Offset of the next response. */
   readonly end: number
 }
 
@@ -58,7 +58,7 @@ function chunksFrom(bytes: Buffer, start: number): Body | undefined {
     const from = sizeEnd + lineEnd.length
     const end = from + size + lineEnd.length
     if (bytes.length < end) return undefined
-    // No measured system sends trailers, so an empty line follows the last chunk.
+    // No system under test sends trailers, so an empty line follows the last chunk.
     if (size === 0) return { body: Buffer.concat(parts), end }
     parts.push(bytes.subarray(from, from + size))
     at = end

@@ -1,5 +1,5 @@
-// The load generator of `diseq bench` and `npm run bench:compare`: sends messages, reads them back from the chain, and
-// computes the figures.
+// The load generator behind `diseq bench` and `npm run bench:compare`: sends messages, reads them back from the chain,
+// and computes the results.
 export { DiseqTarget } from './diseq-target.ts'
 export { fillChain } from './fill.ts'
 export { HttpPool } from './http-connection.ts'

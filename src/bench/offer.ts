@@ -1,6 +1,6 @@
-// Sends messages at a fixed rate or as fast as the target accepts them. At a fixed rate each message has its due time,
-// whether or not the system keeps up, so a stall counts for every message due in it. The number of open requests is
-// always bounded.
+// Generates load at a fixed rate (open loop) or as fast as the target accepts it. At a fixed rate, each message has a
+// scheduled send time whether or not the system keeps up, so a stall counts against every message due during it (no
+// coordinated omission). The number of requests in flight is always bounded.
 import type { Tally } from './tally.ts'
 import type { SubmitResult, Target } from './target.ts'
 import type { Workload } from './workload.ts'
@@ -9,13 +9,13 @@ export interface OfferOptions {
   readonly target: Target
   readonly workload: Workload
   readonly tally: Tally
-  /** Messages a second; `max`: as fast as they are accepted. */
+  /** Messages/s, or `max` for as fast as they are accepted. */
   readonly rate: number | 'max'
-  /** Most messages of one request. */
+  /** Maximum messages per request. */
   readonly groupSize: number
-  /** Most open requests to all entrances together. */
+  /** Maximum concurrent requests across all entry points. */
   readonly inFlight: number
-  /** With `max`: most messages that are accepted and not final. Further ones wait. */
+  /** With `max`: the maximum number of accepted messages that are not final yet, for backpressure. */
   readonly pendingMax: number
   readonly nowMs: () => number
   readonly onError: (error: unknown) => void
@@ -23,7 +23,7 @@ export interface OfferOptions {
 
 /** Interval at which due messages are sent. */
 const tickMs = 1
-/** Pause after a failed request to an entrance. */
+/** Backoff after a failed request. */
 const failurePauseMs = 200
 
 export class Offer {
@@ -45,7 +45,7 @@ export class Offer {
     this.#timer = setInterval(() => this.#tick(), tickMs)
   }
 
-  /** Starts no new request, and resolves when the open ones are answered. */
+  /** Stops sending, and resolves once the requests in flight have completed. */
   async stop(): Promise<void> {
     this.#isStopped = true
     clearInterval(this.#timer)
@@ -90,10 +90,10 @@ export class Offer {
         group.map(({ data }) => data),
       )
       for (const [place, { number }] of group.entries()) tally.answered(number, outcomeOf(result, place))
-      // At a fixed rate the due messages are sent anyway, because then overload is being measured.
+      // At a fixed rate there is no backoff, because the point is then to measure overload.
       if (result.kind !== 'accepted' && rate === 'max') this.#pausedUntilMs = nowMs() + result.retryAfterMs
     } catch (error) {
-      // These messages were neither accepted nor refused, so they do not count as missing.
+      // These messages were neither accepted nor rejected, so they do not count as missing.
       onError(error)
       this.#pausedUntilMs = nowMs() + failurePauseMs
     } finally {

@@ -1,5 +1,5 @@
-// Draws latency against throughput for a rising load, as an SVG: a curve for the median and one for the 99th percentile
-// of each system, with logarithmic axes.
+// Plots latency against throughput under increasing load as an SVG: p50 and p99 curves for each system, on logarithmic
+// axes.
 import type { StageFigures } from './stage.ts'
 
 const width = 760
@@ -18,7 +18,7 @@ interface Curve {
   readonly points: readonly Point[]
 }
 
-/** Empty if no stage has both figures. */
+/** Empty if no stage has both a throughput and a latency. */
 export function plotOf(stages: readonly StageFigures[], title: string): string {
   const curves = curvesOf(stages)
   const points = curves.flatMap((curve) => curve.points)
@@ -65,7 +65,7 @@ function curvesOf(stages: readonly StageFigures[]): Curve[] {
   })
 }
 
-/** Powers of ten around the values, with ticks at 1, 2 and 5 times each. */
+/** A logarithmic axis spanning whole powers of ten, with ticks at 1, 2 and 5 in each decade. */
 function axis(
   values: readonly number[],
   [start, end]: readonly [number, number],

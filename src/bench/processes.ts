@@ -1,21 +1,21 @@
-// Resource use of processes, from /proc. On systems without it every figure is absent.
+// Reads processes' resource usage from /proc. On systems without it, all values are undefined.
 import { readFileSync } from 'node:fs'
 
 export interface Usage {
-  /** Processor time of all threads, user and system, in seconds. */
+  /** User and system CPU time of all threads, in seconds. */
   readonly cpuSeconds: number
   readonly residentBytes: number
   /** Bytes that the process has written to disk, as the kernel counts them. */
   readonly diskBytes: number
 }
 
-/** Linux counts times in /proc in units of 1/100 s on every machine that runs Node. */
+/** /proc reports times in units of 1/100 s on every platform that runs Node. */
 const ticksPerSecond = 100
 
 export function usageOf(pid: number): Usage | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    // The name in brackets may contain spaces; the fields after it do not.
+    // The command name in parentheses may contain spaces; the fields after it do not.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
     const ticks = Number(fields[11]) + Number(fields[12])
     const status = readFileSync(`/proc/${pid}/status`, 'latin1')
@@ -24,12 +24,12 @@ export function usageOf(pid: number): Usage | undefined {
     const diskBytes = Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0)
     return { cpuSeconds: ticks / ticksPerSecond, residentBytes: 1024 * residentKb, diskBytes }
   } catch {
-    // The process has ended, or there is no /proc.
+    // The process has exited, or there is no /proc.
     return undefined
   }
 }
 
-/** Bytes that all processes sent over loopback since the machine started. */
+/** Total bytes sent over loopback since boot. */
 export function loopbackBytes(): number | undefined {
   try {
     const line = readFileSync('/proc/net/dev', 'latin1')

@@ -1,4 +1,4 @@
-// The figures of a run for people, as a table with one line for each stage.
+// Formats benchmark results as a table with one row per stage.
 import type { StageFigures } from './stage.ts'
 
 const columns: readonly [string, (figures: StageFigures) => string][] = [
@@ -31,7 +31,7 @@ const columns: readonly [string, (figures: StageFigures) => string][] = [
   ['doubled', ({ doubled }) => String(doubled)],
 ]
 
-/** Metric of a node that counts the synced writes it waited for. */
+/** The node metric that counts synced (fsync) writes. */
 const syncCount = /^diseq_storage_write_seconds_count\{.*sync="true"/
 
 /** Formats stages as the rows of a Markdown table. */
@@ -53,7 +53,7 @@ function residentOf(processes: StageFigures['processes']): string {
   return `${whole(Math.min(...mebibytes))}–${whole(Math.max(...mebibytes))}`
 }
 
-/** Synced writes of all nodes, if they count them. */
+/** Synced writes per second across all nodes, if they report them. */
 function syncsPerSecond(counters: StageFigures['counters'], seconds: number): string {
   const counts = Object.entries(counters).filter(([name]) => syncCount.test(name))
   return counts.length === 0 ? '' : whole(sum(counts.map(([, count]) => count)) / seconds)

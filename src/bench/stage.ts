@@ -1,4 +1,4 @@
-// Runs one stage: a load for some time, after a warm-up, and returns its figures.
+// Runs one benchmark stage: applies a load for a fixed time after a warm-up, and returns the measurements.
 import { setTimeout as pause } from 'node:timers/promises'
 import { Following } from './following.ts'
 import { Offer } from './offer.ts'
@@ -14,20 +14,20 @@ export interface StageOptions {
   readonly pendingMax: number
   readonly warmUpMs: number
   readonly durationMs: number
-  /** Longest wait at the end for accepted messages to become final. */
+  /** How long to wait at the end for accepted messages to become final. */
   readonly drainMs: number
   readonly onProgress: (line: string) => void
 }
 
 interface ProcessFigures {
   readonly name: string
-  /** Share of one core. */
+  /** CPU usage as a fraction of one core. */
   readonly cpuShare: number
   readonly residentMaxBytes: number
   readonly diskBytesPerSecond: number
 }
 
-/** Figures of the time after the warm-up; times in milliseconds. */
+/** Measurements taken after the warm-up; times are in milliseconds. */
 export interface StageFigures {
   readonly target: string
   readonly offered: number | 'max'
@@ -36,7 +36,7 @@ export interface StageFigures {
   readonly finalPerSecond: number
   readonly finalBytesPerSecond: number
   readonly blocksPerSecond: number
-  /** From the time a message was due until a reader saw it final. */
+  /** From a message's scheduled send time until a reader saw it final. */
   readonly latency: {
     readonly p50: number
     readonly p90: number
@@ -44,7 +44,7 @@ export interface StageFigures {
     readonly max: number
     readonly count: number
   }
-  /** These count the whole stage with its warm-up. */
+  /** These counts cover the whole stage, including the warm-up. */
   readonly sent: number
   readonly accepted: number
   readonly refused: number
@@ -56,14 +56,14 @@ export interface StageFigures {
   readonly generatorCpuShare: number
   readonly cpuMicrosPerMessage: number
   readonly loopbackBytesPerMessage: number | undefined
-  /** Growth of the target's own counters in that time. */
+  /** Deltas of the target's own counters over the measured period. */
   readonly counters: Readonly<Record<string, number>>
 }
 
 const sampleMs = 500
 const nowMs = () => performance.now()
 
-/** Runs the stage. Rejects if the target cannot be followed. */
+/** Rejects if the target's stream fails. */
 export async function runStage(
   target: Target,
   workload: Workload,

@@ -1,5 +1,5 @@
-// Counts each message of a run by its number, with the time at which it was due and the time at which a reader saw it
-// final. A message that is final twice is counted too.
+// Per-message bookkeeping for a benchmark run: when each message was due, and when a reader saw it final. Also counts
+// messages that became final twice.
 
 const firstCapacity = 65_536
 
@@ -22,7 +22,7 @@ export class Tally {
   get finalCount(): number {
     return this.#finalCount
   }
-  /** Number of messages that were final a second time. */
+  /** Number of messages that became final a second time. */
   get doubledCount(): number {
     return this.#doubledCount
   }
@@ -33,7 +33,7 @@ export class Tally {
     return this.#refusedCount
   }
 
-  /** Notes a sent message. Messages are sent in the order of their numbers. */
+  /** Records a sent message and returns its number. Messages are sent in number order. */
   sent(dueMs: number): number {
     if (this.#count === this.#dueMs.length) this.#grow()
     this.#dueMs[this.#count] = dueMs
@@ -57,7 +57,7 @@ export class Tally {
     this.#finalCount += 1
   }
 
-  /** Number of accepted messages that did not come back. After enough time they are lost. */
+  /** Number of accepted messages not seen as final. After a long enough wait, these are lost. */
   missingCount(): number {
     let missing = 0
     for (let number = 0; number < this.#count; number++) {
@@ -66,7 +66,7 @@ export class Tally {
     return missing
   }
 
-  /** Number of messages that became final from `fromMs` on and before `toMs`. */
+  /** Number of messages that became final in [`fromMs`, `toMs`). */
   finalBetween(fromMs: number, toMs: number): number {
     let count = 0
     for (let number = 0; number < this.#count; number++) {
@@ -76,7 +76,7 @@ export class Tally {
     return count
   }
 
-  /** Milliseconds from due to final, ascending, for the messages due in that time. */
+  /** Sorted latencies in milliseconds, from due to final, of the messages due in that interval. */
   latencies(fromMs: number, toMs: number): Float64Array {
     const found: number[] = []
     for (let number = 0; number < this.#count; number++) {
@@ -101,7 +101,7 @@ export class Tally {
   }
 }
 
-/** Value below which this share of the values lies; `sorted` is ascending. NaN for an empty list. */
+/** The quantile `share` of an ascending list. NaN for an empty list. */
 export function quantile(sorted: Float64Array, share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? Number.NaN
 }

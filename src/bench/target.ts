@@ -1,14 +1,15 @@
-// A measured system: DISEQ or one of its peers. Each has its own way to submit messages and to read final ones.
+// The interface of a system under test: DISEQ or a system that it is compared with. Each has its own way to submit
+// messages and read final ones.
 
-/** Form of the messages in a request. */
+/** How messages are encoded in a request. */
 export type Form = 'single' | 'array' | 'ndjson'
 
 export type SubmitResult =
   /** All messages were accepted. */
   | { readonly kind: 'accepted' }
-  /** No message was accepted. Try again after that time. */
+  /** No message was accepted. Retry after this delay. */
   | { readonly kind: 'refused'; readonly retryAfterMs: number }
-  /** Some messages were refused: their places in the request. */
+  /** Some messages were rejected; `refused` holds their indexes in the request. */
   | { readonly kind: 'partly'; readonly refused: ReadonlySet<number>; readonly retryAfterMs: number }
 
 export interface FinalMessages {
@@ -19,15 +20,15 @@ export interface FinalMessages {
 
 export interface Target {
   readonly name: string
-  /** Number of entrances. `submit` takes one from 0 to this number less 1. */
+  /** Number of entry points. `submit` takes a zero-based index. */
   readonly entranceCount: number
   readonly processes: readonly MeasuredProcess[]
-  /** Sends one request. Rejects if the entrance does not answer. */
+  /** Sends one request. Rejects if the entry point does not respond. */
   submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult>
-  /** Calls `onFinal` once for each block, or similar unit, that a reader sees from now on. Resolves when it follows.
-   *  The returned function ends it. */
+  /** Calls `onFinal` once for each block, or equivalent unit, that a reader sees from now on. Resolves once subscribed,
+   *  with a function that unsubscribes. */
   follow(onFinal: (block: FinalMessages) => void, onLost: (error: Error) => void): Promise<() => void>
-  /** The system's own counters since its start, such as syncs. Unknown ones are absent. */
+  /** The system's own counters since startup, such as fsyncs. Unavailable ones are omitted. */
   counters?(): Promise<Readonly<Record<string, number>>>
 }
 

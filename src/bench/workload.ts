@@ -1,23 +1,23 @@
-// The messages of a run. All are different, and the first bytes of each identify it. So a reader of the chain
-// recognises every message without storing messages or ids.
+// Generates benchmark messages. Each is unique and identified by its first bytes, so a reader of the chain can
+// recognize every message without storing messages or ids.
 import { randomBytes, randomFillSync } from 'node:crypto'
 
-/** Mark of the run (4 bytes) and number of the message (u32, big-endian). */
+/** The run's tag (4 bytes) and the message number (u32, big-endian). */
 export const headBytes = 8
 
 export interface Workload {
-  /** Description of the messages, for people. */
+  /** A human-readable description of the messages. */
   readonly description: string
-  /** The next message. Numbers begin at 0. */
+  /** The next message. Numbers start at 0. */
   next(): Uint8Array
-  /** Number of a message of this run by its first bytes; undefined for any other message. */
+  /** A message's number, read from its first bytes; undefined if it is not from this run. */
   numberOf(head: Uint8Array): number | undefined
 }
 
-/** Random bytes are made in pieces of this size, because filling a small buffer costs as much. */
+/** Random bytes are generated in chunks of this size, to amortize the per-call overhead. */
 const randomChunkBytes = 256 * 1024
 
-/** Messages of one size with random bytes, which cannot be compressed. @throws RangeError under 8 bytes. */
+/** Fixed-size messages of incompressible random bytes. @throws RangeError for a size under 8 bytes. */
 export function randomWorkload(sizeBytes: number): Workload {
   if (!Number.isInteger(sizeBytes) || sizeBytes < headBytes)
     throw new RangeError(`a benchmark message must be at least ${headBytes} bytes`)
@@ -33,7 +33,7 @@ export function randomWorkload(sizeBytes: number): Workload {
   })
 }
 
-/** Messages with the sizes and, after the first bytes, the content of given ones, in an endless loop.
+/** Cycles through the given messages indefinitely, overwriting their first bytes.
  *  @throws RangeError if there are none, or one is under 8 bytes. */
 export function givenWorkload(messages: readonly Uint8Array[], name: string): Workload {
   if (messages.length === 0 || messages.some(({ length }) => length < headBytes))

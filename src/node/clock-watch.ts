@@ -20,7 +20,7 @@ interface Sample {
 }
 
 interface Clocks {
-  /** Wall time. */
+  /** Wall-clock time. */
   readonly nowMs: () => TimeMs
   /** Monotonic time that includes system suspend, from an arbitrary origin. */
   readonly monotonicMs: () => number

@@ -1,11 +1,12 @@
-// Interface of the simulated liars. A liar runs the real replica, signs without a record, and changes its input and
-// output. Each way of lying is one file of byzantine/, and a liar may combine several.
+// The interface of simulated Byzantine behaviors. A Byzantine validator runs the real replica, signs without
+// double-sign protection, and tampers with the replica's input and output. Each behavior is one file in byzantine/,
+// and a validator may combine several.
 import type { Frame, PeerStatus, RequestName } from '../codec/index.ts'
 import type { Replica } from '../replica/index.ts'
 import type { Genesis, SignedKind, TimeMs, ValidatorIndex } from '../types/index.ts'
 import type { Random } from './world/random.ts'
 
-/** Tools of a liar. */
+/** The capabilities available to a Byzantine behavior. */
 export interface ByzantineTools {
   readonly self: ValidatorIndex
   /** 1 for the second of two twins, 0 otherwise. */
@@ -18,34 +19,34 @@ export interface ByzantineTools {
   readonly random: Random
   /** Numbers of the other nodes that it can send to. */
   readonly others: readonly number[]
-  /** The liar's own replica; undefined while the node is down. */
+  /** The validator's own replica; undefined while the node is down. */
   replica(): Replica | undefined
   nowMs(): TimeMs
-  /** Signs with the voting key, no matter what it signed before. */
+  /** Signs with the voting key, bypassing double-sign protection. */
   sign(kind: SignedKind, bytes: Uint8Array): Uint8Array
-  /** Sends bytes, a frame or not, to one node as gossip. */
+  /** Gossips arbitrary bytes, not necessarily a valid frame, to one node. */
   send(to: number, bytes: Uint8Array): void
   sendFrame(to: number, frame: Frame): void
   after(delayMs: number, action: () => void): void
 }
 
-/** All members are optional. Without a member the liar behaves like an honest node. */
+/** All hooks are optional. Where one is omitted, the node behaves honestly. */
 export interface Behaviour {
-  /** Replaces a frame of the replica on its way to one node. */
+  /** Replaces an outgoing frame for one recipient. */
   onSend?(frame: Frame, to: number): readonly Frame[]
   /** Returns false to hide a verified frame from its own replica. */
   onReceive?(frame: Frame, from: number): boolean
-  /** Returns false to drop a request of its replica, with everything that it pushes. */
+  /** Returns false to drop an outgoing request, including any frames that it pushes. */
   asks?(name: RequestName): boolean
   answerStatus?(status: PeerStatus): PeerStatus
-  /** Replaces the frames of an answer; undefined: the node never answers. */
+  /** Replaces the frames of a response; undefined means that the node never responds. */
   answerView?(frames: readonly Uint8Array[]): readonly Uint8Array[] | undefined
   answerBatches?(frames: readonly Uint8Array[]): readonly Uint8Array[] | undefined
   /** Replaces encoded final blocks. */
   answerBlocks?(blocks: readonly Uint8Array[]): readonly Uint8Array[] | undefined
-  /** Extra time before an answer. */
+  /** Extra delay before a response. */
   answerDelayMs?(): number
-  /** Whether the node stops signing where another process signs with its key, as an honest node does. */
+  /** Whether the node stops signing when another process uses its key, as an honest node does. */
   readonly heedsItsKey?: boolean
   /** Called every 100 ms. */
   onTick?(): void

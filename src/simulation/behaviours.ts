@@ -1,4 +1,5 @@
-// Combines all ways of lying of a node: each changes the result of the one before. A node without any is honest.
+// Composes a node's Byzantine behaviors into a pipeline, in which each transforms the previous one's output. A node
+// with none is honest.
 import type { Answers, Frame, RequestName } from '../codec/index.ts'
 import type { Replica } from '../replica/index.ts'
 import type { Behaviour } from './behaviour.ts'
@@ -15,12 +16,12 @@ export class Behaviours {
     return this.#all.length === 0
   }
 
-  /** Whether the node stops when another process signs with its key. No liar would. */
+  /** Whether the node stops when another process signs with its key. A malicious validator would not. */
   get heedsItsKey(): boolean {
     return this.#all.every((behaviour) => behaviour.heedsItsKey === true)
   }
 
-  /** Frames that one node gets in place of a frame of the replica. */
+  /** The frames that one recipient gets instead of the replica's frame. */
   framesFor(to: number, frame: Frame): readonly Frame[] {
     let frames: readonly Frame[] = [frame]
     for (const behaviour of this.#all)
@@ -38,7 +39,7 @@ export class Behaviours {
     return this.#all.every((behaviour) => behaviour.asks?.(name) !== false)
   }
 
-  /** The replica's answers, with all lies applied. */
+  /** The replica's request handlers, with all behaviors applied. */
   answersOf(answers: Replica['answers']): Answers {
     return {
       ...answers,
@@ -60,7 +61,7 @@ export class Behaviours {
     }
   }
 
-  /** Extra time before an answer. */
+  /** Extra delay before a response. */
   answerDelayMs(): number {
     return this.#all.reduce((sum, behaviour) => sum + (behaviour.answerDelayMs?.() ?? 0), 0)
   }
@@ -70,7 +71,7 @@ export class Behaviours {
     for (const behaviour of this.#all) behaviour.onTick?.()
   }
 
-  /** @throws Error if one of the behaviours drops the value. The asker gets no answer then. */
+  /** @throws Error if a behavior drops the value, in which case the requester gets no response. */
   #bend<T>(value: T, by: (behaviour: Behaviour, value: T) => T | undefined): T {
     let bent = value
     for (const behaviour of this.#all) {

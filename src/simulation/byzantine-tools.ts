@@ -1,4 +1,5 @@
-// Makes a liar's tools for a run: its own node and keys, and links over which it can send anything.
+// Builds the tools of a Byzantine behavior for a run: access to its own node and keys, and links that carry arbitrary
+// bytes.
 import { encodeFrame } from '../codec/index.ts'
 import type { ByzantineTools } from './behaviour.ts'
 import type { SimulatedNode } from './node.ts'

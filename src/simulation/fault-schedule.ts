@@ -1,11 +1,11 @@
-// Chooses the faults of a run and their times: few in quiet runs, many in rough ones. All end before the network heals,
-// except that some nodes stay away for good. faults.ts carries them out.
+// Generates a run's fault schedule, from a few faults to many. All end before the network heals, except that some
+// nodes stay down permanently. faults.ts injects them.
 import type { FrailNodes } from './frail-nodes.ts'
 import type { Fault } from './scenario.ts'
 import type { Random } from './world/random.ts'
 
-/** Groups of faults to which a run can be restricted. `validators`: operators change them. `seams`: abilities of a node meet
- *  each other (seams/). */
+/** The fault groups to which a run can be restricted. `validators`: validator set changes. `seams`: feature
+ *  interactions (combined-scenarios/). */
 export const faultGroups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams'] as const
 export type FaultGroup = (typeof faultGroups)[number]
 
@@ -18,7 +18,7 @@ interface FaultRules {
   readonly frail: FrailNodes
 }
 
-/** Faults in order of time. */
+/** Faults in chronological order. */
 export function drawFaults(rules: FaultRules): Fault[] {
   const { random, groups, healMs, longer } = rules
   const makers = groups.flatMap((group) => faultMakers[group])
@@ -50,7 +50,7 @@ const crash: MakeFault = ({ random, nodes, atMs, forMs }) => ({
   losesPower: random.chance(0.5),
 })
 
-/** All nodes lose power at once, so the network then knows only what the disks hold. */
+/** All nodes lose power at once, so only persisted state survives. */
 const blackout: MakeFault = ({ random, nodes, atMs, forMs }) =>
   [...Array(nodes).keys()].map((node) => ({
     kind: 'crash',

@@ -1,5 +1,5 @@
-// Carries out the faults of a scenario and ends them. Remembers which nodes count as liars because of damage to their
-// disks.
+// Fault injection: starts and ends a scenario's faults, and tracks the nodes that count as Byzantine because of disk
+// damage.
 import { allOf, metaKeys } from '../storage/index.ts'
 import type { Checkpoint } from '../types/index.ts'
 import type { Report } from './checks/judge.ts'
@@ -19,7 +19,7 @@ interface FaultOptions {
   /** Time by which every temporary fault has ended. */
   readonly healMs: number
   readonly trace: (text: string) => void
-  /** Called when a disk is lost, with all messages that only this node had promised. */
+  /** Called when a disk is lost, along with all messages that only this node had accepted. */
   readonly onDiskLost: (node: SimulatedNode) => void
   readonly onRecordLost: (node: SimulatedNode) => void
   readonly violate: Report
@@ -29,13 +29,13 @@ interface FaultOptions {
 
 type NodeFault = Extract<Fault, { readonly node: number }>
 
-/** Begins the keys of the blocks' batches on a simulated disk. */
+/** The key prefix of the blocks' batches on a simulated disk. */
 const blockPrefix = Buffer.from(allOf('blockBatch').gte).toString('latin1')
 
 export class FaultInjector {
   readonly #options: FaultOptions
   readonly #gone = new Set<SimulatedNode>()
-  /** Nodes whose record and database were both replaced by old copies. They count as liars. */
+  /** Nodes whose signing record and database were both rolled back to old copies. They count as Byzantine. */
   readonly #tainted = new Set<SimulatedNode>()
   readonly #putBack = new Set<SimulatedNode>()
   readonly #counts: Partial<Record<FaultKind, number>> = {}
@@ -55,7 +55,7 @@ export class FaultInjector {
     return this.#ends.size > 0 || this.#gone.size > 0
   }
 
-  /** Whether a validator lost its record and counts as a liar. */
+  /** Whether any validator counts as Byzantine because its signing record was rolled back. */
   get hasTainted(): boolean {
     return this.#tainted.size > 0
   }
@@ -68,12 +68,13 @@ export class FaultInjector {
     return this.#tainted.has(node)
   }
 
-  /** Whether the node's database was replaced by an old copy. Asked at the node's start; true only once. */
+  /** Whether the node's database was replaced by an old copy. Queried when the node starts; returns true only once. */
   wasPutBack(node: SimulatedNode): boolean {
     return this.#putBack.delete(node)
   }
 
-  /** Switches a node off for good that the network can do without. Its promises still count. */
+  /** Permanently shuts down a node that the network no longer needs. Messages that it accepted must still become
+   *  final. */
   switchOff(node: SimulatedNode): void {
     this.#gone.add(node)
     node.crash({ losesPower: false })
@@ -93,7 +94,7 @@ export class FaultInjector {
     })
   }
 
-  /** Ends all active faults and starts every node that is not gone for good. */
+  /** Ends all active faults, and starts every node that is not permanently down. */
   heal(): void {
     this.#isHealed = true
     for (const end of [...this.#ends]) end()
@@ -138,7 +139,7 @@ export class FaultInjector {
   #beginAt(node: SimulatedNode, fault: NodeFault): void {
     switch (fault.kind) {
       case 'crash':
-        // A liar's twin runs on the same machine.
+        // A Byzantine validator's twin runs on the same machine.
         for (const each of this.#options.nodes) if (each.peerId === node.peerId) this.#crash(each, fault)
         return
       case 'slow-node':
@@ -204,7 +205,7 @@ export class FaultInjector {
     }
   }
 
-  /** The nodes of a signer run on meanwhile. */
+  /** With a remote signer, its nodes keep running in the meantime. */
   #loseRecord(node: SimulatedNode, fault: Extract<Fault, { kind: 'lost-record' }>): void {
     const keeper = node.signer ?? node
     node.signer?.stop()
@@ -215,7 +216,7 @@ export class FaultInjector {
     this.#startAfter(node, fault.forMs, () => keeper.resume(fault))
   }
 
-  /** After a time the operator types a command, and starts the node. */
+  /** After a delay, the operator runs a command and starts the node. */
   #startAfter(node: SimulatedNode, forMs: number, command: () => Promise<void>): void {
     this.#lasting(forMs, () => {
       command().then(() => node.start(), this.#options.onFailed)
@@ -232,7 +233,7 @@ export class FaultInjector {
     })
   }
 
-  /** Copies the disk first, and puts the copy back later. */
+  /** Snapshots the disk, and restores the snapshot later. */
   #scheduleStale(fault: Extract<Fault, { kind: 'stale-database' | 'stale-record' }>): void {
     const { scheduler } = this.#options
     const node = this.#nodeOf(fault)
@@ -244,9 +245,9 @@ export class FaultInjector {
     scheduler.after(fault.atMs, () => {
       if (this.#isHealed || image === undefined || this.#gone.has(node)) return
       node.crash({ losesPower: false })
-      // If the copy lacks only signatures that the database does not know of yet, it is as good as the record itself.
-      // But the database may have lost its note of later ones (protocol D3). That equals an old database with its old
-      // record, which makes a liar, so the fault is skipped.
+      // A copy that lacks only signatures unknown to the database is as good as the record itself. But the database
+      // may have lost its note of later signatures (protocol D3). That is equivalent to rolling back both, which makes
+      // the node Byzantine, so the fault is skipped.
       if (fault.kind === 'stale-record' && node.disk.hasLost(metaKeys.signingNumber)) {
         this.#lasting(fault.forMs, () => node.start())
         return
@@ -274,8 +275,8 @@ export class FaultInjector {
     else this.#lasting(forMs, () => node.start())
   }
 
-  /** Starts the node on a new database, which it makes of the damaged one as `diseq start` does.
-   *  @param lost share of its blocks that cannot be read. */
+  /** Starts the node on a new database, rebuilt from the corrupted one as `diseq start` does.
+   *  @param lost the fraction of its blocks that are unreadable. */
   #repair(node: SimulatedNode, lost: number): void {
     const { random } = this.#options
     if (this.#gone.has(node)) return
@@ -313,8 +314,8 @@ export class FaultInjector {
     node.record.restore(damaged)
     node.start()
     this.#lasting(forMs, () => {
-      // If the flipped byte was in an entry that a crash had cut short, the record is complete without it and may have
-      // grown.
+      // If the flipped byte was in an entry torn by a crash, the record is complete without that entry and may have
+      // grown since.
       if (node.isUp && !node.isMute) return
       node.crash({ losesPower: false })
       node.record.restore(content)
@@ -322,7 +323,7 @@ export class FaultInjector {
     })
   }
 
-  /** Runs `end` after a time, or when the network heals. */
+  /** Runs `end` after a delay, or when the network heals. */
   #lasting(forMs: number, end: () => void): void {
     const once = () => {
       if (this.#ends.delete(once)) end()
@@ -340,7 +341,7 @@ export class FaultInjector {
   }
 }
 
-/** `diseq checkpoint` of an honest node that has a block, and whose newest validators are in force. */
+/** `diseq checkpoint` from an honest node that has a block, and whose latest validator set is in effect. */
 function checkpointOf(nodes: readonly SimulatedNode[]): Checkpoint | undefined {
   for (const { replica, isByzantine } of nodes) {
     if (replica === undefined || isByzantine) continue

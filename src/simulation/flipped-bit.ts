@@ -1,4 +1,5 @@
-// One bit of a stored block flips while its node runs, and a client reads that block. It has to get the same answer as before.
+// Simulates bit rot: flips one bit of a stored block while its node runs, then reads the block. The result must be
+// unchanged.
 import { allOf, type ChainStore, heightOfKey } from '../storage/index.ts'
 import type { Height } from '../types/index.ts'
 import type { Report } from './checks/judge.ts'
@@ -7,7 +8,7 @@ import type { Random } from './world/random.ts'
 
 const kinds = ['blockHead', 'blockBatch', 'spans', 'skipped'] as const
 
-/** Rejects if the node could not mend the block. */
+/** Rejects if the node could not repair the block. */
 export async function flipAndRead(
   { number, disk, store }: SimulatedNode,
   { random, violate }: { readonly random: Random; readonly violate: Report },

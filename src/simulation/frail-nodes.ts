@@ -1,10 +1,10 @@
-// Chooses the nodes that lie or fail in a run, always within the fault model. Liars have at most power l. Together with
-// nodes that are gone or lost their disk or record, they have at most power f.
+// Chooses a run's faulty nodes, always within the fault model. Byzantine validators have at most power l. Together
+// with nodes that are permanently down or have lost their disk or record, they have at most power f.
 import type { FaultModel } from '../types/index.ts'
 import { thresholdsOfModel } from './checks/judge.ts'
 import type { Random } from './world/random.ts'
 
-/** Tracks how many more nodes the fault model allows to lie or to lose their disk. */
+/** Tracks the remaining fault budget for Byzantine behavior and disk loss. */
 export class FrailNodes {
   readonly #powers: readonly number[]
   readonly #random: Random
@@ -21,12 +21,12 @@ export class FrailNodes {
     this.#lyingLeft = lying
   }
 
-  /** All that were taken, and those that lie. */
+  /** All chosen nodes, and the Byzantine ones among them. */
   get chosen(): { readonly all: ReadonlySet<number>; readonly liars: ReadonlySet<number> } {
     return { all: this.#chosen, liars: this.#liars }
   }
 
-  /** Index of a validator that may fail, or lie; undefined if no more may. */
+  /** Picks a validator that may fail or, with `lies`, be Byzantine; undefined if the budget is exhausted. */
   take({ lies }: { lies: boolean }): number | undefined {
     const left = lies ? Math.min(this.#faultyLeft, this.#lyingLeft) : this.#faultyLeft
     const able = [...this.#powers.keys()].filter(

@@ -1,5 +1,5 @@
-// Seed -> scenario: size and settings of the network, its liars, and the submitted messages. fault-schedule.ts chooses
-// the faults, and frail-nodes.ts the nodes that may lie or fail.
+// Generates a scenario from a seed: the network's size and settings, its Byzantine validators, and the submitted
+// messages. fault-schedule.ts chooses the faults, and frail-nodes.ts the nodes that may be faulty.
 import { defaultLimits } from '../codec/index.ts'
 import { takesRequests } from '../replica/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
@@ -22,23 +22,23 @@ import { Random } from './world/random.ts'
 
 export interface GenerateOptions {
   readonly seed: number
-  /** By default the seed decides. */
+  /** By default derived from the seed. */
   readonly validators?: number
   /** By default all groups. */
   readonly faults?: readonly FaultGroup[]
   readonly faultModel?: FaultModel
-  /** Breaks the synchronous model's bound on delays. */
+  /** Violates the synchronous model's delay bound. */
   readonly isOverdue?: boolean
-  /** The only lies that liars use. By default all. */
+  /** Restricts the Byzantine behaviors to these. By default all are used. */
   readonly lies?: readonly string[]
-  /** Factor for the time until the network heals and for the number of faults. In a longer run the beginning and the
-   *  end weigh less. */
+  /** Multiplies the time until the network heals and the number of faults. In a longer run, startup and settling are a
+   *  smaller share. */
   readonly longer?: number
 }
 
 /** One seed in this many uses the real signatures and VRF. */
 const realCryptoEvery = 10
-/** Share of the runs in which the validators change. */
+/** The fraction of runs with validator set changes. */
 const changesShare = 0.5
 
 export function generateScenario(options: GenerateOptions): Scenario {
@@ -79,12 +79,12 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const faults =
     (isOverdue ? undefined : synchronousRun?.faults) ??
     drawFaults({ random: schedule, groups, nodes, healMs, longer, frail })
-  // Drawn apart, so that it changes nothing else in the run.
+  // A separate random stream, so that it does not perturb the rest of the run.
   const changing = Random.stream(seed, 'validator sets')
   const hasChanges =
     groups.includes('validators') && takesRequests(faultModel) && changing.chance(changesShare)
   const newcomers = hasChanges ? changing.between(0, 3) : 0
-  // A request has to fit a message.
+  // A change request must fit in one message.
   const firstLimits = hasChanges ? { ...limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 } : limits
   const rising = Random.stream(seed, 'limits')
   const upgrade = Random.stream(seed, 'upgrade')
@@ -108,7 +108,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const lateUpgrades = upgrades ? lateUpgradesOf(upgrade, nodes + newcomers, healMs) : []
   const messages = Random.stream(seed, 'messages')
   const submissions = submissionsOf(messages, { nodes, healMs })
-  // Only a promise of an honest node can be checked.
+  // Delivery can only be checked for messages that an honest node accepted.
   if (submissions.every(({ node }) => liars.some((liar) => liar.node === node))) {
     const honest = powers.findIndex((_, node) => liars.every((liar) => liar.node !== node))
     submissions.push({ atMs: healMs + 2_000, node: honest, messages: [messageOf(messages, [])] })
@@ -143,7 +143,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
       ? [...submissions, ...largeOnes(rising, { nodes, healMs })].sort((a, b) => a.atMs - b.atMs)
       : submissions,
     healMs,
-    // Grows with the run, because all messages have to fit blocks that may be small.
+    // Scales with the run, because all messages must fit into blocks that may be small.
     settleMs: 240_000 * longer,
   }
 }
@@ -152,7 +152,7 @@ function drawSettings(random: Random, seed: number): Scenario['settings'] {
   return {
     viewTimeoutMs: random.pick([150, 400, 800, 1_500]),
     viewTimeoutCapMs: random.pick([8_000, 30_000]),
-    // In a third of the runs first views follow the measured duration.
+    // In a third of the runs, the first view's timeout adapts to measured durations.
     viewTimeoutMinMs: seed % 3 === 2 ? 50 : 30_000,
     finalizeTimeoutMs: random.pick([100, 300, 1_000]),
     proposalGraceMs: random.pick([0, 20, 100]),
@@ -203,10 +203,10 @@ function limitsOf(random: Random): ProtocolLimits {
   }
 }
 
-/** Blocks of the synchronous model can take several D. Small ones would need hours of virtual time. */
+/** In the synchronous model a block can take several D, so small blocks would need hours of virtual time. */
 const roomyLimits = { maxBlockBatches: 100, maxCommitmentEntries: 200 }
 
-/** Lies drawn independently. The completer is added to others, and a copied home replaces them. */
+/** Behaviors that are drawn separately. The vote completer is added to others, and a copied home replaces them. */
 const addedLies = [completerLie, copiedHomeLie, plotterLie, falseWitnessLie]
 const drawnLies = lieNames.filter((name) => !addedLies.includes(name))
 
@@ -242,7 +242,7 @@ function submissionsOf(random: Random, { nodes, healMs }: { nodes: number; healM
   return submissions
 }
 
-/** Messages that the limits of genesis refuse. */
+/** Messages that exceed the genesis limits. */
 function largeOnes(random: Random, { nodes, healMs }: { nodes: number; healMs: number }): Submission[] {
   return Array.from({ length: 10 }, (_, timestamp) => ({
     atMs: random.between(50, healMs + 2_000),
@@ -252,7 +252,7 @@ function largeOnes(random: Random, { nodes, healMs }: { nodes: number; healMs: n
 }
 
 function messageOf(random: Random, sent: Message[]): Message {
-  // Sends an earlier message again, possibly through another node. The chain must have it once.
+  // Resend an earlier message, possibly through another node. The chain must include it only once.
   if (sent.length > 0 && random.chance(0.1)) return random.pick(sent)
   const message: Message = {
     data: random.bytes(random.pick([1, 8, 40, 200])),

@@ -1,48 +1,49 @@
-// The history of a simulated node, as its home has it: with `history: eras` it joins the newest era when it is far behind, and
-// prunes former ones; and a damaged database is repaired from its own blocks. The node runs the same parts.
+// State sync, pruning and database repair for a simulated node, using the same components as a real one. With
+// `history: eras`, it joins at the latest era when far behind, and prunes older eras. A corrupted database is rebuilt
+// from its own blocks.
 import { StateSync, Pruning, type Replica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
 import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import { type DiskImage, type DiskOptions, SimulatedDisk } from './world/disk.ts'
 
-/** Chains of a run are so short that block sync would soon have fetched them. */
+/** Poll often: simulated chains are so short that block sync would otherwise finish first. */
 const pollIntervalMs = 20
 
 export class SimulatedHistory {
   /** The option `history: eras`. */
   keepsEras = false
-  /** A block that the operator trusts from elsewhere. */
+  /** A block that the operator trusts from an outside source. */
   checkpoint: Checkpoint | undefined
-  /** Forks that the node met. They outlive its database. */
+  /** Forks that the node has seen. They survive the loss of its database. */
   forks: readonly Fork[] = []
   readonly #disk: SimulatedDisk
   readonly #options: DiskOptions
-  /** A complete database that begins at an era and waits for the next start. */
+  /** A database completed by state sync, which takes over at the next start. */
   #joined: SimulatedDisk | undefined
-  /** The damaged database from which the present one is made. */
+  /** The corrupted database from which the current one is being rebuilt. */
   #damaged: SimulatedDisk | undefined
 
   constructor(disk: SimulatedDisk, options: DiskOptions) {
     this.#disk = disk
-    // Faults at a certain write are for the node's own database.
+    // Crashes at a specific write apply only to the node's main database.
     this.#options = { ...options, onWrite: () => false }
   }
 
-  /** Puts the present database aside for a repair. The node must be down. */
+  /** Sets the current database aside for a repair. The node must be down. */
   repair(image: DiskImage): void {
     this.#joined = undefined
     this.#damaged = new SimulatedDisk(this.#options)
     this.#damaged.restore(image)
   }
 
-  /** Forgets all other databases, because the operator replaces the node's own. */
+  /** Drops the auxiliary databases, because the operator is replacing the main one. */
   forget(): void {
     this.#joined = undefined
     this.#damaged = undefined
   }
 
-  /** Call before the database is opened. @returns whether one that begins at an era has replaced it. */
+  /** Call before opening the database. @returns whether a state-synced database has replaced it. */
   async takeJoined(genesis: Genesis): Promise<boolean> {
     const joined = this.#joined
     if (joined === undefined) return false
@@ -52,7 +53,7 @@ export class SimulatedHistory {
     return true
   }
 
-  /** The database under repair, if there is one, with everything carried over that no peer has. */
+  /** Opens the database under repair, if any, and carries over everything that peers cannot supply. */
   async openDamaged(store: ChainStore, genesis: Genesis): Promise<OldDatabase | undefined> {
     if (this.#damaged === undefined) return undefined
     const remove = async () => {
@@ -64,7 +65,7 @@ export class SimulatedHistory {
     return old
   }
 
-  /** Joins and prunes from now on. @param options.onJoined the process has to start again. */
+  /** Starts state sync and pruning. @param options.onJoined called when the process must restart. */
   start(options: {
     readonly genesis: Genesis
     readonly replica: Replica

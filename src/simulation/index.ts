@@ -1,4 +1,4 @@
-// The simulator: real replicas on a simulated network, disk and clock, with faults that a seed decides.
+// The deterministic simulator: real replicas on a simulated network, disk and clock, with seeded fault injection.
 export { lieNames } from './byzantine/index.ts'
 export { type FaultGroup, faultGroups } from './fault-schedule.ts'
 export { type GenerateOptions, generateScenario } from './generate.ts'

@@ -1,6 +1,7 @@
-// A client of a chain with eras, at the end of a run, when nobody else sends anything. It sends a message with the longest
-// life, and sends it again for the last block that could take it. In between it brings about the other blocks. The chain must
-// take the message once. First it asks for one block more, which every node has to refuse.
+// Tests deduplication at the limit of an era, at the end of a run when no other client is active. Sends a message with
+// the maximum lifetime, drives the chain forward with filler messages, and resends it for the last block that could
+// include it. The chain must include it only once. It first tries a lifetime one block longer, which every node must
+// reject.
 import { decodeBatch, encodeBatchBody, encodeFrame } from '../codec/index.ts'
 import { sha256, sha256Hex, signingInput } from '../crypto/native/index.ts'
 import type { Height, Message } from '../types/index.ts'
@@ -18,7 +19,7 @@ interface InsistentClientOptions {
   readonly violate: Report
 }
 
-/** Enough for two eras of a run. Liars can keep the network so busy that the client gives up. */
+/** Enough for two eras. Byzantine validators can keep the network so busy that the client gives up. */
 const ticksMax = 600
 
 export class InsistentClient {
@@ -36,7 +37,7 @@ export class InsistentClient {
     return this.#isDone
   }
 
-  /** Call every 100 ms, once all others have sent everything. */
+  /** Call every 100 ms, once all other clients have finished. */
   onTick(): void {
     const { nodes, submit } = this.#options
     this.#count += 1
@@ -47,7 +48,7 @@ export class InsistentClient {
     const set = node?.replica?.head.state.set
     this.#isDone = set?.eraBlocks === 0 || this.#count > ticksMax
     if (node === undefined || set === undefined) return
-    // One message a block, so that the next block takes it.
+    // Send one message per block, so that the next block includes it.
     const isIdle = level.every(({ replica }) => replica?.mempool.held().size === 0)
     if (this.#isDone || height === this.#sentAt || !isIdle) return
     this.#sentAt = height
@@ -66,7 +67,7 @@ export class InsistentClient {
     }
   }
 
-  /** The message lives one block too long while the node is at `height`. */
+  /** The message's lifetime is one block too long while the node is at `height`. */
   async #expectRefusal(node: SimulatedNode, message: Message, height: Height): Promise<void> {
     const answer = await node.submit([message]).catch(() => undefined)
     if (answer === undefined || answer.kind === 'refused' || node.replica?.head.state.height !== height)
@@ -74,7 +75,7 @@ export class InsistentClient {
     this.#options.violate('expiry', `node ${node.number} accepts a message that lives for a whole era`)
   }
 
-  /** Sends a message to the other nodes in a batch of its own. The node of its author would not make that batch. */
+  /** Sends a message to the other nodes in a hand-built batch, which the author's node would refuse to create. */
   #sendBatch(from: SimulatedNode, message: Message): void {
     const { common, links } = this.#options
     const { genesis, schemes } = common

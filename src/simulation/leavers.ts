@@ -1,13 +1,13 @@
-// Validators that leave for good: their operators switch them off as soon as the node says that it may stop. The network has
-// to go on without them, with every message that they answered for.
+// Shuts down validators that have left the set permanently, as soon as their nodes report that it is safe. The network
+// must continue without them, and finalize every message that they accepted.
 import type { SimulatedNode } from './node.ts'
 
 interface LeaversOptions {
-  /** Without twins. */
+  /** Excludes twins. */
   readonly nodes: readonly SimulatedNode[]
-  /** Whether a set that operators still want has the node. */
+  /** Whether the node is in a current or future validator set. */
   readonly isWanted: (node: SimulatedNode) => boolean
-  /** Switches a node off for good. */
+  /** Shuts a node down permanently. */
   readonly switchOff: (node: SimulatedNode) => void
 }
 

@@ -1,4 +1,4 @@
-// The genesis of a simulated network.
+// Builds the genesis file and peer ids of a simulated network.
 import { peerIdOf, withHashes } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Genesis, PeerId, TimeMs } from '../types/index.ts'
@@ -13,12 +13,12 @@ export function peerIdOfNode(number: number): PeerId {
   return peerIds[number]
 }
 
-/** Number of the node that has a peer id of `peerIdOfNode`; of twins, the first. */
+/** The inverse of `peerIdOfNode`; for twins, returns the first. */
 export function nodeOfPeerId(peerId: PeerId): number {
   return peerIds.indexOf(peerId)
 }
 
-/** Wall time at the start of a run. It leaves room for clocks that are behind. */
+/** Wall-clock time at the start of a run, with headroom for clocks that run behind. */
 const startMs: TimeMs = 1_000_000_000
 
 export function genesisOf(

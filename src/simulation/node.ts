@@ -1,5 +1,5 @@
-// A simulated node: the machine with disk, record and clock, and the process that runs on it. It starts, crashes
-// anywhere, and starts again from the data on its disk.
+// A simulated node: a machine with a disk, signing record and clock, and the process that runs on it. It can crash at
+// any point and restart from its disk.
 import { protocolNumber } from '../codec/index.ts'
 import type { RequestName } from '../codec/index.ts'
 import { signingInput } from '../crypto/native/index.ts'
@@ -24,42 +24,42 @@ interface NodeEvents extends ProcessEvents {
 
 interface NodeOptions {
   readonly number: number
-  /** Place that its keys have in the roll, or would have. */
+  /** The index that its keys have, or would have, in the validator registry. */
   readonly validator: ValidatorIndex
   readonly peerId: PeerId
   readonly identity: Identity
-  /** Has the record in place of this node. */
+  /** A remote signer that holds the signing record instead of this node. */
   readonly signer?: SimulatedSigner | undefined
   readonly common: Common
   readonly random: Random
   /** Decides which unsynced pages the disk loses. */
   readonly pageRandom: Random
-  /** Decides whether and when the trie answers late. */
+  /** Decides whether and when the trie responds late. */
   readonly trieRandom: Random
   readonly events: NodeEvents
 }
 
-/** Rules that the releases of a run know, but for late upgrades. */
+/** The protocol version that all nodes in a run support, except those that upgrade late. */
 export const newestProtocol = protocolNumber
 
 export class SimulatedNode implements Machine {
   readonly number: number
-  /** Place that its keys have in the roll, or would have. */
+  /** The index that its keys have, or would have, in the validator registry. */
   readonly validator: ValidatorIndex
   readonly peerId: PeerId
   readonly disk: SimulatedDisk
   readonly record: SimulatedRecordFile
   readonly history: SimulatedHistory
   readonly signer: SimulatedSigner | undefined
-  /** The node's ways of lying; an honest node has none. */
+  /** The node's Byzantine behaviors; an honest node has none. */
   behaviours = new Behaviours()
-  /** Wall time minus true time. */
+  /** Clock skew: wall-clock time minus true time. */
   clockOffsetMs = 0
-  /** The newest rules that its release knows. It counts from the next start on. */
+  /** The latest protocol version that its release supports. Takes effect at the next start. */
   knownProtocol = newestProtocol
-  /** Extra time for everything that the node waits for. */
+  /** Extra delay added to everything that the node waits for. */
   lagMs = 0
-  /** Crash that is due at one of the next writes. */
+  /** A crash armed for one of the next writes. */
   crashAtWrite: { moment: 'before' | 'after'; skip: number; losesPower: boolean } | undefined
   /** The node refuses to sign, because its record is older than its database. */
   isMute = false
@@ -108,7 +108,7 @@ export class SimulatedNode implements Machine {
     return this.signing?.halted !== undefined
   }
 
-  /** Number of the last signature in its own record; undefined if a signer has the record. */
+  /** The number of the last signature in its own record; undefined with a remote signer. */
   get recordNumber(): number | undefined {
     return this.signer === undefined ? this.signing?.number : undefined
   }
@@ -176,7 +176,7 @@ export class SimulatedNode implements Machine {
     return SigningRecord.open({ file, genesisHash, faultModel, votingKey, sign })
   }
 
-  /** Ends the process at once, in the middle of any work. */
+  /** Kills the process immediately, in the middle of whatever it is doing. */
   crash({ losesPower }: { losesPower: boolean }): void {
     const process = this.#process
     if (process === undefined) return
@@ -193,7 +193,7 @@ export class SimulatedNode implements Machine {
     return this.#process?.inbound?.receive(bytes, how) === true
   }
 
-  /** Records of the reply to a request; undefined: no answer is sent. */
+  /** The response records for a request; undefined if no response is sent. */
   async answer(
     name: RequestName,
     body: Uint8Array,
@@ -216,7 +216,7 @@ export class SimulatedNode implements Machine {
     return replica.submit(messages, how)
   }
 
-  /** Signs anything with the voting key. For liars. */
+  /** Signs anything with the voting key, for Byzantine behaviors. */
   signAnything(kind: SignedKind, bytes: Uint8Array): Uint8Array {
     const { common, identity } = this.#options
     return common.schemes
@@ -235,7 +235,7 @@ export class SimulatedNode implements Machine {
     return true
   }
 
-  /** Stops the process after a failed disk or a broken invariant. */
+  /** Stops the process after a disk failure or an invariant violation. */
   #fail(error: unknown): void {
     this.#options.events.onLog('fatal', error instanceof Error ? error.message : String(error), {})
     const isDisk =

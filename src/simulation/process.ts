@@ -1,5 +1,5 @@
-// One life of a simulated node, from a start to a crash: the real replica with its machine's disk and a wire. After the
-// crash none of its pending work continues, and it receives nothing.
+// One incarnation of a simulated node, from start to crash: the real replica on its machine's disk and a simulated
+// transport. After the crash, its pending work never resumes and it receives nothing.
 import { decodingLimits, type Frame, type VerifiedFrame } from '../codec/index.ts'
 import { signingInput } from '../crypto/native/index.ts'
 import type { FrameVerifier, goodSignatures } from '../network/frames/verify.ts'
@@ -28,7 +28,7 @@ import type { Scheduler } from './world/scheduler.ts'
 import type { SimulatedSigner } from './world/shared-signer.ts'
 import { type CarriedRequest, createWire } from './world/wire.ts'
 
-/** So few that crashes interrupt the sorting and merging of the message index. */
+/** Small enough that crashes interrupt the sorting and merging of the message index. */
 const partMessages = 2
 
 /** Values that all nodes of a run share. */
@@ -40,13 +40,13 @@ export interface Common {
   readonly schemes: SimulatedSchemes
   readonly scheduler: Scheduler
   readonly hasPromptTries: boolean
-  /** Nodes that stand by for a validator. */
+  /** Standby nodes, each with its validator. */
   readonly vouched: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
 }
 
 /** Events that a process reports to its run. */
 export interface ProcessEvents {
-  /** Called with a frame for all other nodes. */
+  /** Called with a frame to broadcast. */
   readonly onBroadcast: (frame: Frame) => void
   readonly peers: () => readonly ConnectedPeer[]
   readonly carry: (request: CarriedRequest) => void
@@ -56,32 +56,32 @@ export interface ProcessEvents {
   readonly reportedHeight: () => number
   readonly onFinal: (event: FinalEvent) => void
   readonly onStarted: () => void
-  /** The node starts with a database that begins at an era, and ends at this height. */
+  /** The node has started on a state-synced database whose tip is at this height. */
   readonly onJoined: (height: number) => void
-  /** The validator has given up its pool commitment of this height. */
+  /** The validator has discarded its pool commitment for this height. */
   readonly onDiscarded: (height: number) => void
   readonly onLog: (level: string, text: string, fields: object) => void
 }
 
-/** Parts of a node that survive its processes. */
+/** The parts of a node that survive a process restart. */
 export interface Machine {
   readonly disk: SimulatedDisk
   readonly record: SimulatedRecordFile
   readonly history: SimulatedHistory
-  /** Wall time. */
+  /** Wall-clock time. */
   nowMs(): number
-  /** Extra time for everything that the process waits for. */
+  /** Extra delay added to everything that the process waits for. */
   readonly lagMs: number
   /** Whether the process stops when another one signs with its key. */
   readonly heedsItsKey: boolean
-  /** The newest rules that the installed release knows. */
+  /** The latest protocol version that the installed release supports. */
   readonly knownProtocol: number
-  /** Holds the record of its validator; undefined if the machine does. */
+  /** The remote signer that holds the validator's record; undefined if the record is local. */
   readonly signer?: SimulatedSigner | undefined
   readonly isCutFromSigner: boolean
 }
 
-/** So short that a run has several eras. */
+/** Short enough that a run spans several eras. */
 const fewestEraBlocks = 4
 
 interface ProcessOptions {
@@ -92,25 +92,25 @@ interface ProcessOptions {
   readonly events: ProcessEvents
   /** Signs with the voting key. */
   readonly sign: (kind: SignedKind, bytes: Uint8Array) => Uint8Array
-  /** Whether the replica gets an admitted frame. A liar may keep it back. */
+  /** Whether the replica gets an admitted frame. A Byzantine behavior may hide it. */
   readonly takes: (frame: Frame, from: PeerId) => boolean
   /** Called when the signing record was read. `isMute`: it is older than the database, and the node signs nothing. */
   readonly onRecordRead: (isMute: boolean) => void
-  /** Called when a database that begins at an era is complete. The process has to start again. */
+  /** Called when state sync is complete. The process must restart. */
   readonly onJoined: () => void
   /** Called when the replica cannot continue. */
   readonly onFailed: (error: unknown) => void
 }
 
-/** So small that a run of a few dozen blocks begins, interrupts, completes and resumes checkpoints, and drops pages
- *  from memory. */
+/** Small enough that a run of a few dozen blocks starts, interrupts, resumes and completes checkpoints, and evicts
+ *  pages from memory. */
 const trieSettings = {
   fullTrieLeaves: 8,
   cachedBytesMax: 30_000,
   rule: { dirtyBytesMax: 20_000, leavesMax: 40, blocksMax: 6, pieceBytes: 3_000, slackBytes: 5_000 },
 }
 
-/** Signing by a liar, which continues whatever others sign with its key. */
+/** A Byzantine validator's signing, which continues even if another process uses its key. */
 class HeedlessSigning extends Signing {
   override notice(): void {}
   override noticeFinal(): void {}
@@ -133,22 +133,22 @@ export class SimulatedProcess {
     return this.#isAlive
   }
 
-  /** Undefined while the process starts. */
+  /** Undefined while the process is starting. */
   get replica(): Replica | undefined {
     return this.#replica
   }
 
-  /** Undefined while the process starts. */
+  /** Undefined while the process is starting. */
   get store(): ChainStore | undefined {
     return this.#store
   }
 
-  /** Undefined while the process starts. */
+  /** Undefined while the process is starting. */
   get inbound(): Inbound | undefined {
     return this.#inbound
   }
 
-  /** Undefined until the record was read, and if it is older than the database. */
+  /** Undefined until the signing record has been read, or if it is older than the database. */
   get signing(): AnySigning | undefined {
     return this.#signing
   }
@@ -255,7 +255,7 @@ export class SimulatedProcess {
     })
   }
 
-  /** Reports blocks that were written just before a crash: they are final, but the run did not hear of them. */
+  /** Reports blocks that were written just before a crash: they are final, but the run was never notified. */
   async #reportPending(store: ChainStore): Promise<void> {
     const { events } = this.#options
     for (let height = events.reportedHeight() + 1; height <= store.tip.height; height++) {
@@ -303,7 +303,7 @@ export class SimulatedProcess {
   #reportDiscards(signing: AnySigning): void {
     const discardCommitment = signing.discardCommitment.bind(signing)
     signing.discardCommitment = async (signature) => {
-      // Only the commitment of the present height may be given up (protocol D11).
+      // Only the commitment for the current height may be discarded (protocol D11).
       const height = this.#replica?.core.context.height
       await discardCommitment(signature)
       if (height !== undefined) this.#options.events.onDiscarded(height)

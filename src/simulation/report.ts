@@ -7,7 +7,8 @@ export interface RunReport {
   readonly seed: number
   readonly violation: Violation | undefined
   readonly heights: number
-  /** Two blocks of a height became final, and all who signed for both are liars. Only where the bound is broken. */
+  /** Two blocks became final at one height, and only Byzantine validators signed both. Possible only if the delay bound
+   *  is violated. */
   readonly isForked: boolean
   readonly heightsWithMessages: number
   /** Number of those heights that became final during a fault. */
@@ -17,12 +18,12 @@ export interface RunReport {
   readonly setChanges: number
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>
   readonly lies: readonly string[]
-  /** How often each rare branch was reached. */
+  /** How often each rare code path was reached. */
   readonly marks: Readonly<Partial<Record<Mark, number>>>
-  /** Number of checks by name. */
+  /** How often each check was evaluated, by name. */
   readonly checks: Readonly<Record<string, number>>
   readonly events: number
   readonly virtualMs: number
-  /** Digest of all final blocks. Equal runs have equal digests. */
+  /** A digest of all final blocks. Identical runs have identical digests. */
   readonly digest: string
 }

@@ -1,5 +1,5 @@
-// Runs a scenario: puts nodes, network, faults and checks together, from the first event to the last. The same scenario
-// gives the same run, bit for bit.
+// Runs a scenario: wires up nodes, network, faults and checks, and drives them from the first event to the last. Runs
+// are deterministic: the same scenario gives the same run, bit for bit.
 import { goodSignatures } from '../network/frames/verify.ts'
 import { listenToMarks, type Mark } from '../util/marks.ts'
 import type { FinalEvent } from '../replica/index.ts'
@@ -30,19 +30,19 @@ import { Scheduler } from './world/scheduler.ts'
 import { NetworkConditions } from './world/network-conditions.ts'
 
 export interface RunOptions {
-  /** Called with one line for each event that helps to understand a failed run. */
+  /** Called with one line per event, for debugging a failed run. */
   readonly trace?: (line: string) => void
   /** Called as things happen, for measurements. */
   readonly onAccepted?: (node: number, atMs: number, ids: readonly MessageId[]) => void
   readonly onFinal?: (node: number, atMs: number, event: FinalEvent) => void
-  /** Called when bytes leave a node for another: a frame, a request or an answer. */
+  /** Called when a node sends bytes to another: a frame, a request or a response. */
   readonly onCarried?: (from: number, to: number, sizeBytes: number) => void
 }
 
-/** Interval at which bounds are checked and liars act. */
+/** The interval at which bounds are checked and Byzantine behaviors act. */
 const tickMs = 100
-/** Most events of one run; more mean an endless loop. Larger networks have more, because every node sends to all
- *  others. */
+/** The maximum number of events in a run; more indicate a livelock. The limit grows with larger networks, because every
+ *  node sends to all others. */
 const eventsMax = 4_000_000
 const eventsMaxNodes = 20
 const lastMessage = { data: Buffer.from('all sign again'), timestamp: 0 }
@@ -54,7 +54,7 @@ export async function run(scenario: Scenario, options: RunOptions = {}): Promise
     reached[mark] = (reached[mark] ?? 0) + 1
   })
   const each = new Run(scenario, options)
-  // Such an error would end a real process at once.
+  // Such an error would crash a real process.
   const onUncaught = (error: unknown) => each.onUncaught(error)
   process.on('unhandledRejection', onUncaught)
   try {
@@ -190,7 +190,7 @@ class Run {
     await scheduler.runUntil(scenario.healMs, isViolated)
     this.#trace('the network heals')
     this.#faults.heal()
-    // Once the bound was broken, a height may stand still for ever.
+    // Once the delay bound has been violated, a height may stall forever.
     if (scenario.isOverdue !== true)
       await new Settling({
         scenario,
@@ -215,7 +215,7 @@ class Run {
     return this.#report()
   }
 
-  /** Installs the newest release at a time, which takes a restart. */
+  /** Upgrades the node to the latest release at the given time, which requires a restart. */
   #upgradeLate(node: SimulatedNode | undefined, atMs: number): void {
     if (node === undefined) return
     const { knownProtocol } = node
@@ -238,7 +238,7 @@ class Run {
     )
   }
 
-  /** @param validator place that its keys have in the roll, or would have. */
+  /** @param validator the index that its keys have, or would have, in the validator registry. */
   #addNode(number: number, validator: number): SimulatedNode {
     const standby = this.#scenario.standbys?.find(({ node: each }) => each === number)
     const node: SimulatedNode = new SimulatedNode({
@@ -338,7 +338,7 @@ class Run {
   #onBlamed(node: SimulatedNode, peer: PeerId, reason: string): void {
     const sender = this.#nodes.find(({ peerId }) => peerId === peer)
     this.#trace(`node ${node.number} blames node ${sender?.number}: ${reason}`)
-    // Blocks of the other side of a fork do not fit.
+    // Blocks from the other branch of a fork legitimately fail verification.
     if (this.#fork?.awaited !== undefined) return
     if (sender?.isByzantine !== false || this.#faults.isTainted(sender)) return
     this.#violate('verification', `node ${node.number} blames honest node ${sender.number}: ${reason}`)
@@ -386,7 +386,7 @@ class Run {
     })
   }
 
-  /** Whether all clients and operators have sent everything. */
+  /** Whether all clients and operators have finished sending. */
   get #isQuiet(): boolean {
     const { healMs, submissions } = this.#scenario
     const lastMs = Math.max(healMs, submissions.at(-1)?.atMs ?? 0)

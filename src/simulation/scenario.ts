@@ -1,9 +1,9 @@
-// The description of a run: plain data that a seed decides, so that it can be printed, reduced and run again.
+// A scenario describes a run as plain data, derived from a seed, so that it can be printed, shrunk and replayed.
 import type { ReplicaSettings } from '../replica/index.ts'
 import type { FaultModel, Genesis, Message, ProtocolLimits } from '../types/index.ts'
 import type { Distance } from './world/network-conditions.ts'
 
-/** Names of lies; each is a file of byzantine/. */
+/** The name of a Byzantine behavior; each is a file in byzantine/. */
 type LieName = string
 
 export type Fault =
@@ -32,11 +32,11 @@ export type Fault =
     | { readonly kind: 'slow-node'; readonly node: number; readonly lagMs: number; readonly forMs: number }
     | { readonly kind: 'clock-jump'; readonly node: number; readonly byMs: number }
     | { readonly kind: 'disk-full'; readonly node: number; readonly forMs: number }
-    /** A byte of the database flips, and the node notices. Its operator deletes the database and starts again with the
-     *  intact record. */
+    /** A byte of the database flips, and the node detects it. Its operator deletes the database and restarts with the
+     *  intact signing record. */
     | { readonly kind: 'flipped-byte'; readonly node: number; readonly forMs: number }
-    /** As `flipped-byte`, but the node makes its new database of the old one. `lost`: share of the batches that cannot be
-     *  read there. */
+    /** Like `flipped-byte`, but the node rebuilds its database from the old one. `lost`: the fraction of batches that
+     *  are unreadable. */
     | {
         readonly kind: 'damaged-database'
         readonly node: number
@@ -45,19 +45,19 @@ export type Fault =
       }
     /** A byte of the signing record flips. The node must refuse to run or to sign. */
     | { readonly kind: 'flipped-record-byte'; readonly node: number; readonly forMs: number }
-    /** An old copy of the database, from `agoMs` before, replaces it; with `withRecord` an old record too. */
+    /** The database is rolled back to a copy from `agoMs` earlier; with `withRecord`, so is the signing record. */
     | {
         readonly kind: 'stale-database'
         readonly node: number
         readonly agoMs: number
         readonly withRecord: boolean
-        /** All others are asked (protocol D6), so an old record makes no liar. */
+        /** All other validators are queried (protocol D6), so the stale record does not make the node Byzantine. */
         readonly isFoundOut?: boolean
         readonly forMs: number
       }
-    /** An old copy of the signing record replaces it, and the database stays. The node must sign nothing. */
+    /** The signing record is rolled back to an old copy, but the database is not. The node must not sign. */
     | { readonly kind: 'stale-record'; readonly node: number; readonly agoMs: number; readonly forMs: number }
-    /** The signing record of the node or of its signer is lost, perhaps with the database. The operator types `diseq
+    /** The signing record of the node or its signer is lost, possibly with the database. The operator runs `diseq
      *  signing resume`. */
     | {
         readonly kind: 'lost-record'
@@ -67,17 +67,17 @@ export type Fault =
         readonly isDecided: boolean
         readonly forMs: number
       }
-    /** The operator types `diseq signing start-over`, although the record is whole. */
+    /** The operator runs `diseq signing start-over`, although the record is intact. */
     | { readonly kind: 'start-over'; readonly node: number; readonly forMs: number }
-    /** The validator moves to another machine, by an export and an import of its record. */
+    /** The validator moves to another machine by exporting and importing its signing record. */
     | { readonly kind: 'move'; readonly node: number; readonly withDatabase: boolean; readonly forMs: number }
     /** The node cannot reach its signer. */
     | { readonly kind: 'signer-cut'; readonly node: number; readonly forMs: number }
     /** A bit of a stored block flips, and a client reads that block. */
     | { readonly kind: 'flipped-bit'; readonly node: number }
-    /** The operator gets a checkpoint from an honest node. It counts from the next start on. */
+    /** The operator gets a checkpoint from an honest node. It takes effect at the next start. */
     | { readonly kind: 'checkpoint'; readonly node: number }
-    /** The node is down from then on. */
+    /** The node goes down permanently. */
     | { readonly kind: 'gone'; readonly node: number }
   )
 
@@ -85,9 +85,9 @@ export interface Submission {
   readonly atMs: number
   readonly node: number
   readonly messages: readonly Message[]
-  /** One block has to take the messages together. */
+  /** One block must include the messages atomically. */
   readonly isGroup?: boolean
-  /** Most blocks until they are final. It needs `checksWaits`. */
+  /** The maximum number of blocks until they are final. Requires `checksWaits`. */
   readonly withinBlocks?: number
 }
 
@@ -96,22 +96,22 @@ export interface ByzantineValidator {
   readonly lies: readonly LieName[]
 }
 
-/** Validators and limits that the operators of a run want from some time on. */
+/** A planned change of validators and limits, which the operators request from `atMs` on. */
 export interface SetWish {
   readonly atMs: number
-  /** By node; 0 for those that are no validators. */
+  /** By node; 0 for non-validators. */
   readonly powers: readonly number[]
-  /** Absent if they stay. */
+  /** Absent if unchanged. */
   readonly limits?: ProtocolLimits
-  /** Newer rules than before. */
+  /** A protocol upgrade. */
   readonly protocol?: number
-  /** Length of eras, from the first one on. */
+  /** Blocks per era, from the first era on. */
   readonly eraBlocks?: number
-  /** The operators ask before `atMs` if an era begins within so many blocks. */
+  /** The operators submit before `atMs` if an era starts within this many blocks. */
   readonly blocksBeforeEra?: number
 }
 
-/** A node whose operator installs the newest release only at this time. */
+/** A node that is not upgraded to the latest release until this time. */
 interface LateUpgrade {
   readonly node: number
   readonly atMs: number
@@ -123,49 +123,50 @@ export interface Scenario {
   readonly faultModel: FaultModel
   /** The delay bound D; synchronous model only. */
   readonly deltaMs?: number
-  /** Frames may take longer than D. Forks are possible then, and have to convict. */
+  /** Frames may take longer than D. Forks are then possible, and must yield evidence against the culprits. */
   readonly isOverdue?: boolean
   readonly limits: ProtocolLimits
   /** Absent for a chain that starts with protocol 1. */
   readonly genesisRules?: Pick<Genesis, 'protocol' | 'eraBlocks'> | undefined
   readonly settings: ReplicaSettings
   readonly hasRealCrypto: boolean
-  /** Every trie answers at once. Otherwise the seed gives half of the processes one that answers late, like a thread. */
+  /** Every trie responds immediately. Otherwise, half of the processes get one that responds late, like a worker
+   *  thread. */
   readonly hasPromptTries?: boolean
   readonly distance: Distance
-  /** Wall time minus true time of each node at the start. */
+  /** Each node's initial clock skew: wall-clock time minus true time. */
   readonly clockOffsetsMs: readonly number[]
   /** Number of nodes that are not validators. */
   readonly observers: number
-  /** Number of further nodes, which begin as no validators. */
+  /** Number of additional nodes that start as non-validators. */
   readonly newcomers: number
-  /** In order of time. Each waits for the one before. */
+  /** In chronological order. Each waits for the previous one. */
   readonly setWishes: readonly SetWish[]
   readonly lateUpgrades?: readonly LateUpgrade[]
-  /** Whether validators that left for good are switched off as soon as they may be. */
+  /** Whether validators that have left permanently are shut down as soon as it is safe. */
   readonly leaversGo?: boolean
-  /** Observers that stand by for a validator. Both ask one signer. */
+  /** Observers that act as a validator's standby. Both nodes use the same remote signer. */
   readonly standbys?: readonly { readonly node: number; readonly validator: number }[]
-  /** Validators with one node and a signer. */
+  /** Validators with one node and a remote signer. */
   readonly signers?: readonly number[]
-  /** Operators do what the status of their nodes says, and every validator has to sign in the end. `mayDecide`: rule D9
-   *  may need one of them. */
+  /** Operators follow the advice in their nodes' status, and every validator must be signing by the end. `mayDecide`:
+   *  rule D9 may require an operator's decision. */
   readonly operators?: { readonly mayDecide: boolean }
-  /** The faults make a fork, and operators choose a side after `healMs`. */
+  /** The faults cause a fork, and operators choose a branch after `healMs`. */
   readonly hasFork?: boolean
   /** Nodes with `history: eras`. */
   readonly eraNodes?: readonly number[]
-  /** Groups of nodes that are connected to each other; gossip carries frames further. By default all nodes are one group. */
+  /** The topology, as fully connected groups of nodes; gossip relays frames between groups. By default a full mesh. */
   readonly links?: readonly (readonly number[])[]
-  /** After `healMs` nothing but load delays a message, so every wait has a bound (checks/waits.ts). */
+  /** After `healMs`, only load delays a message, so every wait is bounded (checks/waits.ts). */
   readonly checksWaits?: boolean
   readonly liars: readonly ByzantineValidator[]
-  /** In order of time. All temporary faults end before `healMs`. */
+  /** In chronological order. All temporary faults end before `healMs`. */
   readonly faults: readonly Fault[]
   readonly submissions: readonly Submission[]
-  /** From then on the network is timely and every node that is not gone for good is up. */
+  /** From this time on, the network is timely and every node that is not permanently down is up. */
   readonly healMs: number
-  /** Time after healing within which all accepted messages have to become final. */
+  /** The time after healing within which all accepted messages must become final. */
   readonly settleMs: number
 }
 

@@ -1,5 +1,5 @@
-// Replacements for the signature scheme and the VRF: keyed hashes at a hundredth of the cost. The public key is enough
-// to forge them, but no node of a run does that. A tenth of the seeds use the real schemes.
+// Fast stand-ins for the signature scheme and the VRF: keyed hashes at 1% of the cost. Anyone with the public key
+// could forge them, but no simulated node does. One seed in ten uses the real schemes.
 import { hash } from 'node:crypto'
 import { createSigner, createVrfProver, publicKeyOf, sha256, vrfPublicKeyOf } from '../crypto/native/index.ts'
 import { nativeSchemes, type Schemes } from '../replica/index.ts'
@@ -20,7 +20,7 @@ export interface Identity {
 
 const identities: Identity[] = []
 
-/** Keys of the node with this index. They are the same in every run, because making them is slow. */
+/** The keys of the node with this index. They are the same in every run, because generating them is slow. */
 export function identityOf(index: number): Identity {
   const known = identities[index]
   if (known !== undefined) return known
@@ -45,7 +45,7 @@ export function identityOf(index: number): Identity {
   return identity
 }
 
-/** Keys of a node that stands by for a validator: its own node key, and the validator's others. */
+/** A standby node's keys: its own node key, and the validator's voting and VRF keys. */
 export function standbyOf(index: number, validator: number): Identity {
   const [own, { votingKey, vrfKey, real }] = [identityOf(index), identityOf(validator)]
   const node = { sign: own.real.node.sign, prove: real.node.prove }

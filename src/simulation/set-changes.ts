@@ -1,5 +1,5 @@
-// The operators of a run, who want other validators: they sign requests, collect the words of newcomers, and send the request
-// until a block takes it, as "diseq validators submit" does.
+// Simulates operators changing the validator set, as "diseq validators submit" does: they sign a change request,
+// collect the incoming validators' readiness confirmations, and resend it until a block accepts it.
 import { encodeReadyBody, encodeSetRequest } from '../codec/index.ts'
 import { sha256Hex, signingInput } from '../crypto/native/index.ts'
 import { eraStart, messageOfSetChange } from '../sequencing/index.ts'
@@ -13,16 +13,17 @@ import { identityOf } from './schemes.ts'
 interface SetChangesOptions {
   readonly common: Common
   readonly wishes: readonly SetWish[]
-  /** Without twins. */
+  /** Excludes twins. */
   readonly nodes: readonly SimulatedNode[]
   readonly isGone: (node: SimulatedNode) => boolean
   readonly trace: (text: string) => void
 }
 
 const retryMs = 400
-/** Shorter than a height. */
+/** Shorter than the block time. */
 const pollIntervalMs = 10
-/** Tries for a wish after which operators send only each tenth: a full network would take longer for each. */
+/** After this many attempts at a change, operators send only every tenth, because each would slow a congested network
+ *  further. */
 const eagerTries = 10
 const weekMs = 7 * 24 * 3_600_000
 
@@ -31,7 +32,7 @@ export class SetChanges {
   #doneCount = 0
   #request: SetRequest | undefined
   #attempts = 0
-  /** For the present wish. */
+  /** For the current change. */
   #tries = 0
 
   constructor(options: SetChangesOptions) {
@@ -46,7 +47,7 @@ export class SetChanges {
     return this.#doneCount
   }
 
-  /** Whether operators want a node as a validator, now or later. A node that is behind may not know that it is one again. */
+  /** Whether a node is in the current or a planned validator set. A lagging node may not know that it has rejoined. */
   isWanted(node: number): boolean {
     return this.#options.wishes
       .slice(Math.max(0, this.#doneCount - 1))
@@ -79,7 +80,7 @@ export class SetChanges {
     if (best !== undefined && set !== undefined) {
       this.#request ??= this.#requestOf(set, wish)
       const isTaken = set.number >= this.#request.number
-      // The last one has to come into force too, though nothing waits then.
+      // The last change must also take effect, even though no messages are pending by then.
       const isLast = this.#doneCount === this.#options.wishes.length - 1
       if (isTaken && isLast && (best.replica?.head.state.set.number ?? 0) < this.#request.number) {
         common.scheduler.after(retryMs, () => this.#try(wish))
@@ -107,8 +108,8 @@ export class SetChanges {
     if (rash !== undefined) this.#submit(to, messageOfSetChange(rash, this.#attempts))
   }
 
-  /** A request that would stop the chain for good, because dead nodes get half of the power. All validators approve it, and
-   *  no block may take it. Undefined while all nodes live. */
+  /** A request that would halt the chain permanently by giving dead nodes half of the voting power. All validators
+   *  approve it, but no block may accept it. Undefined while all nodes are alive. */
   #rashChange(set: ValidatorSet): SetChange | undefined {
     const { nodes, isGone } = this.#options
     if (!nodes.some(isGone)) return undefined
@@ -118,7 +119,7 @@ export class SetChanges {
     return this.#changeOf(this.#requestOf(set, { atMs: 0, powers }), set)
   }
 
-  /** A newcomer that is gone for good can never say that it is ready. */
+  /** An incoming validator that is permanently down can never confirm readiness. */
   #isHopeless({ powers }: SetWish, set: ValidatorSet): boolean {
     const { nodes, isGone } = this.#options
     return nodes.some(
@@ -150,11 +151,11 @@ export class SetChanges {
     return { number: number + 1, until, protocol, eraBlocks, limits, validators }
   }
 
-  /** With the words of all who are ready by now. */
+  /** Includes the confirmations of all validators that are ready so far. */
   #changeOf(request: SetRequest, set: ValidatorSet): SetChange {
     const requestBytes = encodeSetRequest(request)
     const requestHash = sha256Hex(requestBytes) as Hash
-    // An operator signs nothing that the own node does not know.
+    // An operator does not approve a protocol version that their own node does not support.
     const knows = (validator: number) =>
       (this.#options.nodes[validator]?.knownProtocol ?? 0) >= request.protocol
     const approvals = set.validators.flatMap(({ power }, validator) =>
@@ -181,7 +182,7 @@ export class SetChanges {
   }
 }
 
-/** Whether no newcomer is missing. */
+/** Whether all incoming validators have confirmed readiness. */
 function isReady({ request, ready }: SetChange, set: ValidatorSet): boolean {
   return request.validators.every(
     ({ power }, index) =>

@@ -1,13 +1,13 @@
-// Chooses the changes of the validators and limits in a run. Validators that lie or fail for good stay within the fault
-// model of each set, as in the first one.
+// Generates a run's changes of validators and limits. Byzantine and permanently failed validators stay within the
+// fault model in every set, not just the first.
 import { highestLimits, limitNames } from '../codec/index.ts'
 import type { FaultModel, ProtocolLimits } from '../types/index.ts'
 import { thresholdsOfModel } from './checks/judge.ts'
 import type { SetWish } from './scenario.ts'
 import type { Random } from './world/random.ts'
 
-/** @param limits those of genesis, and a source of randomness for their changes.
- *  @param frail nodes that lie, and those that fail for good. */
+/** @param limits the genesis limits, and a random stream for changing them.
+ *  @param frail the Byzantine nodes, and those that fail permanently. */
 export function drawSetWishes({
   random,
   nodes,
@@ -21,11 +21,11 @@ export function drawSetWishes({
   readonly nodes: number
   readonly healMs: number
   readonly faultModel: FaultModel
-  /** The first wish from that time on asks for the newest rules. */
+  /** The first change from this time on requests the latest protocol version. */
   readonly protocol: {
     readonly newest: number
     readonly atMs: number
-    /** Undefined for a chain that stays without eras. */
+    /** Undefined for a chain that never enables eras. */
     readonly eraBlocks?: number | undefined
   }
   readonly limits: { readonly first: ProtocolLimits; readonly random: Random }
@@ -48,7 +48,7 @@ export function drawSetWishes({
   return wishes
 }
 
-/** All but the entries of a commitment only rise, up to their bounds. */
+/** All limits except the number of commitment entries can only increase, up to their maximums. */
 function changedLimits(random: Random, limits: ProtocolLimits): ProtocolLimits {
   const { maxMessageBytes, maxBatchBytes, maxBatchMessages, maxBlockBatches, maxBlockBytes } = limits
   const factor = random.pick([2, 4])
@@ -66,7 +66,7 @@ function changedLimits(random: Random, limits: ProtocolLimits): ProtocolLimits {
   return limitNames.every((name) => changed[name] <= highestLimits[name]) ? changed : limits
 }
 
-/** Powers of one to all nodes, equal ones in half of the sets. */
+/** Voting powers for a random non-empty subset of the nodes; equal in half of the sets. */
 function powersOf(random: Random, nodes: number): number[] {
   const isEqual = random.chance(0.5)
   const members = new Set(

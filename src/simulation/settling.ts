@@ -1,5 +1,6 @@
-// The end of a run, after the network has healed. Every accepted message has to become final on all nodes; then the
-// network has to come to rest and stay idle. Lets time pass until then and reports what did not happen.
+// The liveness phase at the end of a run, after the network has healed. Every accepted message must become final on
+// all nodes; then the network must quiesce and stay idle. Advances time until then, and reports whatever did not
+// happen.
 
 import type { Height } from '../types/index.ts'
 import { busyLie } from './byzantine/index.ts'
@@ -20,19 +21,19 @@ interface SettlingOptions {
   readonly checks: Checks
   readonly changes: Pick<SetChanges, 'isDone'>
   readonly client: Pick<InsistentClient, 'isDone'>
-  /** Text of what operators still wait for. */
+  /** Describes what the operators are still waiting for. */
   readonly awaited: () => string | undefined
   readonly violate: (check: Violation['check'], text: string) => void
-  /** Whether a violation was found already, which ends the run. */
+  /** Whether a violation has been found, which ends the run. */
   readonly isViolated: () => boolean
 }
 
-/** Time in which the network has to come to rest once all is final, and time for which it must then stay idle. */
+/** How long the network has to quiesce once everything is final, and how long it must then stay idle. */
 const calmingMs = 5_000
 const idleMs = 20_000
 const joiningMs = 60_000
-/** Most empty blocks of a resting network, also for each block of messages that a liar had withheld: heights pass until
- *  every node lists the batch that one of them was given. */
+/** The maximum number of empty blocks in an idle network, plus an allowance per block of messages that a Byzantine
+ *  validator withheld: heights pass until every node lists a batch that only one of them was given. */
 const emptyMax = 2
 const emptyPerLateMax = 5
 
@@ -43,19 +44,20 @@ export class Settling {
     this.#options = options
   }
 
-  /** Call at the time of healing. */
+  /** Call when the network heals. */
   async run(): Promise<void> {
     const { scenario, isViolated } = this.#options
     await this.#settleUntil(scenario.healMs + scenario.settleMs)
     if (!isViolated()) await this.#stayIdle()
   }
 
-  /** Waits until all is final, at most until `untilMs`. What is not final by then is a violation. */
+  /** Waits until everything is final, or until `untilMs`. Anything not final by then is a violation. */
   async #settleUntil(untilMs: number): Promise<void> {
     const { scheduler, checks, isViolated } = this.#options
     await scheduler.runUntil(untilMs, () => isViolated() || this.#isSettled())
     const { height } = checks.agreement
-    // Nodes of a moving chain are never level: when a distant node reaches the present height, the others are further.
+    // While the chain advances, nodes are never at the same height: when a distant node gets here, the others have
+    // moved on.
     if (this.#isMoving)
       await scheduler.runUntil(scheduler.nowMs + this.#levelMs, () => isViolated() || this.#isLevelAt(height))
     if (!this.#options.changes.isDone && !isViolated())
@@ -65,7 +67,8 @@ export class Settling {
     if (!isViolated()) checks.onSettled(this.#heights(), height)
   }
 
-  /** An idle network sends no commitments and makes no blocks, whatever liars do without messages of their own. */
+  /** An idle network sends no commitments and produces no blocks, whatever Byzantine validators do short of submitting
+   *  messages. */
   async #stayIdle(): Promise<void> {
     const { scheduler, checks, violate, isViolated } = this.#options
     await scheduler.runUntil(scheduler.nowMs + calmingMs, isViolated)
@@ -77,17 +80,18 @@ export class Settling {
     const mostEmpty = emptyMax + emptyPerLateMax * (blocks.length - emptyCount)
     if (emptyCount > mostEmpty && !this.#isMoving)
       violate('idle', `${emptyCount} empty blocks were made within ${idleMs} ms of idleness`)
-    // A message that a liar withheld may have become final just now.
+    // A message that a Byzantine validator withheld may have just become final.
     await this.#settleUntil(scheduler.nowMs + calmingMs)
   }
 
-  /** Whether the network makes blocks although nobody submits anything. */
+  /** Whether the network produces blocks even without client submissions. */
   get #isMoving(): boolean {
     const { settings, liars } = this.#options.scenario
     return settings.emptyBlockIntervalMs > 0 || liars.some((liar) => liar.lies.includes(busyLie))
   }
 
-  /** Time in which nodes of a moving chain reach a height. One that joins at an era may first ask liars that never answer. */
+  /** How long nodes get to reach a height while the chain advances. State sync may first try Byzantine peers that never
+   *  respond. */
   get #levelMs(): number {
     return this.#options.scenario.eraNodes === undefined ? calmingMs : joiningMs
   }

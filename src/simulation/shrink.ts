@@ -1,5 +1,5 @@
-// Reduces a failing scenario to a smaller one that fails the same check. It removes faults, lies and submissions as
-// long as the failure stays, in halves first and one by one at last (after Zeller's delta debugging).
+// Shrinks a failing scenario to a smaller one that fails the same check. Removes faults, Byzantine behaviors and
+// submissions as long as the failure persists, first in halves and finally one by one (Zeller's delta debugging).
 import type { RunReport } from './report.ts'
 import { run } from './run.ts'
 import type { Scenario } from './scenario.ts'
@@ -11,8 +11,8 @@ export interface Shrunk {
   readonly runs: number
 }
 
-/** @param runsMax most runs it may take.
- *  @param onStep called after each run with a description of the rest. */
+/** @param runsMax the maximum number of runs.
+ *  @param onStep called after each run with a description of what remains. */
 export async function shrink(
   scenario: Scenario,
   report: RunReport,

@@ -1,4 +1,4 @@
-// Signers of the validators that have one. A node that stands by asks the same signer as its validator's first node.
+// The remote signers of the validators that use one. A standby node shares the signer of its validator's primary node.
 import { signingInput } from '../crypto/native/index.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'
@@ -21,7 +21,7 @@ export class StandbySigners {
     this.#options = options
   }
 
-  /** Undefined for a validator whose node signs by itself. */
+  /** Undefined for a validator that signs locally. */
   of(validator: number): SimulatedSigner | undefined {
     const { standbys, signers, seed, common } = this.#options
     if (!signers.includes(validator) && !standbys.some((standby) => standby.validator === validator))

@@ -1,11 +1,11 @@
-// Scenarios of the synchronous fault model: a network that keeps its bound on delays, with liars and crashing validators
-// of less than half of the power in all, or one that breaks the bound.
+// Generates scenarios for the synchronous fault model: either a network that respects its delay bound, with Byzantine
+// and crashing validators totaling less than half of the voting power, or one that violates the bound.
 import type { FrailNodes } from './frail-nodes.ts'
 import type { Fault, Scenario } from './scenario.ts'
 import type { Random } from './world/random.ts'
 import type { Distance } from './world/network-conditions.ts'
 
-/** Longest way of a frame, as a part of D. Another D/20 is left for the nodes (protocol T1). */
+/** A frame's maximum latency, as a fraction of D. Another D/20 is reserved for the nodes (protocol T1). */
 const longestWay = 0.9
 
 interface SynchronousRules {
@@ -17,8 +17,8 @@ interface SynchronousRules {
   readonly isOverdue: boolean
 }
 
-/** Distances and faults that keep the bound. Pauses, crashes and jumps of the clock happen only to validators that count
- *  as faulty (protocol T3). */
+/** Latencies and faults that respect the bound. Pauses, crashes and clock jumps affect only validators that count as
+ *  faulty (protocol T3). */
 export function drawSynchronousRun({
   random,
   frail,

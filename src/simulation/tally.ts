@@ -1,4 +1,4 @@
-// Sums over many runs, for the progress line and the record of a long search.
+// Aggregates statistics over many runs, for the progress line and the summary of a long search.
 import { type Mark, marks } from '../util/marks.ts'
 import type { RunReport } from './report.ts'
 import type { FaultKind } from './scenario.ts'
@@ -63,24 +63,24 @@ export class Tally {
     return `${this.#seeds} seeds, ${this.#heightsWithMessages} heights with messages (${this.#heightsUnderFaults} under a fault), faults injected: ${faults.join(', ') || 'none'}, violations ${this.#violations}`
   }
 
-  /** One line for each kind of fault, with its number. */
+  /** One line per fault kind, with its count. */
   get faultLines(): string[] {
     return [...this.#injected]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([kind, count]) => `${String(count).padStart(9)} ${kind}`)
   }
 
-  /** One line for each rare branch of the node, with the number of times it was reached. */
+  /** One line per rare code path, with the number of times it was reached. */
   get markLines(): string[] {
     return [...this.#marks].map(([mark, count]) => `${String(count).padStart(9)} ${mark}`)
   }
 
-  /** Rare branches that no run has reached. */
+  /** Rare code paths that no run has reached. */
   get missedMarks(): readonly Mark[] {
     return marks.filter((mark) => this.#marks.get(mark) === 0)
   }
 
-  /** All figures, for machines. */
+  /** All statistics, in machine-readable form. */
   summary() {
     return {
       seeds: this.#seeds,

@@ -1,10 +1,10 @@
-// The verifier of a simulated process. It judges by the validator sets that this process knows.
+// The frame verifier of a simulated process, which uses the validator sets known to that process.
 import { sha256, sha256Hex } from '../crypto/native/index.ts'
 import { FrameVerifier, type FrameVerifierOptions } from '../network/frames/verify.ts'
 import { conflictOf } from '../sequencing/index.ts'
 import type { SimulatedSchemes } from './schemes.ts'
 
-/** @param options.good all processes of a run share it, so each signature is verified once. */
+/** @param options.good a signature cache shared by all processes in a run, so that each signature is verified once. */
 export function createVerifier({
   schemes,
   ...options

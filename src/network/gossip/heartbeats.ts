@@ -22,7 +22,7 @@ export interface HeartbeatsOptions {
   readonly peerScores: Pick<PeerScores, 'allowFrame' | 'punish'>
   readonly counters: Pick<Counters, 'add'>
   readonly handler: Pick<NetworkHandler, 'heightWindow' | 'onHeartbeat'>
-  /** Wall time. */
+  /** Wall-clock time. */
   readonly nowMs: () => TimeMs
 }
 

@@ -1,4 +1,4 @@
-// Lists batches but gives them to nobody, or to few.
+// Data withholding: lists batches in its pool commitments, but sends them to few nodes or none.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const batchWithholder: MakeBehaviour = ({ random }) => {

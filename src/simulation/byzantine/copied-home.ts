@@ -1,5 +1,5 @@
-// A mistake of an operator, not a lie: the validator's home runs twice. Both nodes keep all rules, so a node that sees
-// a signature which it did not make has to stop signing.
+// An operator error, not an attack: two copies of a validator's home run at once. Both follow the protocol, so a node
+// that sees a signature by its key that it did not make must stop signing.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const copiedHome: MakeBehaviour = () => ({ heedsItsKey: true })

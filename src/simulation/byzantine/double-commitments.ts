@@ -1,4 +1,4 @@
-// Sends different pool commitments of one height to different nodes.
+// Equivocates on pool commitments: sends different ones for the same height to different nodes.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 

@@ -1,4 +1,5 @@
-// Votes for everything, differently to each node: for two blocks of a view, and to nullify as well as to finalize.
+// Equivocates on votes, differently for each node: votes for two blocks in one view, and both to nullify and to
+// finalize.
 import type { Frame } from '../../codec/index.ts'
 import { encodeVoteBody } from '../../codec/index.ts'
 import type { BlockId, VoteBody } from '../../types/index.ts'

@@ -1,4 +1,4 @@
-// Claims a longer chain than there is, and answers block sync with changed, truncated or wrong blocks.
+// Attacks block sync: overstates its height, and responds with corrupted, truncated or forged blocks.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { forgedFinals } from './forged-final.ts'
 import { bent } from './garbage-sender.ts'

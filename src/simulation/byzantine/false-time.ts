@@ -1,4 +1,4 @@
-// Lies about its times of reception: all at the beginning of time, all just now, or random.
+// Falsifies the receive times in its pool commitments: all zero, all at the commitment's time, or random.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 

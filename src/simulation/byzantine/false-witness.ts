@@ -1,8 +1,9 @@
-// Misleads a validator that asks what it signed before (protocol D6, D7): mostly invents its heights and hides the signatures
-// that it holds, and shows them seconds later.
+// Attacks signing recovery (protocol D6, D7). When a validator asks what it has signed, this usually reports false
+// heights and hides the signatures that it holds, then reveals them seconds later.
 import type { MakeBehaviour } from '../behaviour.ts'
 
-/** Share of its answers that are lies. A validator with a gap is a fault itself, and may need a true one in the end. */
+/** The fraction of responses that are false. A validator with a gap already counts as faulty, and may eventually need a
+ *  truthful response. */
 const lyingShare = 0.8
 
 export const falseWitness: MakeBehaviour = ({ random, others, sendFrame, after }) => ({

@@ -1,4 +1,5 @@
-// Makes invalid final blocks that decode: signed by the liar alone, or with content that the commitments do not allow.
+// Forges final blocks that decode but are invalid: signed only by the attacker, or with content that the commitments
+// do not allow.
 import {
   decodeFinalBlock,
   decodingLimits,
@@ -35,7 +36,7 @@ function forged({ random, self, sign }: ByzantineTools, final: FinalBlock): Fina
     case 2:
       return { ...final, batches: batches.toReversed() }
     default: {
-      // The other signers' names under its own signature.
+      // Its own signature under the other signers' indexes.
       const signatures = finalization.signatures.map(({ validator }) => ({ validator, signature }))
       return { ...final, finalization: { ...finalization, signatures } }
     }

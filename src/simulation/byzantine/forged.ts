@@ -1,10 +1,10 @@
-// Payloads that several liars use: no replica would make them, but their signatures are good.
+// Forged payloads shared by several behaviors: correctly signed, but no honest replica would produce them.
 import { encodePoolCommitmentBody, type Frame } from '../../codec/index.ts'
 import { toHex } from '../../crypto/native/index.ts'
 import type { BatchId, PoolCommitment, PoolCommitmentEntry } from '../../types/index.ts'
 import type { ByzantineTools } from '../behaviour.ts'
 
-/** A signed commitment of the liar. The entries need no order. */
+/** A pool commitment signed by the attacker. The entries may be unsorted. */
 export function commitmentWith(
   { self, sign }: ByzantineTools,
   content: Pick<PoolCommitment, 'height' | 'time' | 'entries'>,
@@ -25,7 +25,7 @@ export function commitmentWith(
   return { kind: 'pool-commitment', commitment }
 }
 
-/** Entries of batches that do not exist. */
+/** Commitment entries for nonexistent batches. */
 export function phantoms(
   { random, nowMs }: ByzantineTools,
   details: { count: number; receivedAt?: number },

@@ -19,7 +19,7 @@ export const garbageSender: MakeBehaviour = ({ random, others, send }) => {
   }
 }
 
-/** A copy with one flipped bit, or cut short. */
+/** A copy that is truncated or has one bit flipped. */
 export function bent(bytes: Uint8Array, random: Random): Uint8Array {
   if (bytes.length === 0 || random.chance(0.2)) return bytes.slice(0, random.between(0, bytes.length))
   const copy = bytes.slice()

@@ -1,4 +1,4 @@
-// All ways of lying, by name.
+// The registry of Byzantine behaviors, by name.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { batchWithholder } from './batch-withholder.ts'
 import { copiedHome } from './copied-home.ts'
@@ -22,17 +22,17 @@ import { usurper } from './usurper.ts'
 import { voteCompleter } from './vote-completer.ts'
 import { voteWithholder } from './vote-withholder.ts'
 
-/** The lie that needs a second node with the same keys. */
+/** The behavior that needs a second node with the same keys. */
 export const twinLie = 'twin'
-/** A mistake of an operator, which also needs a second node. */
+/** An operator error, which also needs a second node. */
 export const copiedHomeLie = 'copied-home'
-/** The lie under which the network is never idle. */
+/** The behavior that keeps the network from ever being idle. */
 export const busyLie = 'line-filler'
-/** The lie that does most together with a twin, because it uses two proposals of a view. */
+/** Most effective together with a twin, because it exploits two proposals in one view. */
 export const completerLie = 'vote-completer'
-/** The lie of the synchronous model, where liars can win by their timing. */
+/** The timing attack on the synchronous model. */
 export const plotterLie = 'plotter'
-/** The lie that is aimed at a validator whose record has a gap. */
+/** The behavior that targets a validator with a gap in its signing record. */
 export const falseWitnessLie = 'false-witness'
 
 export const lies: Readonly<Record<string, MakeBehaviour>> = {

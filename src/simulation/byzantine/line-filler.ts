@@ -1,12 +1,12 @@
-// Fills the line with endless batches of its own and lists nothing else. A validator that listed only the line would
-// never list an honest batch again.
+// A starvation attack: floods the line with its own batches and lists nothing else. A validator that listed only the
+// line would never list an honest batch again.
 import { rulesOf } from '../../codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 
-/** Time for which it continues after the healing. Earlier messages still have to become final by then. */
+/** How long the flood continues after the network heals. Earlier messages must still become final within that time. */
 const fillMs = 40_000
-/** So large that only a few share a batch. */
+/** Large enough that only a few fit in a batch. */
 const messageBytes = 900
 
 export const lineFiller: MakeBehaviour = (tools) => {
@@ -33,7 +33,7 @@ export const lineFiller: MakeBehaviour = (tools) => {
         data.set(random.bytes(8))
         return { data, timestamp: made++ }
       })
-      // The pool is full or the process is ending. It tries again later.
+      // The pool is full or the process is stopping. The next tick retries.
       own.submit(messages).catch(() => undefined)
     },
   }

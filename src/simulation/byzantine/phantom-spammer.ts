@@ -1,4 +1,4 @@
-// Lists batches that do not exist, with the oldest possible times, so that they come first in every line.
+// Lists nonexistent batches with the earliest possible receive times, so that they come first in every line.
 import { rulesOf } from '../../codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith, phantoms } from './forged.ts'
@@ -7,7 +7,7 @@ export const phantomSpammer: MakeBehaviour = (tools) => {
   const { genesis, random } = tools
   const { entriesMax } = rulesOf(genesis)
   const keepsReal = random.chance(0.5)
-  // The same batches for everybody and for ever, or new ones each time.
+  // Either the same phantom batches for all nodes and heights, or new ones each time.
   const lasting = phantoms(tools, { count: entriesMax, receivedAt: 1 })
   const isLasting = random.chance(0.5)
   return {

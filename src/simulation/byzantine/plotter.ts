@@ -1,7 +1,7 @@
-// Liars of the synchronous model that act as one. They show no votes. From those of honest validators and their own they put
-// together every certificate that can exist, and hand each to whom and when they like, mostly near multiples of D, where
-// a rule that waits too little breaks. Their own proposals go out in the same way, so a twin's two reach different nodes
-// at different times.
+// Colluding Byzantine validators in the synchronous model. They never send votes. Instead they combine honest votes
+// with their own into every possible certificate, and choose who gets each one and when, mostly near multiples of D,
+// where a rule that waits too briefly breaks. Their proposals are timed the same way, so a twin's two proposals reach
+// different nodes at different times.
 import { encodeVoteBody, type Frame } from '../../codec/index.ts'
 import type {
   Certificate,
@@ -21,7 +21,7 @@ interface Tally {
 
 type Stance = 'quick' | 'planned' | 'never'
 
-/** How often a kind of frame is handed over at once, and at a planned time; otherwise never. */
+/** Per frame kind, the probabilities of immediate and of delayed delivery; otherwise the frame is withheld. */
 const stances: Readonly<Record<string, readonly [number, number]>> = {
   proposal: [0.5, 0.4],
   'pool-commitment': [0.6, 0.3],
@@ -31,7 +31,7 @@ const stances: Readonly<Record<string, readonly [number, number]>> = {
 }
 const kindOf = { notarize: 'notarization', nullify: 'nullification', finalize: 'finalization' } as const
 
-/** The common knowledge of a run's plotters. */
+/** State shared by all colluding validators in a run. */
 class Plot {
   readonly members = new Map<ValidatorIndex, ByzantineTools>()
   readonly tallies = new Map<Height, Map<string, Tally>>()
@@ -75,7 +75,7 @@ export const plotter: MakeBehaviour = (tools) => {
     const draw = random.next()
     const stance = treated.get(key) ?? (draw < quick ? 'quick' : draw < quick + later ? 'planned' : 'never')
     treated.set(key, stance)
-    // Now and then it changes its mind.
+    // Occasionally pick a new stance.
     if (random.chance(0.02)) treated.delete(key)
     return stance
   }
@@ -90,7 +90,7 @@ export const plotter: MakeBehaviour = (tools) => {
     return true
   }
 
-  /** As few signers as make a quorum, or all. */
+  /** A certificate with just enough signers for a quorum, or with all of them. */
   const certificateOf = ({ body, signatures }: Tally, isWhole: boolean): Certificate | undefined => {
     const chosen = new Map<ValidatorIndex, Uint8Array>()
     const bytes = encodeVoteBody(body)
@@ -111,7 +111,7 @@ export const plotter: MakeBehaviour = (tools) => {
     after(deltaMs / 8, handOver)
     if (plannedHeight < plot.height) planned.clear()
     plannedHeight = plot.height
-    // One of them is enough.
+    // Only one of the colluders needs to send.
     if (plot.members.keys().next().value !== self) return
     for (const [height, tallies] of plot.tallies)
       for (const [key, tally] of tallies)

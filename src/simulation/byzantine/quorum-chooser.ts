@@ -1,4 +1,5 @@
-// As a leader, attaches only the commitments of a quorum it likes. Those of some validators never reach it.
+// Censors as a leader: ignores some validators' pool commitments, and so attaches only those of a quorum that it
+// chooses.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const quorumChooser: MakeBehaviour = ({ random, genesis, self }) => {

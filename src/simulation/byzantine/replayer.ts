@@ -1,4 +1,5 @@
-// Sends old frames again, its own and those of others: votes, proposals and certificates of past heights.
+// A replay attack: resends old frames, its own and others', such as votes, proposals and certificates from past
+// heights.
 import type { Frame } from '../../codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 

@@ -1,4 +1,4 @@
-// Sends its frames to only a few nodes, and changes them from time to time.
+// Sends its frames only to a subset of nodes, which changes periodically.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const selectiveSender: MakeBehaviour = ({ random, others }) => {

@@ -1,4 +1,4 @@
-// Never proposes and does not announce it, so its views last as long as their timers.
+// Never proposes and gives no notice, so the views that it leads run until they time out.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const silentLeader: MakeBehaviour = ({ self, random }) => {

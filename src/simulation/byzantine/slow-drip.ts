@@ -1,4 +1,4 @@
-// Answers every request just before or just after its time-out.
+// Responds to every request just before or just after its timeout.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const slowDrip: MakeBehaviour = ({ random }) => ({

@@ -1,6 +1,6 @@
-// Runs one validator twice, with one set of keys and two disks, which makes it an equivocating leader, voter and lister
-// whose every half is valid. Each other node hears one of the two, and not always the same one (after the Twins method
-// of testing Byzantine protocols).
+// Runs one validator as two nodes with the same keys and separate disks, so that it equivocates on proposals, votes
+// and pool commitments while each half is valid. Every other node hears one of the two, and not always the same one
+// (based on the Twins method of testing BFT protocols).
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const twin: MakeBehaviour = ({ side, random, replica }) => {

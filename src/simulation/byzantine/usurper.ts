@@ -1,5 +1,5 @@
-// Proposes in other leaders' views at the current height, from their own proposals: their blocks under its name,
-// repeated without the certificates that would justify them. In its own views it does this instead of a real proposal.
+// Proposes out of turn at the current height: re-signs other leaders' blocks as its own proposals, without the
+// certificates that would justify them. In its own views it does this instead of making a real proposal.
 import { encodeProposalBody } from '../../codec/index.ts'
 import type { Proposal } from '../../types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'

@@ -1,8 +1,8 @@
-// Votes only if exactly its own vote is missing for a quorum, whatever else it voted for. In a view that it leads, it
-// first makes a few nodes nullify, so few that the rest need not follow, and lets the others finalize. Such a view gets
-// neither a finalization nor a nullification, and the network can only continue from the notarization that the liar's
-// vote completed. After a restart, which it takes for a power failure of all nodes, it denies its vote. The others then
-// depend on what they saved.
+// Votes only when its vote alone would complete a quorum, regardless of its earlier votes. In a view that it leads, it
+// first gets a few nodes to nullify, too few to force the rest, and lets the others finalize. The view then has
+// neither a finalization nor a nullification, so the network can only continue from the notarization that this vote
+// completed. After a restart, which it treats as a network-wide power failure, it withholds that vote, leaving the
+// others to rely on what they persisted.
 import { encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { leaderOf } from '../../consensus/index.ts'
 import type { ValidatorIndex, VoteBody } from '../../types/index.ts'
@@ -22,7 +22,7 @@ export const voteCompleter: MakeBehaviour = ({
   const powers = genesis.validators.map(({ power }) => power)
   const { quorum, faulty } = thresholdsOfModel(powers, genesis.faultModel)
   const ownPower = powers[self] ?? 0
-  /** Voters of each vote at the current height. */
+  /** Who cast each vote at the current height. */
   const voters = new Map<string, Set<ValidatorIndex>>()
   let height = 0
   let deniedHeight = 0
@@ -44,7 +44,7 @@ export const voteCompleter: MakeBehaviour = ({
     const lacking = quorum - powerOf(known)
     return lacking > 0 && lacking <= ownPower
   }
-  /** As many nodes as can nullify without making the rest do so. */
+  /** The most nodes that can nullify without forcing the rest to. */
   const few = (): number[] => {
     const chosen: number[] = []
     for (const each of random.shuffle(others.filter((other) => other < powers.length)))
@@ -57,7 +57,7 @@ export const voteCompleter: MakeBehaviour = ({
       core !== undefined && core.context.height === height && leaderOf(core.context.leaders, view) === self
     )
   }
-  /** Notarizations of its own views, held back until the few nullify. */
+  /** Its notarize votes in its own views, withheld until those few have nullified. */
   const held = new Map<number, VoteBody>()
 
   const onVote = (body: VoteBody, known: Set<ValidatorIndex>): void => {
@@ -95,7 +95,7 @@ export const voteCompleter: MakeBehaviour = ({
     },
     onSend: (frame) => {
       if (frame.kind === 'vote' || frame.kind === 'certificate') return []
-      // A second commitment, by its twin, would convict it before it ever led.
+      // A second commitment, from its twin, would get it convicted before it ever led a view.
       return frame.kind === 'pool-commitment' && side === 1 ? [] : [frame]
     },
     asks: (kind) => kind !== 'view',

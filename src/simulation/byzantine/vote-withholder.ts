@@ -1,4 +1,4 @@
-// Withholds its votes and sends them late, when the others work on something else.
+// Withholds its votes and sends them late, after the others have moved on.
 import type { MakeBehaviour } from '../behaviour.ts'
 
 export const voteWithholder: MakeBehaviour = ({ random, sendFrame, after }) => ({

@@ -1,5 +1,5 @@
-// Invariant 1 and part of 3: one chain. All honest nodes have the same final blocks, without gaps, each with a
-// finalization of a quorum. The other checks use the chain that this one keeps.
+// Checks agreement (invariant 1 and part of 3): all honest nodes finalize the same blocks, without gaps, each with a
+// quorum's finalization. The other checks use the chain that this one records.
 import { encodeVoteBody } from '../../codec/index.ts'
 import { signingInput } from '../../crypto/native/index.ts'
 import type { BatchId, Block, BlockId, Finalization, Height, MessageId } from '../../types/index.ts'
@@ -10,7 +10,7 @@ interface ChainBlock {
   readonly finalization: Finalization
   readonly messageIds: readonly MessageId[]
   readonly batchIds: readonly BatchId[]
-  /** Time at which the first honest node had it final, in milliseconds of the run. */
+  /** When the first honest node finalized it, in milliseconds since the start of the run. */
   readonly atMs: number
 }
 
@@ -29,7 +29,7 @@ export class AgreementCheck {
     return this.#checkedCount
   }
 
-  /** Whether two blocks of a height are final although the fault model excludes it, because its bound is broken. */
+  /** Whether two blocks are final at one height, in a run that violates the fault model's delay bound. */
   get isForked(): boolean {
     return this.#isForked
   }
@@ -42,7 +42,7 @@ export class AgreementCheck {
     return this.blocks[height - 1]
   }
 
-  /** Call when a node started. Its tip may be lower than before only if its disk was replaced by an old copy. */
+  /** Call when a node has started. Its tip may regress only if its disk was replaced by an old copy. */
   onStarted(node: number, details: { height: Height; blockId: BlockId; wasPutBack: boolean }): void {
     const { height, blockId, wasPutBack } = details
     const before = this.#tips.get(node) ?? 0
@@ -57,7 +57,7 @@ export class AgreementCheck {
     this.#tips.set(node, height)
   }
 
-  /** Returns true if no node had the block before. */
+  /** Returns true if this is the first node to finalize the block. */
   onFinal(node: number, event: FinalEvent, atMs: number): boolean {
     const { report } = this.#context
     const { height, final, messageIds } = event
@@ -99,7 +99,7 @@ export class AgreementCheck {
     return false
   }
 
-  /** Protocol §8, X1: whatever the network did, all who signed both finalizations are liars. */
+  /** Accountability (protocol §8, X1): whatever the network did, only Byzantine validators sign both finalizations. */
   #checkConvictions(first: Finalization, second: Finalization): void {
     const { isHonest, report } = this.#context
     for (const { validator } of first.signatures) {

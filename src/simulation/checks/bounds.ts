@@ -1,8 +1,9 @@
-// Invariant 8, as far as it shows from outside: a node's data of the current height stays bounded.
+// Checks bounded memory (invariant 8), as far as it is observable: a node's state for the current height stays
+// bounded.
 import type { Replica } from '../../replica/index.ts'
 import type { CheckContext } from './judge.ts'
 
-/** The bounds of consensus/state.ts, written here again so that a change there is noticed. */
+/** The bounds in consensus/state.ts, deliberately duplicated so that a change there is noticed. */
 const viewsAhead = 8
 const viewsBehind = 64
 const nextHeightInputsPerValidator = 32

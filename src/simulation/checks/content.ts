@@ -1,6 +1,6 @@
-// Invariants 5 and 7, and "exactly once" of 4. Computes every final block's content again from its commitments, with a
-// second implementation of §3.3 that shares only the encodings with the first. Also checks its leader, and the promises
-// of §3.3 about inclusion and order, against the frames that honest validators sent.
+// Checks block content (invariants 5 and 7, and exactly-once from 4). Recomputes every final block's content from its
+// commitments, with an independent implementation of §3.3 that shares only the encodings. Also checks the block's
+// leader, and the inclusion and ordering guarantees of §3.3, against the frames that honest validators sent.
 import { convictedBy } from '../../chain/index.ts'
 import { encodeMessage, type FinalBlock, predecessorsOf } from '../../codec/index.ts'
 import { leaderOrder } from '../../consensus/index.ts'
@@ -28,7 +28,7 @@ const absenceWindow = 16
 
 export class ContentCheck {
   readonly #context: CheckContext
-  /** Those of the block under check. */
+  /** Voting powers for the block being checked. */
   #powers: readonly number[] = []
   #faulty = 0
   readonly #batches = new Map<BatchId, Height>()
@@ -37,9 +37,9 @@ export class ContentCheck {
   readonly #attached: Set<ValidatorIndex>[] = []
   /** Commitments that honest validators sent, by height and validator. */
   readonly #sent = new Map<Height, Map<ValidatorIndex, PoolCommitment>>()
-  /** Times of the first and the last of them. */
+  /** When the first and the last of those were sent. */
   readonly #sentMs = new Map<Height, { readonly first: number; readonly last: number }>()
-  /** What the trailer of each batch names. */
+  /** The predecessors listed in each batch's trailer. */
   readonly #predecessors = new Map<BatchId, readonly BatchId[]>()
   #beacon: Hash | undefined
   #height: Height = 0
@@ -51,13 +51,13 @@ export class ContentCheck {
     this.#context = context
   }
 
-  /** Number of compared blocks, and of batches that had to be included. */
+  /** Number of blocks compared, and of batches whose inclusion was required. */
   get counts(): { blocks: number; inclusions: number } {
     return { blocks: this.#checkedCount, inclusions: this.#inclusionCount }
   }
 
   onCommitmentSent(commitment: PoolCommitment): void {
-    // Honest validators of the synchronous model pass on those of liars too.
+    // In the synchronous model, honest validators also relay Byzantine validators' commitments.
     if (!this.#context.isHonest(commitment.validator)) return
     const sent = this.#sent.get(commitment.height) ?? new Map<ValidatorIndex, PoolCommitment>()
     if (!sent.has(commitment.validator)) {
@@ -72,7 +72,7 @@ export class ContentCheck {
     this.#sent.set(commitment.height, sent)
   }
 
-  /** Call with every batch that is sent or arrives. */
+  /** Call with every batch that is sent or received. */
   onBatch(batch: Batch): void {
     if (!this.#predecessors.has(batch.id)) this.#predecessors.set(batch.id, predecessorsOf(batch))
   }
@@ -85,7 +85,7 @@ export class ContentCheck {
     const needed = new Set(entries.map(({ batchId }) => batchId).filter((id) => !isInBlock(id)))
     for (const id of needed) {
       const predecessors = this.#predecessors.get(id)
-      // Its author crashed before anybody saw the batch.
+      // Its author crashed before any node saw the batch.
       if (predecessors === undefined && entries.some(({ batchId }) => batchId === id)) return
       for (const predecessor of predecessors ?? []) needed.add(predecessor)
     }
@@ -97,7 +97,7 @@ export class ContentCheck {
       )
   }
 
-  /** Call with each next final block. */
+  /** Call with each final block, in order. */
   onBlock({ height, final, messageIds }: FinalEvent): void {
     const { report, schemes, sets } = this.#context
     const { block } = final
@@ -124,8 +124,8 @@ export class ContentCheck {
     this.#finalView = final.finalization.view
   }
 
-  /** Membership and order: batches that power > f lists and that are not in the chain, by the first time at which the
-   *  power exceeds f. */
+  /** The expected batches, in order: those listed by power > f and not yet in the chain, sorted by fair time (when the
+   *  power that had received them first exceeded f). */
   #order(
     commitments: readonly PoolCommitment[],
     { beacon, height }: { readonly beacon: Hash; readonly height: Height },
@@ -188,7 +188,7 @@ export class ContentCheck {
         const id = sha256Hex(encodeMessage(message)) as MessageId
         if (taken.has(id) || this.#isAmongLast(this.#messages.get(id), height)) continue
         if (!this.#isInTime(message, height)) continue
-        // The block itself decides which messages of a reserved namespace are valid; agreement covers them.
+        // The block decides which messages in a reserved namespace are valid; the agreement check covers those.
         if (message.namespace?.startsWith('diseq/') && !inBlock.has(id)) continue
         taken.add(id)
         due.push(id)
@@ -209,7 +209,7 @@ export class ContentCheck {
       report('content', `the header of block ${height} counts ${final.block.header.messageCount} messages`)
   }
 
-  /** With eras every message lives for less than one, and those without a last height end with the first. */
+  /** With eras, every message lives for less than one era, and those without a last height expire at the first era. */
   #isInTime(message: Message, height: Height): boolean {
     const { eraBlocks, firstEra } = this.#context.sets.erasAt(height)
     const { expiresAt = Number.POSITIVE_INFINITY, lastHeight, namespace = '' } = message
@@ -218,7 +218,8 @@ export class ContentCheck {
     return eraBlocks === 0 || height < firstEra || namespace.startsWith('diseq/')
   }
 
-  /** Whether something that a block took counts as being in the chain below a height. With eras older blocks do not. */
+  /** Whether something included at height `taken` still counts as a duplicate at `height`. With eras, older blocks do
+   *  not count. */
   #isAmongLast(taken: Height | undefined, height: Height): boolean {
     const { eraBlocks, firstEra } = this.#context.sets.erasAt(height)
     return taken !== undefined && (eraBlocks === 0 || height < firstEra || height - taken < eraBlocks)
@@ -247,7 +248,8 @@ export class ContentCheck {
   #checkInclusion(final: FinalBlock, height: Height): void {
     const { isHonest, sets, isOverdue, report } = this.#context
     const sent = this.#sent.get(height)
-    // In the synchronous model this promise rests on the bound, and on batches that all have in time (protocol T1).
+    // In the synchronous model, this guarantee depends on the delay bound and on all validators having the batches in
+    // time (protocol T1).
     if (sent === undefined || isOverdue || !this.#isBegunInTime(height)) return
     const honest = [...this.#powers.keys()].filter(
       (index) => (this.#powers[index] ?? 0) > 0 && isHonest(index),
@@ -273,13 +275,14 @@ export class ContentCheck {
     }
   }
 
-  /** Synchronous model: whether the last honest validator began the height within D of the first. */
+  /** Synchronous model: whether the last honest validator started the height within D of the first. */
   #isBegunInTime(height: Height): boolean {
     const { first, last } = this.#sentMs.get(height) ?? { first: 0, last: 0 }
     return last - first < (this.#context.genesis.deltaMs ?? Number.POSITIVE_INFINITY)
   }
 
-  /** X stands before Y if all honest attached times of X are before all of Y, and honest power > f lists X. */
+  /** X must precede Y if all attached honest receive times of X are before all those of Y, and honest power > f lists
+   *  X. */
   #checkHonestOrder(final: FinalBlock): void {
     const { isHonest, report } = this.#context
     const times = new Map<BatchId, { first: number; last: number; power: number }>()
@@ -294,7 +297,7 @@ export class ContentCheck {
         })
       }
     }
-    // Walks from the end and keeps the earliest time by which all honest validators had a later batch.
+    // Walk backwards, tracking the earliest time by which all honest validators had a later batch.
     let earliest = Number.POSITIVE_INFINITY
     for (const { id } of final.batches.toReversed()) {
       const time = times.get(id)

@@ -1,6 +1,6 @@
-// Rules D1 and D3 themselves: when a signature leaves an honest node, a loss of power could take neither the signature nor
-// the data that it depends on. A breach rarely does harm, because other validators mostly have what the node lost. So this
-// check reads the node's disk and does not wait for harm.
+// Checks the write-ahead rules D1 and D3 directly: when a signature leaves an honest node, both it and the data that
+// it depends on must survive a power loss. A violation rarely causes harm, because other validators usually have what
+// the node lost, so this check inspects the node's disk instead of waiting for a failure.
 import {
   batchPositionKey,
   type HeightFrame,
@@ -15,20 +15,20 @@ import type { SimulatedDisk } from '../world/disk.ts'
 import type { SimulatedRecordFile } from '../world/record-disk.ts'
 import type { CheckContext, Frame } from './judge.ts'
 
-/** A node at the moment when it sends a frame. */
+/** A node's state at the moment it sends a frame. */
 export interface Sender {
   readonly number: number
   readonly validator: ValidatorIndex
   readonly disk: Pick<SimulatedDisk, 'isDurable' | 'lastWritten' | 'isDamaged'>
   readonly record: Pick<SimulatedRecordFile, 'includes'>
-  /** Number of its record's last signature. Undefined with a signer: the node then also sends signatures whose data
-   *  another node has saved (D5). */
+  /** The number of the last signature in its record. Undefined with a remote signer, where the node also sends
+   *  signatures whose data another node has persisted (D5). */
   readonly recordNumber: number | undefined
 }
 
 export class DurabilityCheck {
   readonly #context: CheckContext
-  /** Certificates that each node has sent on since its last signature. */
+  /** Certificates that each node has forwarded since its last signature. */
   readonly #seen = new Map<number, Certificate[]>()
   #checkedCount = 0
 
@@ -44,10 +44,10 @@ export class DurabilityCheck {
     this.#seen.delete(node)
   }
 
-  /** Call when an honest node sends a frame to all. */
+  /** Call when an honest node broadcasts a frame. */
   onSent(frame: Frame, sender: Sender): void {
     if (sender.recordNumber === undefined) return
-    // The synchronous model passes certificates on before it uses them.
+    // In the synchronous model, a node forwards certificates before it acts on them.
     if (frame.kind === 'certificate' && this.#context.genesis.deltaMs === undefined) {
       const { certificate } = frame
       const seen = (this.#seen.get(sender.number) ?? []).filter(({ height }) => height >= certificate.height)
@@ -88,7 +88,7 @@ export class DurabilityCheck {
 function faultOfRecord(signature: Uint8Array, { record, disk, recordNumber }: Sender): string | undefined {
   if (!record.includes(Buffer.from(signature).toString('base64'))) return 'which is not in its signing record'
   const noted = readSigningNumber({ get: (key) => disk.lastWritten(key) })
-  // A damaged database refuses the note, which stops the node.
+  // A corrupted database rejects the write of that number, which stops the node.
   if (noted === recordNumber || disk.isDamaged) return undefined
   return `while its record ends at signature ${recordNumber}, and its database notes ${noted}`
 }

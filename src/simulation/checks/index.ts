@@ -1,4 +1,4 @@
-// All checks of a run, and the number of times each was made.
+// Runs all invariant checks of a simulation, and counts how often each was evaluated.
 import { sha256Hex } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { BlockId, Height, ValidatorIndex } from '../../types/index.ts'
@@ -24,7 +24,7 @@ interface Moment {
   readonly hasByzantine: boolean
 }
 
-/** Checks for which a short run may offer no occasion. */
+/** Checks that a short run may never exercise. */
 const mayBeIdle: ReadonlySet<string> = new Set(['inclusion', 'justification', 'durability', 'order', 'waits'])
 
 export class Checks {
@@ -44,7 +44,7 @@ export class Checks {
   #heightsUnderFaults = 0
   #messages = 0
 
-  /** @param waitsFromMs time from which waits are bounded; undefined if they are not checked. */
+  /** @param waitsFromMs when the bounds on waiting time start to apply; undefined disables that check. */
   constructor(given: Omit<CheckContext, 'sets'>, waitsFromMs?: number) {
     this.#sets = new SetTracker(given.genesis, given.report)
     const context = { ...given, sets: this.#sets }
@@ -68,7 +68,7 @@ export class Checks {
     this.#justification.onFrame(frame)
   }
 
-  /** Call when an honest node sends a frame to all. */
+  /** Call when an honest node broadcasts a frame. */
   onSent(frame: Frame, sender: Sender): void {
     if (frame.kind === 'batch') this.#content.onBatch(frame.batch)
     this.#durability.onSent(frame, sender)
@@ -78,7 +78,7 @@ export class Checks {
     if (frame.kind === 'pool-commitment') this.#content.onCommitmentSent(frame.commitment)
   }
 
-  /** Call when a validator gives up its pool commitment of a height. */
+  /** Call when a validator discards its pool commitment for a height. */
   onDiscarded(validator: ValidatorIndex, height: Height): void {
     this.#signatures.onDiscarded(validator, height)
   }
@@ -104,7 +104,8 @@ export class Checks {
     this.agreement.onStarted(node, details)
   }
 
-  /** A scenario made by hand may have too many liars. Every other check would blame the node for what they do. */
+  /** A hand-written scenario may have too many Byzantine validators. The other checks would misreport the result as a
+   *  bug in the node. */
   #checkFaultModel(): void {
     const { isHonest, report, sets } = this.#context
     const power = sets.powersAt(1).reduce((sum, each, index) => sum + (isHonest(index) ? 0 : each), 0)
@@ -113,7 +114,7 @@ export class Checks {
       report('scenario', `voting power ${power} is faulty, but the fault model tolerates ${faulty}`)
   }
 
-  /** Call with every request of a client. @returns the function to call when an honest node accepts it. */
+  /** Call with every client request. @returns the function to call when an honest node accepts it. */
   onRequest(request: ClientRequest): () => void {
     this.promises.onRequest(request)
     const onAcknowledged = this.#order.onRequest(request)
@@ -138,8 +139,8 @@ export class Checks {
     this.#order.onDiskLost(node)
   }
 
-  /** Call when a node has skipped all blocks up to a height. It cannot know whether these took a message that it accepted
-   *  before the last of them, so it lets such a message expire (protocol E6). */
+  /** Call when state sync has skipped a node's blocks up to a height. The node cannot know whether they include a
+   *  message that it accepted before the last of them, so it lets such messages expire (protocol E6). */
   onJoined(node: number, height: Height): void {
     const time = this.agreement.blocks[height - 1]?.block.header.time
     if (time !== undefined) this.promises.voidPromisesOf(node, time)
@@ -153,7 +154,7 @@ export class Checks {
     this.promises.checkSettled(heights, chainHeight)
   }
 
-  /** A run without any check proves nothing, so it is reported. */
+  /** Reports a vacuous run, which proves nothing because a check was never evaluated. */
   onEnd(reportVacuous: (text: string) => void): void {
     const { checks, heightsWithMessages } = this.summary()
     if (heightsWithMessages === 0) reportVacuous('no block with messages became final')

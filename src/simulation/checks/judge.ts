@@ -1,5 +1,5 @@
-// Common input and output of all checks. A check compares a run with one invariant of the protocol (§6). It uses only
-// the frames that honest nodes send, the blocks they call final and their disks, never the state of their cores.
+// Types shared by all checks. Each check tests a run against one protocol invariant (§6). It uses only the frames that
+// honest nodes send, the blocks that they finalize and their disks, never their internal consensus state.
 import type { Frame } from '../../codec/index.ts'
 import type { FinalEvent } from '../../replica/index.ts'
 import type {
@@ -18,10 +18,10 @@ export interface Violation {
   readonly atMs: number
 }
 
-/** Reports a broken invariant. The run ends with the first. */
+/** Reports an invariant violation. The first one ends the run. */
 export type Report = (check: string, text: string) => void
 
-/** The validators and limits of each height, as the final blocks say. */
+/** The validators and limits at each height, according to the final blocks. */
 export interface KnownPowers {
   /** By validator index; 0 for those without power. */
   powersAt(height: Height): readonly number[]
@@ -37,13 +37,13 @@ export interface CheckContext {
   readonly sets: KnownPowers
   readonly schemes: SimulatedSchemes
   readonly isHonest: (validator: ValidatorIndex) => boolean
-  /** The bound on delays of the synchronous model is broken, so that two blocks of a height may be final. */
+  /** The synchronous model's delay bound is violated, so two blocks may be final at one height. */
   readonly isOverdue: boolean
   readonly nowMs: () => number
   readonly report: Report
 }
 
-/** Thresholds, computed apart from the code under test. */
+/** Quorum thresholds, computed independently of the code under test. */
 export function thresholdsOfModel(
   powers: readonly number[],
   model: FaultModel,

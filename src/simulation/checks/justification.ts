@@ -1,6 +1,6 @@
-// Checks the rules that make votes safe (protocol §3.6) from outside. When an honest validator notarizes a block in a
-// later view, the certificates that justify it must be possible: the honest votes sent for them, with all unseen
-// signatures that liars may add, are a quorum. Every certificate must also be forwarded by a node that saw it.
+// Checks the voting safety rules (protocol §3.6) from the outside. When an honest validator notarizes a block in a
+// later view, the justifying certificates must be possible: the honest votes seen, plus any that Byzantine validators
+// could add, must form a quorum. Every certificate must also be forwarded by a node that saw it.
 import type { BlockId, Certificate, Height, ValidatorIndex, View, VoteKind } from '../../types/index.ts'
 import type { CheckContext, Frame } from './judge.ts'
 
@@ -9,7 +9,7 @@ export class JustificationCheck {
   /** Voters by height and vote. All heights are kept, because a slow node may vote long after the others have moved
    *  on. */
   readonly #votes = new Map<Height, Map<string, Set<ValidatorIndex>>>()
-  /** The view in which a block was made. */
+  /** The view in which each block was created. */
   readonly #madeIn = new Map<BlockId, View>()
   readonly #forwarded = new Set<Height>()
   #checkedCount = 0
@@ -22,7 +22,7 @@ export class JustificationCheck {
     return this.#checkedCount
   }
 
-  /** Call when an honest node sends a frame to all. */
+  /** Call when an honest node broadcasts a frame. */
   onSent(frame: Frame): void {
     if (frame.kind === 'certificate' && frame.certificate.kind === 'finalization')
       this.#forwarded.add(frame.certificate.height)
@@ -31,7 +31,7 @@ export class JustificationCheck {
     if (vote.kind === 'notarize' && vote.view > 0) this.#checkNotarize(vote.height, vote.view, vote.blockId)
   }
 
-  /** Call when a frame is sent or arrives. Votes from before a restart may appear only in certificates. */
+  /** Call when a frame is sent or received. Votes from before a restart may appear only in certificates. */
   onFrame(frame: Frame): void {
     switch (frame.kind) {
       case 'vote':
@@ -51,8 +51,8 @@ export class JustificationCheck {
     }
   }
 
-  /** Call when the first honest node has a block final. Votes made it final, so that node must have forwarded its
-   *  finalization. With liars in the run the block may have arrived another way. */
+  /** Call when the first honest node finalizes a block. It did so from votes, so it must have forwarded the
+   *  finalization. With Byzantine validators in the run, the block may have arrived another way. */
   onBlock(height: Height, { hasByzantine }: { hasByzantine: boolean }): void {
     if (!hasByzantine && !this.#forwarded.has(height))
       this.#context.report('forwarding', `block ${height} is final, and nobody sent its finalization on`)

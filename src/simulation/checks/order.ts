@@ -1,5 +1,6 @@
-// Messages that a client sends to one node in one namespace become final in the order in which the node acknowledged them,
-// and those of one request in the request's order. The protocol promises this only while no validator is Byzantine.
+// Checks FIFO order: messages sent to one node in one namespace become final in the order in which the node
+// acknowledged them, and in request order within a request. The protocol guarantees this only while no validator is
+// Byzantine.
 import type { Height, MessageId } from '../../types/index.ts'
 import type { CheckContext, FinalEvent } from './judge.ts'
 import type { ClientRequest } from './requests.ts'
@@ -7,7 +8,8 @@ import type { ClientRequest } from './requests.ts'
 /** The acknowledged messages of one node and namespace that are not final yet. */
 type Lane = Map<MessageId, Copy & { readonly answeredAt: number }>
 
-/** A message in a request. Times count requests and answers, because many share a millisecond. */
+/** One occurrence of a message in a request. Times are logical, counting requests and responses, because many share a
+ *  millisecond. */
 interface Copy {
   readonly node: number
   readonly lane: Lane
@@ -21,7 +23,8 @@ export class OrderCheck {
   readonly #lanes = new Map<number, Map<string | undefined, Lane>>()
   readonly #copies = new Map<MessageId, Copy[]>()
   readonly #final = new Set<MessageId>()
-  /** Pending messages that a successor has overtaken. That is a gap as long as they stay out of the chain. */
+  /** Pending messages that a successor has overtaken. This is only a gap, not a violation, as long as they stay out of
+   *  the chain. */
   readonly #overtaken = new Map<MessageId, { by: MessageId; height: Height; node: number; lane: Lane }>()
   readonly #lostLanes = new Set<Lane>()
   #time = 0

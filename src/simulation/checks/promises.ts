@@ -1,18 +1,19 @@
-// Invariant 4. Every message that an honest node answered with 202 becomes final, unless the expiry that its client chose has
-// passed. No message is final more often than clients sent it. At the end all living nodes have the same chain.
+// Checks delivery (invariant 4). Every message that an honest node accepted with 202 becomes final, unless its
+// client's expiry has passed. No message is final more often than clients sent it. At the end, all live nodes have the
+// same chain.
 import type { Height, Message, MessageId } from '../../types/index.ts'
 import type { CheckContext, FinalEvent } from './judge.ts'
 import { type ClientRequest, isExpired } from './requests.ts'
 
 interface Promised {
   readonly message: Message
-  /** Time of acceptance by node, in the run and on the node's clock. */
+  /** When each node accepted it, in run time and on the node's clock. */
   readonly nodes: Map<number, { readonly atMs: number; readonly clockMs: number }>
 }
 
 export class PromiseCheck {
   readonly #context: CheckContext
-  /** Promises that are not kept yet. */
+  /** Accepted messages that are not final yet. */
   readonly #promised = new Map<MessageId, Promised>()
   readonly #counts = new Map<MessageId, { sent: number; final: number }>()
   #height: Height = 0
@@ -43,7 +44,7 @@ export class PromiseCheck {
     }
   }
 
-  /** With eras the chain accepts an id again after an era, so only the number of requests shows a duplicate. */
+  /** With eras, the chain accepts an id again after an era, so duplicates can only be detected by counting requests. */
   onBlock({ height, messageIds }: FinalEvent): void {
     this.#height = height
     for (const id of messageIds) {
@@ -60,9 +61,9 @@ export class PromiseCheck {
     for (const [id, { message }] of this.#promised) if (isExpired(message, height)) this.#promised.delete(id)
   }
 
-  /** Call when a node's disk is lost or the node is gone for good. Messages that only this node promised no longer
-   *  count.
-   *  @param untilClockMs voids only those that it accepted up to this time of its clock. */
+  /** Call when a node loses its disk or goes down permanently. Messages that only this node accepted are no longer
+   *  required to become final.
+   *  @param untilClockMs applies only to messages that it accepted up to this time on its clock. */
   voidPromisesOf(node: number, untilClockMs = Number.POSITIVE_INFINITY): void {
     for (const [id, { nodes }] of this.#promised) {
       if ((nodes.get(node)?.clockMs ?? untilClockMs) <= untilClockMs) nodes.delete(node)
@@ -70,7 +71,7 @@ export class PromiseCheck {
     }
   }
 
-  /** Promised messages that are neither final nor expired. Asked at every event of a run's end. */
+  /** Accepted messages that are neither final nor expired. Called on every event at the end of a run. */
   *open(): Generator<{ id: MessageId; node: number; atMs: number }> {
     for (const [id, { message, nodes }] of this.#promised) {
       const [first] = nodes
@@ -79,7 +80,7 @@ export class PromiseCheck {
     }
   }
 
-  /** Call when the network's time to settle is over. @param chainHeight height that every node must have reached. */
+  /** Call when the settling time is over. @param chainHeight the height that every node must have reached. */
   checkSettled(heights: readonly { node: number; height: number | undefined }[], chainHeight: Height): void {
     const { report } = this.#context
     const open = [...this.open()]

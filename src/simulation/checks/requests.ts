@@ -1,4 +1,4 @@
-// A client's request, as the checks of delivery see it. They know only requests, answers and final blocks.
+// A client request as the delivery checks see it. They observe only requests, responses and final blocks.
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { isReserved } from '../../sequencing/index.ts'
@@ -12,11 +12,11 @@ export interface SentMessage {
 
 export interface ClientRequest {
   readonly node: number
-  /** The node's wall time. */
+  /** The node's wall-clock time. */
   readonly clockMs: number
-  /** Without duplicates and messages of reserved namespaces, which a block may skip. */
+  /** Excludes duplicates and messages in reserved namespaces, which a block may skip. */
   readonly messages: readonly SentMessage[]
-  /** Most blocks until the messages are final, if the scenario promises that. */
+  /** The maximum number of blocks until the messages are final, if the scenario guarantees one. */
   readonly withinBlocks?: number | undefined
 }
 
@@ -26,7 +26,7 @@ export function sentMessagesOf(messages: readonly Message[]): SentMessage[] {
   return [...byId].map(([id, message]) => ({ id, message }))
 }
 
-/** Whether the expiry that the client chose keeps a message out of all blocks above a height. */
+/** Whether the client's expiry excludes a message from all blocks above a height. */
 export function isExpired({ expiresAt }: Message, height: Height): boolean {
   return expiresAt !== undefined && expiresAt <= height
 }

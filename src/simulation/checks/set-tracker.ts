@@ -1,4 +1,4 @@
-// The validators and limits of each height, read from the final blocks apart from the code under test.
+// Tracks the validators and limits at each height from the final blocks, independently of the code under test.
 import { setChangeOfMessage, validatorsNamespace } from '../../sequencing/index.ts'
 import type { Genesis, Height, ProtocolLimits, PublicKey } from '../../types/index.ts'
 import { type FinalEvent, type KnownPowers, type Report, thresholdsOfModel } from './judge.ts'
@@ -61,7 +61,7 @@ export class SetTracker implements KnownPowers {
     return this.#at(height)
   }
 
-  /** Call with each next final block. Its request is in force two heights later. */
+  /** Call with each final block, in order. Its change request takes effect two heights later. */
   onBlock({ height, messages }: Pick<FinalEvent, 'height' | 'messages'>): void {
     for (const { message } of messages) {
       if (message.namespace !== validatorsNamespace) continue

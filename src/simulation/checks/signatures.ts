@@ -1,6 +1,7 @@
-// Invariant 2: no honest validator contradicts itself, across all its crashes. Uses all signatures on the wire, no
-// matter who sent them, because nobody else can make an honest validator's signature. A signature that went with a
-// lost record binds as long as a running process has it, and again if it comes back from a disk (protocol D8).
+// Checks for double-signing (invariant 2): no honest validator equivocates, even across crashes. Considers every
+// signature on the wire, whoever sent it, because an honest validator's signature cannot be forged. A signature whose
+// record was lost stays binding while a running process holds it, and again if it resurfaces from a disk (protocol
+// D8).
 import type {
   Certificate,
   Height,
@@ -16,13 +17,13 @@ interface Signed {
   readonly said: string
   /** Nodes that received it since their last start. */
   readonly holders: Set<number>
-  /** False once the record that had it is lost. */
+  /** False once the signing record that held it is lost. */
   isRecorded: boolean
   /** When it first appeared on the wire. */
   readonly firstMs: number
 }
 
-/** The wait of rule D11, written here again so that a change there is noticed. */
+/** The delay in rule D11, deliberately duplicated so that a change there is noticed. */
 const discardAfterMs = 60_000
 
 export class SignatureCheck {
@@ -40,7 +41,7 @@ export class SignatureCheck {
     return this.#checkedCount
   }
 
-  /** @param to the node that received it; undefined when it is sent. */
+  /** @param to the receiving node; undefined when the frame is being sent. */
   onFrame(frame: Frame, to?: number): void {
     switch (frame.kind) {
       case 'vote':
@@ -61,8 +62,8 @@ export class SignatureCheck {
     }
   }
 
-  /** Call when a validator gives up its pool commitment of a height, because nobody has it. It must not do so within a minute
-   *  of sending it. Another one then contradicts it only if somebody shows the first one again. */
+  /** Call when a validator discards its pool commitment for a height because no node has it. It must not do so within a
+   *  minute of sending it. A new commitment then counts as equivocation only if the first one reappears. */
   onDiscarded(validator: ValidatorIndex, height: Height): void {
     const key = `pool-commitment//${validator}`
     const ageMs =
@@ -85,12 +86,13 @@ export class SignatureCheck {
     for (const all of this.#signed.values()) for (const { holders } of all.values()) holders.delete(node)
   }
 
-  /** Drops heights far below, which are final for all nodes. */
+  /** Drops old heights, which all nodes have finalized. */
   forgetBelow(height: number): void {
     for (const signed of this.#signed.keys()) if (signed < height) this.#signed.delete(signed)
   }
 
-  /** Votes come back from a disk inside certificates. Those of whole records were noted when they were sent. */
+  /** Votes can resurface from a disk inside certificates. Those of validators with intact records were recorded when
+   *  sent. */
   #onCertificate(certificate: Certificate, to?: number): void {
     for (const signed of certificate.signatures) {
       if (!this.#withLostRecord.has(signed.validator)) continue
@@ -107,7 +109,7 @@ export class SignatureCheck {
     const { kind, height, view, validator } = vote
     const said = vote.kind === 'nullify' ? '' : vote.blockId
     this.#note({ validator, height, to }, `${kind}/${view}`, said)
-    // The synchronous model allows one block a height (protocol V2s).
+    // The synchronous model allows finalize votes for only one block per height (protocol V2s).
     if (kind === 'finalize' && this.#context.genesis.deltaMs !== undefined)
       this.#note({ validator, height, to }, 'finalize/', said)
     const opposite = kind === 'nullify' ? 'finalize' : kind === 'finalize' ? 'nullify' : undefined
@@ -161,7 +163,7 @@ function binds(signed: Signed | undefined): boolean {
   return signed !== undefined && (signed.isRecorded || signed.holders.size > 0)
 }
 
-/** Beginning of a signed statement, an id or bytes, for people. */
+/** A short, readable form of a signed statement: an id prefix or a byte count. */
 function short(said: string): string {
   return /^[0-9a-f]*$/.test(said) ? said.slice(0, 12) : `${said.length} bytes`
 }

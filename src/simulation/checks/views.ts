@@ -1,8 +1,9 @@
-// Invariant 6, its bound: once the network is timely, a height needs few views. Counts heights that begin after the
-// healing, with a margin for work in progress at that time.
+// Checks the liveness bound of invariant 6: once the network is timely, a height needs few views. Counts only heights
+// that start after the network heals, with a margin for work then in progress.
 import type { CheckContext, FinalEvent } from './judge.ts'
 
-/** Views beyond one for each validator that may be faulty: the timers first have to outgrow the network's latency. */
+/** Extra views on top of one per potentially faulty validator, because timeouts must first back off past the network's
+ *  latency. */
 const spareViews = 8
 
 export class ViewsCheck {

@@ -1,12 +1,13 @@
-// No accepted message starves, however long a load lasts. A backlog may delay a message by any number of blocks, so the check
-// counts only blocks that take nothing of the message's age. A request may also come with a bound of its own.
+// Checks that no accepted message starves, however long the load lasts. A backlog may delay a message by any number of
+// blocks, so the check counts only blocks that include nothing as old as the message. A request may also carry its own
+// bound.
 import type { Height, MessageId } from '../../types/index.ts'
 import type { CheckContext, FinalEvent } from './judge.ts'
 import { type ClientRequest, isExpired, type SentMessage } from './requests.ts'
 
-/** Messages accepted within this time of each other are of one age: it covers gossip and a hand-over (protocol K4). */
+/** Messages accepted within this window count as the same age. It allows for gossip and a handover (protocol K4). */
 const sameAgeMs = 2_000
-/** Most blocks that may take only younger messages, or none, while a message waits. */
+/** The maximum number of blocks that may include only younger messages, or none, while a message waits. */
 const passingBlocksMax = 12
 
 interface Waiting extends SentMessage {

@@ -1,4 +1,4 @@
-// A seam turns an ordinary scenario into one that is aimed at a rare combination of features.
+// A combined scenario transforms an ordinary one to target a rare combination of features.
 import { newestProtocol } from '../node.ts'
 import type { Fault, Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
@@ -10,13 +10,13 @@ const transient: readonly Fault['kind'][] = [
   ...(['slow-node', 'clock-jump'] as const),
 ]
 
-/** Whether a fault ends without a loss of data. */
+/** Whether a fault ends without data loss. */
 export function isTransient({ kind }: Fault): boolean {
   return transient.includes(kind)
 }
 
-/** Gives a network with one observer eras of this length: by a change request, unless its genesis has eras, which no request
- *  can change. */
+/** Enables eras of this length in a network with one observer. Uses a change request, unless the genesis file already
+ *  has eras, whose length no request can change. */
 export function enableEras(
   { powers, genesisRules }: Scenario,
   eraBlocks: number,

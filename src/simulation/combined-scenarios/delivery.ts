@@ -1,15 +1,16 @@
-// Runs that test what a client is promised: order, a bounded wait, and that every accepted message becomes final. All nodes are
-// honest. Each run is a script whose sizes and times the seed varies. Without load it also keeps the seed's transient faults.
+// Scenarios for the guarantees to clients: ordering, bounded waiting time, and finality of every accepted message. All
+// nodes are honest. Each is a script whose sizes and times vary with the seed. Those without load also keep the seed's
+// transient faults.
 import type { Fault, Scenario, Submission } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 import { enableEras, isTransient, type CombinedScenario } from './combined-scenario.ts'
 
-/** By then every validator has asked the others what it signed before (protocol D6). */
+/** By this time, every validator has finished asking its peers what it signed before (protocol D6). */
 const startMs = 1_500
 const validators = [0, 1, 2, 3]
 const follower = 4
 
-/** The default limits in bytes, divided by 128. A block takes 16 messages of a flood. */
+/** The default byte limits, divided by 128. A block holds 16 flood messages. */
 const smallLimits = {
   maxMessageBytes: 2_048,
   maxBatchBytes: 4_096,
@@ -43,7 +44,7 @@ interface Stream {
   readonly untilMs: number
   readonly everyMs: number
   readonly sizeBytes?: number
-  /** Messages take them in turn. */
+  /** Assigned to messages round-robin. */
   readonly namespaces?: readonly string[]
   readonly withinBlocks?: number
 }
@@ -77,8 +78,8 @@ const restarted = (node: number, times: { atMs: number; forMs: number }): Fault 
   ...times,
 })
 
-/** One client sends single messages, requests of several batches, and groups to one node, without waiting for finality. The
- *  network reorders; the node is cut off, has its clock set back, and restarts. */
+/** One client sends single messages, multi-batch requests and groups to one node, without waiting for finality. The
+ *  network reorders frames; the node is partitioned, has its clock set back, and restarts. */
 const withOneSender: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 1, healMs: 5_000 })
   const node = random.pick([0, follower])
@@ -103,7 +104,8 @@ const withOneSender: CombinedScenario = (given, random) => {
   return { ...scenario, submissions, faults: [...scenario.faults, ...faults] }
 }
 
-/** A client fails over from a node that nobody hears: it sends the next node all that is not final, and goes on there. */
+/** A client fails over from a node whose outbound links are cut: it resends everything that is not final to the next
+ *  node, and continues there. */
 const withFailover: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 1, healMs: 5_000 })
   const [first = 0, second = 1] = random.shuffle([0, 1, follower])
@@ -121,8 +123,9 @@ const withFailover: CombinedScenario = (given, random) => {
   }
 }
 
-/** A validator loses power between publishing a batch and saving it, while the chain is halted, and gets the batch back from a
- *  peer. Its client had no answer and resends the message, then sends the next one just as the partition ends. */
+/** While the chain is halted, a validator loses power between publishing a batch and persisting it, and gets the batch
+ *  back from a peer. Its client got no response and resends the message, then sends the next one just as the partition
+ *  ends. */
 const withResendAfterCrash: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 0, healMs: 7_000 })
   const endMs = random.between(6_200, 6_900)
@@ -139,7 +142,7 @@ const withResendAfterCrash: CombinedScenario = (given, random) => {
   return {
     ...scenario,
     faults: [...scenario.faults, ...faults],
-    // The seed's own faults may have the node down for all but the last.
+    // The seed's own faults may keep the node down for all but the last submission.
     submissions: [sent(2_000, 1), sent(6_000, 1), sent(endMs + 10, 2), sent(7_100, 3)],
   }
 }
@@ -158,7 +161,7 @@ function loadedNetworkOf(given: Scenario, observers: number): Scenario {
   }
 }
 
-/** More than the chain can take, for longer than any message may be passed over. */
+/** More load than the chain can handle, for longer than any message may be skipped. */
 function floodOf(nodes: readonly number[], namespaces: readonly string[], forMs: number): Stream[] {
   return nodes.map((node) => ({
     node,
@@ -170,7 +173,7 @@ function floodOf(nodes: readonly number[], namespaces: readonly string[], forMs:
   }))
 }
 
-/** Messages of the largest size, while so many other namespaces fill every block. */
+/** Maximum-size messages, while `namespaceCount` other namespaces fill every block. */
 function withLargeAmong(namespaceCount: number): CombinedScenario {
   return (given, random) => {
     const nodes = random.pick([[0], [follower], [0, 1, follower]])
@@ -187,12 +190,13 @@ function withLargeAmong(namespaceCount: number): CombinedScenario {
   }
 }
 
-/** Most blocks that a message waits beside a flood if nothing else of its namespace, or of its node, is pending. */
+/** The maximum number of blocks that a message waits during a flood if nothing else from its namespace or node is
+ *  pending. */
 const quietBlocksMax = 6
 
 function besideFlood(given: Scenario, { flood, node }: { flood: readonly Stream[]; node: number }): Scenario {
   const quiet = {
-    // Tiny messages would merely fill the gaps that those of the flood leave in a block.
+    // Tiny messages would simply fill the gaps that the flood leaves in a block.
     node,
     namespaces: ['quiet'],
     sizeBytes: 2 * floodMessageBytes - 100,
@@ -201,31 +205,31 @@ function besideFlood(given: Scenario, { flood, node }: { flood: readonly Stream[
     untilMs: startMs + 3_000,
     everyMs: 500,
   }
-  // More than twice what the chain takes, so that a message that queues behind it waits far longer than the bound.
+  // More than twice the chain's capacity, so that a message queued behind the flood would far exceed the bound.
   const heavy = flood.map((stream) => ({ ...stream, sizeBytes: 2 * floodMessageBytes }))
   return { ...loadedNetworkOf(given, 1), submissions: submissionsOf([...heavy, quiet]) }
 }
 
-/** A quiet namespace on the node that takes a flood. */
+/** A quiet namespace on the flooded node. */
 const withQuietNamespace: CombinedScenario = (given, random) => {
   const node = random.pick([0, follower])
   return besideFlood(given, { node, flood: floodOf([node], namespacesOf(random.pick([1, 8])), 3_000) })
 }
 
-/** The same, with a namespace for each message of the flood. */
+/** The same, with a separate namespace for each flood message. */
 const withQuietAmongHundreds: CombinedScenario = (given, random) => {
   const node = random.pick([0, follower])
   return besideFlood(given, { node, flood: floodOf([node], namespacesOf(900), 3_000) })
 }
 
-/** A quiet node beside a flood that has a namespace for each message. */
+/** A quiet node, while another is flooded with a separate namespace for each message. */
 const withQuietNode: CombinedScenario = (given, random) => {
   const [node = 0, flooded = 1] = random.shuffle([0, 1, follower])
   return besideFlood(given, { node, flood: floodOf([flooded], namespacesOf(900), 3_000) })
 }
 
-/** Four sites of a validator and a follower are cut from each other, while each takes more than a block. So every validator
- *  receives the batches in another order. */
+/** Four sites, each with a validator and a follower, are partitioned from each other while each accepts more than a
+ *  block's worth of messages. Every validator then receives the batches in a different order. */
 const withBursts: CombinedScenario = (given, random) => {
   const [forMs, namespaces] = [random.between(1_500, 2_500), namespacesOf(random.between(2, 4))]
   const bursts = validators.map((site) => ({
@@ -245,7 +249,7 @@ const withBursts: CombinedScenario = (given, random) => {
   }
 }
 
-/** Gossip loses many batches of a follower that is cut off, while another node keeps the blocks two thirds full. */
+/** Gossip loses many batches from a partitioned follower, while another node keeps the blocks two thirds full. */
 const withCutUnderLoad: CombinedScenario = (given, random) => {
   const [atMs, forMs] = [startMs + 500, random.between(1_500, 2_500)]
   const untilMs = atMs + forMs + 7_000
@@ -264,7 +268,8 @@ const withCutUnderLoad: CombinedScenario = (given, random) => {
   return { ...scenario, submissions, healMs: atMs + forMs, faults: [isolated(follower, { atMs, forMs })] }
 }
 
-/** In a chain with eras, a node accepts messages while it is more than an era behind: cut off, or catching up after a start. */
+/** In a chain with eras, a node accepts messages while it is more than an era behind: partitioned, or catching up after
+ *  a restart. */
 const withAcceptedBehind: CombinedScenario = (given, random) => {
   const scenario = networkOf(given, { observers: 1, healMs: 6_000 })
   const [node, away] = [random.pick([3, follower]), { atMs: 2_000, forMs: 3_000 }]
@@ -273,7 +278,7 @@ const withAcceptedBehind: CombinedScenario = (given, random) => {
     ...scenario,
     distance: { kind: 'uniform', minMs: 10, maxMs: 20 },
     settings: { ...scenario.settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
-    // A change request has to fit a message.
+    // A change request must fit in one message.
     limits: { ...scenario.limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 },
     ...enableEras(scenario, eraBlocks),
     submissions: submissionsOf([
@@ -284,8 +289,8 @@ const withAcceptedBehind: CombinedScenario = (given, random) => {
   }
 }
 
-/** Clients send to the last node of a path while a node on the path restarts, and again afterwards.
- *  @param path from a node that all validators of the core reach. */
+/** Clients send to the last node of a path, during and after a restart of a relay on that path.
+ *  @param path starts at a node that is connected to all core validators. */
 function alongPath(scenario: Scenario, path: readonly number[], random: Random): Scenario {
   const core = [
     ...new Set([...validators.filter((node) => !path.slice(1).includes(node)), ...path.slice(0, 1)]),

@@ -1,5 +1,6 @@
-// A fork of the synchronous model, and going on after it. A cut keeps two honest validators apart, and a liar with a home on
-// each side helps both. Then the liar goes, so that the chain needs the validator that changes sides.
+// A fork in the synchronous model, and recovery from it. A partition separates two honest validators, and a Byzantine
+// validator with a twin on each side helps both. It then disappears, so the chain needs the validator that switches
+// branches.
 import { twinLie } from '../byzantine/index.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'

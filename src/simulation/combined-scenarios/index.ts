@@ -1,6 +1,6 @@
-// Runs in which abilities of a node meet that a network rarely needs together: a validator with a standby node, nodes that keep
-// only eras, a node that joins late, repairs of damaged databases, lost records, and power cuts that hit all machines again and
-// again. Each is made of an ordinary scenario, so that validators, limits and rules change meanwhile.
+// Scenarios that combine features which rarely interact in practice: standby nodes, era pruning, state sync of a late
+// node, database repair, lost signing records, and repeated network-wide power failures. Each is derived from an
+// ordinary scenario, so validators, limits and protocol versions change at the same time.
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { FaultModel } from '../../types/index.ts'
 import type { Fault, Scenario } from '../scenario.ts'
@@ -11,14 +11,15 @@ import { withLateVotes } from './late-votes.ts'
 import { enableEras, isTransient, type CombinedScenario } from './combined-scenario.ts'
 import { signingCases, withSigningCase } from './signing-again.ts'
 
-/** Share of the seeds that have one of the first kind, and of the rest that have one of the second. */
+/** The fraction of seeds that get a scenario from the first group, and of the rest that get one from the second. */
 const combinedShare = 0.4
-/** Share of the seeds without either that are made for one rare branch. */
+/** The fraction of the remaining seeds that target one rare code path. */
 const rareShare = 0.15
-/** Share of all seeds that test the promises to clients. */
+/** The fraction of all seeds that test the guarantees to clients. */
 const deliveryShare = 0.15
 
-/** @param wanted the caller's choices. Seams that bring a network of their own leave such runs alone. */
+/** @param wanted the caller's constraints. Scenarios that define their own network are not applied to constrained
+ *  runs. */
 export function withCombinedScenarios(
   scenario: Scenario,
   wanted: { readonly faultModel?: FaultModel; readonly validators?: number },
@@ -53,7 +54,7 @@ export function withCombinedScenarios(
 
 export type CombinedScenarioName = keyof typeof named
 
-/** Gives a scenario the seam of this name, whatever its seed would draw. */
+/** Applies the named combined scenario, regardless of what the seed would pick. */
 export function withCombinedScenario(scenario: Scenario, name: CombinedScenarioName): Scenario {
   return named[name](scenario, Random.stream(scenario.seed, name))
 }
@@ -62,7 +63,7 @@ export function withCombinedScenario(scenario: Scenario, name: CombinedScenarioN
  *  needs its operator. */
 const repairing = { operators: { mayDecide: true } }
 
-/** A validator has two nodes and one signer. The second node takes the place of the observer. */
+/** A validator has two nodes and one remote signer. The standby node replaces the observer. */
 const withStandby: CombinedScenario = (scenario, random) => {
   const { powers, newcomers, faults, liars, faultModel } = scenario
   const nodes = powers.length
@@ -92,7 +93,7 @@ const withStandby: CombinedScenario = (scenario, random) => {
   }
 }
 
-/** Powers with the standby node, which never has any, in the place of the observer. */
+/** Voting powers with the standby node, which never has any, in the observer's position. */
 function placed(
   powers: readonly number[],
   { nodes, newcomers, observers }: { nodes: number; newcomers: number; observers: number },
@@ -101,14 +102,14 @@ function placed(
   return [...powers.slice(0, nodes), 0, ...joining]
 }
 
-/** Some nodes keep only eras. One of them is away until late, without any data, and joins at the newest era. */
+/** Some nodes prune old eras. One of them starts late with no data, and joins at the latest era by state sync. */
 const withEraNodes: CombinedScenario = (scenario, random) => {
   const { powers, limits } = scenario
-  // Short, with many blocks.
+  // A short run with many blocks.
   const healMs = Math.min(scenario.healMs, 8_000)
   const late = powers.length
   const total = late + 1
-  // Only an era longer than the blocks that are kept before it can be joined as soon as it has begun.
+  // A node can join an era as soon as it starts only if eras are longer than the run of blocks retained before one.
   const eraBlocks = eraLeadBlocks + random.between(2, 6)
   const upMs = Math.floor(healMs * random.within(0.5, 0.9))
   const away: Fault = {
@@ -145,7 +146,7 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
     ...enableEras(scenario, eraBlocks),
     distance: { kind: 'uniform', minMs: 0.1, maxMs: 5 },
     settings: { ...scenario.settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
-    // A request has to fit a message.
+    // A change request must fit in one message.
     limits: { ...limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 },
     eraNodes,
     faults: [away, ...faults],
@@ -154,12 +155,12 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
   }
 }
 
-/** As `withEraNodes`, and more meets there: validators change just before eras begin, messages come again, the late node has a
- *  checkpoint or stands by for a validator, and a node that has pruned repairs its database. */
+/** Extends `withEraNodes`: validators change just before era boundaries, messages are resent, the late node has a
+ *  checkpoint or is a validator's standby, and a node that has pruned repairs its database. */
 const withEraBorders: CombinedScenario = (given, random) => {
   const hasStandby = random.chance(0.5)
   const calm = given.faults.filter(({ kind }) => kind === 'duplication' || kind === 'clock-jump')
-  // Its 250 blocks would take most of a search's time in a large network, with real signatures or with a flood.
+  // With a large network, real signatures or a flood, its 250 blocks would dominate the running time of a search.
   const small = given.powers.length > 4 ? ofThree(honest(given)) : given
   const liars = hasStandby ? [] : small.liars.map(({ node }) => ({ node, lies: ['equivocating-voter'] }))
   const base = { ...small, liars, hasRealCrypto: false, healMs: 8_000, faults: calm }
@@ -172,7 +173,7 @@ const withEraBorders: CombinedScenario = (given, random) => {
     powers: [...powers.map((power) => factor * power), 0],
   }))
   const node = random.pick(scenario.eraNodes ?? [late])
-  // Blocks of the only validator may be nowhere else.
+  // A sole validator's blocks may exist nowhere else.
   const lost = node === late || late > 1 ? random.pick([0, 0.1]) : 0
   return {
     ...scenario,
@@ -192,12 +193,12 @@ const withEraBorders: CombinedScenario = (given, random) => {
   }
 }
 
-/** The late node of `withEraNodes` is cut off just after its start, for longer than it waits for a peer while it joins. */
+/** The late node of `withEraNodes` is partitioned just after it starts, for longer than state sync waits for a peer. */
 const withCutJoining: CombinedScenario = (given, random) => {
   const small = { ...ofThree(honest(given)), hasRealCrypto: false, healMs: 8_000, faults: [] }
   const scenario = withEraNodes(small, random)
   const [late, upMs, forMs] = [scenario.powers.length, 8_000, 70_000]
-  // It joins from about 40 to 80 ms after its start.
+  // State sync runs from about 40 to 80 ms after the node starts.
   const atMs = upMs + random.between(20, 100)
   return {
     ...scenario,
@@ -216,7 +217,7 @@ const withStandbyRepair: CombinedScenario = (given, random) => {
   const node = random.pick(standbys.flatMap((each) => [each.node, each.validator]))
   const atMs = random.between(1_000, Math.floor(healMs * 0.7))
   const others = [...powers.keys(), powers.length].filter((other) => other !== node)
-  // The last block of a validator that is a quorum alone may be nowhere else.
+  // If one validator is a quorum by itself, its last block may exist nowhere else.
   const damage: Fault[] =
     powers.length < 4 || random.chance(0.5)
       ? [{ kind: 'damaged-database', node, atMs, lost: 0, forMs: 300 }]
@@ -227,7 +228,7 @@ const withStandbyRepair: CombinedScenario = (given, random) => {
   return { ...scenario, ...repairing, faults: [...damage, ...powerCut(others, { atMs: atMs + 1, random })] }
 }
 
-/** Bits of a node's blocks flip while it runs. Two nodes take each message, so that blocks skip some. */
+/** Bits flip in a running node's stored blocks. Each message goes to two nodes, so that blocks skip some duplicates. */
 const withFlippedBits: CombinedScenario = (given, random) => {
   const scenario = ofThree(honest(given))
   const faults = Array.from(
@@ -245,7 +246,8 @@ const withFlippedBits: CombinedScenario = (given, random) => {
   return { ...scenario, faults, submissions, healMs: 15_000 }
 }
 
-/** A node repairs its damaged database while the others crash. In half of these runs all three validators are needed. */
+/** A node repairs its corrupted database while the others crash. In half of these runs, all three validators are
+ *  needed. */
 const withRepair: CombinedScenario = (given, random) => {
   const scenario = random.chance(0.5) ? given : ofThree(given)
   const { healMs, powers } = scenario
@@ -260,7 +262,7 @@ const withRepair: CombinedScenario = (given, random) => {
   }
 }
 
-/** A validator loses its record, and perhaps its database too. Its operator lets it sign again. */
+/** A validator loses its signing record, and possibly its database. Its operator resumes signing. */
 const withLostRecord: CombinedScenario = (scenario, random) => {
   const { healMs, powers } = scenario
   const node = random.between(0, powers.length - 1)
@@ -270,11 +272,12 @@ const withLostRecord: CombinedScenario = (scenario, random) => {
   return { ...honest(scenario), setWishes: [], lateUpgrades: [], faults: [lost] }
 }
 
-/** One of four validators loses its record while nobody sends anything. It has to be back when another one fails for good.
- *  In some runs that one fails while the first still waits, and then an operator may have to decide. */
+/** One of four validators loses its signing record while the network is idle. It must be signing again by the time
+ *  another fails permanently. In some runs the second fails while the first is still recovering, which may require an
+ *  operator's decision. */
 const withLossInTurn: CombinedScenario = (scenario, random) => {
   const isEarly = random.chance(0.3)
-  // Each of three heights may lose a view that the waiting validator leads.
+  // Each of three heights may lose a view led by the recovering validator.
   const [lossMs, failureMs] = [1_500, isEarly ? random.between(2_000, 5_000) : 20_000]
   const healMs = failureMs + 2_000
   const [node = 0, gone = 1, ...others] = random.shuffle([0, 1, 2, 3])
@@ -310,7 +313,7 @@ const withLossInTurn: CombinedScenario = (scenario, random) => {
   }
 }
 
-/** All machines lose power at the same moment, again and again. */
+/** All machines lose power simultaneously, repeatedly. */
 const withPowerCuts: CombinedScenario = (scenario, random) => {
   const { powers, observers, newcomers, healMs } = scenario
   const nodes = [...Array(powers.length + observers + newcomers).keys()]

@@ -1,5 +1,5 @@
-// A height of dozens of short views, in which one validator hears all and is heard by nobody. So it alone may have a
-// notarization, and the others learn of it when their cores have long forgotten the block.
+// A height with dozens of short views, in which one validator can receive but not send. It may be the only one with a
+// notarization, and the others learn of it long after their cores have dropped the block.
 import type { Fault, Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 

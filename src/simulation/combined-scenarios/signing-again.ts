@@ -1,5 +1,6 @@
-// The table of signing again (protocol D6 to D11): an event, a network, traffic or none, and the trouble that the fault model
-// leaves room for. Each run ends with all validators signing and a new message final (operators/resuming.ts).
+// The test matrix for signing recovery (protocol D6 to D11): an event, a network, with or without traffic, and
+// whatever further faults the fault model allows. Each run must end with all validators signing and a new message
+// final (operators/resuming.ts).
 import type { FaultModel } from '../../types/index.ts'
 import { falseWitnessLie } from '../byzantine/index.ts'
 import { thresholdsOfModel } from '../checks/judge.ts'
@@ -13,7 +14,8 @@ export interface SigningCase {
   /** By default `byzantine`. */
   readonly faultModel?: FaultModel
   readonly isBusy: boolean
-  /** As many others are gone for good as the fault model leaves; or one of them lies. */
+  /** `down`: as many other validators fail permanently as the fault model allows. `liar`: they are Byzantine
+   *  instead. */
   readonly trouble: 'none' | 'down' | 'liar'
 }
 
@@ -26,7 +28,7 @@ const networks: readonly Pick<SigningCase, 'powers' | 'faultModel'>[] = [
   })),
 ]
 
-/** All cases that can happen within the fault model. */
+/** All cases that are possible within the fault model. */
 export function signingCases(): SigningCase[] {
   const all = (Object.keys(signingEvents) as SigningEvent[]).flatMap((event) =>
     networks.flatMap((network) =>
@@ -38,7 +40,7 @@ export function signingCases(): SigningCase[] {
   return all.filter((each) => each.powers.some((_, first) => planOf(each, first) !== undefined))
 }
 
-/** The scenario's seed decides which validator the event hits. @throws RangeError for a case that cannot happen. */
+/** The scenario's seed decides which validator the event affects. @throws RangeError for an impossible case. */
 export function withSigningCase(scenario: Scenario, given: SigningCase): Scenario {
   const { powers, isBusy, faultModel = 'byzantine' } = given
   const random = Random.stream(scenario.seed, 'signing again')
@@ -67,17 +69,18 @@ export function withSigningCase(scenario: Scenario, given: SigningCase): Scenari
     leaversGo: false,
     clockOffsetsMs: [],
     settings: { ...scenario.settings, emptyBlockIntervalMs: 0, statusIntervalMs: 2_000 },
-    // A request has to fit a message.
+    // A change request must fit in one message.
     limits: { ...scenario.limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 },
     submissions: [...submissions, ...sent].sort((a, b) => a.atMs - b.atMs),
     healMs: 500 + Math.max(...faults.map((fault) => fault.atMs + ('forMs' in fault ? fault.forMs : 0))),
-    // A status asks for a decision after two minutes, and two gaps and a lost commitment take one each.
+    // The status asks for an operator's decision after two minutes, and two gaps and a lost commitment take a minute
+    // each.
     settleMs: (scenario.settleMs * 5) / 3,
     ...more,
   }
 }
 
-/** Undefined if the case cannot happen to this validator. */
+/** Undefined if the case is impossible for this validator. */
 function planOf({ event, powers, trouble, faultModel = 'byzantine' }: SigningCase, first: number) {
   const { faulty, lying, quorum } = thresholdsOfModel(powers, faultModel)
   const powerOf = (nodes: readonly number[]) => nodes.reduce((sum, node) => sum + (powers[node] ?? 0), 0)
@@ -86,12 +89,12 @@ function planOf({ event, powers, trouble, faultModel = 'byzantine' }: SigningCas
   if (staged === undefined) return undefined
   const { hit, gaps = [], isCopy = false, sent = [], more = {} } = staged
   const lostPower = Math.max(0, ...gaps.map(powerOf))
-  // D7 and D8 need nobody.
+  // D7 and D8 need no operator.
   const mayDecide = gaps.some(
     (nodes) => powerOf(nodes) > faulty && (faulty > 0 || nodes.length > 1 || powerOf(nodes) >= quorum),
   )
-  // A gap is a fault until it is closed, so fewer may be down. A liar must do no harm even then, unless an operator or an
-  // old copy relies on its word.
+  // A gap counts as a fault until it is closed, so fewer validators may be down. A Byzantine validator must be
+  // harmless even then, unless an operator or a stale copy relies on its reports.
   const spare = faulty - lostPower
   const room = trouble === 'liar' ? Math.min(lying, mayDecide || isCopy ? spare : lying) : spare
   const troubled: number[] = []

@@ -1,9 +1,9 @@
-// Events after which a validator has to sign again: the rows of the table in signing-again.ts.
+// Events after which a validator must recover signing: the rows of the matrix in signing-again.ts.
 import type { Fault, Scenario, Submission } from '../scenario.ts'
 
 interface Stage {
   readonly powers: readonly number[]
-  /** The validator that the event hits first. */
+  /** The validator that the event affects first. */
   readonly first: number
   readonly others: readonly number[]
   /** Power that may be faulty. */
@@ -14,18 +14,18 @@ interface Stage {
 
 export interface Staged {
   readonly faults: readonly Fault[]
-  /** Validators that lose something or move. */
+  /** Validators that lose data or move. */
   readonly hit: readonly number[]
   /** Groups of validators whose records have a gap at the same time. */
   readonly gaps?: readonly (readonly number[])[]
-  /** A home is an old copy that looks whole. */
+  /** A home is a stale copy that looks intact. */
   readonly isCopy?: boolean
   /** Messages that the event needs. */
   readonly sent?: readonly Submission[]
   readonly more?: Partial<Scenario>
 }
 
-/** Returns undefined where the protocol promises nothing. */
+/** Returns undefined if the protocol guarantees nothing for this case. */
 type StageEvent = (stage: Stage) => Staged | undefined
 
 const atMs = 3_000
@@ -72,13 +72,13 @@ const ofTwo =
   (stage) =>
     stage.others[0] === undefined ? undefined : event(stage, stage.others[0])
 
-/** Time by which the first gap is closed; undefined if that takes an operator. */
+/** The time by which the first gap is closed; undefined if that requires an operator. */
 function closedMs({ powers, first, others, faulty }: Stage): number | undefined {
   if ((powers[first] ?? 0) <= faulty) return atMs + 30_000
   return faulty === 0 && others.length > 0 ? atMs + 70_000 : undefined
 }
 
-/** With f = 0 all others are asked, so D6 finds the copy out. Elsewhere it counts as a liar. */
+/** With f = 0, all other validators are queried, so D6 detects the stale copy. Otherwise it counts as Byzantine. */
 const restored = (agoMs: number) =>
   ofTwo(({ powers, first: node, faulty, lying }) => {
     if (faulty > 0 && (powers[node] ?? 0) > lying) return undefined
@@ -117,7 +117,7 @@ export const signingEvents = {
   })),
   'an old disk is restored': restored(1_700),
   'the keys alone are restored': restored(atMs),
-  // The only validator needs its database.
+  // A sole validator needs its database.
   'a record is lost': ({ first, others }) =>
     withGap(first, [losesRecord(first, { withDatabase: others.length > 0 })]),
   'a record is lost in a power cut': ({ first, others }) =>
@@ -136,7 +136,8 @@ export const signingEvents = {
     const faults = [losesRecord(first), losesRecord(second, { atMs: thenMs })]
     return { faults, hit: [first, second], gaps: [[first], [second]] }
   }),
-  // The standby node learns of the first gap and is cut off. Its answer reaches the signer during the second one.
+  // The standby node learns of the first gap and is disconnected. Its response reaches the signer during the second
+  // gap.
   'a signer with two nodes loses its record twice': (stage) => {
     const [{ first, powers }, thenMs = atMs + 3_000] = [stage, closedMs(stage)]
     const [standby, cutMs] = [powers.length, atMs + forMs + 260]

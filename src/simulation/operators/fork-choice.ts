@@ -1,12 +1,13 @@
-// Operators after a fork of the synchronous model (protocol X1, X3). When all their nodes report it, they choose a side, as with
-// `diseq fork --follow`. Until then nobody knows which blocks are the chain, so this file keeps them from the checks.
+// Simulates operators resolving a fork in the synchronous model (protocol X1, X3). Once all their nodes report it,
+// they choose a branch, as with `diseq fork --follow`. Until then the canonical chain is unknown, so final blocks are
+// held back from the checks.
 import type { BlockId, Height } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 
 interface ForkChoiceOptions {
-  /** Honest nodes that are not gone for good. */
+  /** Honest nodes that are not permanently down. */
   readonly nodes: () => readonly SimulatedNode[]
-  /** Puts the database of a stopped node aside. */
+  /** Moves a stopped node's database aside. */
   readonly putAside: (node: SimulatedNode) => void
   readonly trace: (text: string) => void
 }
@@ -27,12 +28,12 @@ export class ForkChoice {
     this.#options = options
   }
 
-  /** Text of what the operators still wait for; undefined if they are done. */
+  /** Describes what the operators are still waiting for; undefined once they are done. */
   get awaited(): string | undefined {
     return this.#held && 'not all nodes report the fork'
   }
 
-  /** Has a final block checked, as soon as its node is known to be on the followed side. */
+  /** Checks a final block as soon as its node is known to be on the chosen branch. */
   onFinal(block: HeldBlock): void {
     if (this.#held === undefined) block.check()
     else this.#held.push(block)

@@ -1,20 +1,21 @@
-// Operators who read the status of their validators and type what it says: `diseq signing resume`, perhaps with `--now`. A
-// status that asks for them where the protocol needs nobody (D4, D9) is a violation. When all validators sign, they send a
-// last message.
+// Simulates operators who read their validators' status and follow its advice: `diseq signing resume`, possibly with
+// `--now`. It is a violation if the status asks for an operator where the protocol needs none (D4, D9). Once all
+// validators are signing, they send a final message.
 import type { Report } from '../checks/judge.ts'
 import type { SimulatedNode } from '../node.ts'
 import type { Scenario } from '../scenario.ts'
 
 interface ResumingOptions {
   readonly scenario: Pick<Scenario, 'faults' | 'operators'>
-  /** Honest nodes that are not gone for good. */
+  /** Honest nodes that are not permanently down. */
   readonly nodes: () => readonly SimulatedNode[]
   readonly sendLast: (node: SimulatedNode) => Promise<void>
   readonly violate: Report
   readonly trace: (text: string) => void
 }
 
-/** Ticks after which operators no longer expect the blocks for which a validator waits: others make them within a minute. */
+/** Ticks after which operators stop expecting the blocks that a validator is waiting for; others produce them within a
+ *  minute. */
 const patienceTicks = 900
 
 export class Resuming {
@@ -27,7 +28,7 @@ export class Resuming {
     this.#options = options
   }
 
-  /** Text of what the operators still wait for; undefined if they are done. */
+  /** Describes what the operators are still waiting for; undefined once they are done. */
   get awaited(): string | undefined {
     const silent = this.#silent
     if (silent !== undefined) return `node ${silent.number} does not sign again`
@@ -62,7 +63,7 @@ export class Resuming {
     const undecided =
       nodes.find((node) => node.replica?.recovery?.needsDecision === true) ??
       (this.#waitedTicks > patienceTicks ? waiting : undefined)
-    // One operator decides, and the gaps of the others may then close by themselves.
+    // Only one operator decides; the others' gaps may then close on their own.
     if (
       undecided !== undefined &&
       !nodes.some(({ signing }) => signing === undefined || signing.gap?.isDecided)
@@ -77,7 +78,7 @@ export class Resuming {
     this.#hasSent = true
   }
 
-  /** Whether a node's home is an old copy, or it repaired its database before it had a signing record. */
+  /** Whether a node's home is a stale copy, or it repaired its database before it had a signing record. */
   #mayStop(node: SimulatedNode): boolean {
     const hasRecord = (node.signer ?? node).record.content !== undefined
     return this.#options.scenario.faults.some(
@@ -96,13 +97,13 @@ export class Resuming {
   }
 }
 
-/** Whether a validator has closed its gap, and the chain has not reached its first height. */
+/** Whether a validator has closed its gap, but the chain has not reached the first height that it may sign. */
 function awaitsHeight({ replica, signing }: SimulatedNode): boolean {
   if (replica?.validator === undefined || signing === undefined || signing.gap !== undefined) return false
   return signing.entries().length === 0 && signing.firstHeight > replica.head.state.height + 1
 }
 
-/** Whether a node would sign at its next height, or is no validator there. */
+/** Whether a node would sign at its next height, or is not a validator at that height. */
 function signs({ replica, signing }: SimulatedNode): boolean {
   if (replica === undefined || signing === undefined) return false
   if (replica.validator === undefined) return true

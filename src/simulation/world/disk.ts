@@ -1,6 +1,6 @@
-// Disk of a simulated node below its database: an ordered store that survives its process and loses in a crash what a
-// real disk may lose. A batch is atomic, as in LevelDB's log. A crash cuts off the end of the log, so writes are lost
-// from the last one back, never from the middle, and never a synced one.
+// The simulated disk under a node's database: an ordered key-value store that survives its process, and loses in a
+// crash what a real disk could. A write batch is atomic, as in LevelDB's write-ahead log. A crash truncates the log,
+// so writes are lost from the end, never from the middle, and never once synced.
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from '../../storage/index.ts'
 import { StorageError } from '../../storage/index.ts'
 import { type PageImage, SimulatedPages } from './page-disk.ts'
@@ -14,13 +14,13 @@ interface PendingWrite {
 
 type Undo = readonly (readonly [key: string, before: Uint8Array | undefined])[]
 
-/** Content of the disk at one moment, which an operator may restore later. */
+/** A snapshot of the disk, which an operator may restore later. */
 export interface DiskImage {
   readonly values: ReadonlyMap<string, Uint8Array>
   readonly pages: PageImage
 }
 
-/** Content of a new disk. */
+/** The contents of a new disk. */
 export const emptyImage: DiskImage = { values: new Map(), pages: new Map() }
 
 export interface DiskOptions {
@@ -28,29 +28,28 @@ export interface DiskOptions {
   readonly random: Random
   /** Decides which unsynced pages are lost. */
   readonly pageRandom: Random
-  /** Extra time for everything that this node waits for. */
+  /** Extra delay added to everything that this node waits for. */
   readonly lagMs: () => number
   /** Called when a write is about to take effect, and right after. Returns true if the node crashed there. */
   readonly onWrite: (moment: 'before' | 'after') => boolean
 }
 
 export class SimulatedDisk {
-  /** Writes fail, and the node with them. */
+  /** Writes fail, which stops the node. */
   isFull = false
-  /** A flipped byte was noticed: every read fails its checksum. */
+  /** Corruption has been detected: every read fails its checksum. */
   isDamaged = false
   readonly #options: DiskOptions
-  /** Keys are strings with one character for each byte. */
+  /** Keys are latin1 strings, one character per byte. */
   #values = new Map<string, Uint8Array>()
   readonly #pages: SimulatedPages
-  /** Undo steps of the unsynced writes, the oldest first. */
+  /** The undo log of unsynced writes, oldest first. */
   #undo: Undo[] = []
   #pending: PendingWrite[] = []
-  /** Keys whose last values were lost with a process, a power failure or a restored disk, until they are written
-   *  again. */
+  /** Keys whose latest values were lost in a crash, power failure or restore, until they are written again. */
   readonly #lost = new Set<string>()
   #busyUntilMs = 0
-  /** Number of openings. Pending operations of earlier processes never finish. */
+  /** A generation counter, so that pending operations of earlier processes never complete. */
   #opening = 0
 
   constructor(options: DiskOptions) {
@@ -96,7 +95,7 @@ export class SimulatedDisk {
     }
   }
 
-  /** The process ends. If the machine loses power, unsynced writes are lost too, or some of them. */
+  /** Simulates a process crash. If the machine loses power, some or all unsynced writes are lost too. */
   crash({ losesPower }: { losesPower: boolean }): void {
     const { random } = this.#options
     this.#opening += 1
@@ -117,7 +116,7 @@ export class SimulatedDisk {
     return this.#lost.has(textOf(key))
   }
 
-  /** Whether the key has a value, also after a loss of power. */
+  /** Whether the key would still have a value after a power loss. */
   isDurable(key: Uint8Array): boolean {
     const text = textOf(key)
     const isNew = this.#undo.some((undo) =>
@@ -126,7 +125,7 @@ export class SimulatedDisk {
     return this.#values.has(text) && !isNew
   }
 
-  /** The key's value once all writes that have begun are done. */
+  /** The key's value once all writes in flight have completed. */
   lastWritten(key: Uint8Array): Uint8Array | undefined {
     for (const { operations } of this.#pending.toReversed()) {
       const last = operations.findLast((operation) => Buffer.compare(operation.key, key) === 0)
@@ -142,7 +141,7 @@ export class SimulatedDisk {
       .map((key) => Buffer.from(key, 'latin1'))
   }
 
-  /** Changes one bit of a value, unnoticed by the disk. */
+  /** Silently flips one bit of a value. */
   flipBit(key: Uint8Array, random: Random): void {
     const value = this.#values.get(textOf(key))?.slice()
     if (value === undefined) return
@@ -211,7 +210,7 @@ export class SimulatedDisk {
     }
   }
 
-  /** Some reads take time, so that other events happen meanwhile. */
+  /** Delays some reads, so that other events can interleave. */
   #pause(opening: number): Promise<void> {
     const { random, scheduler, lagMs } = this.#options
     if (!random.chance(0.1)) return Promise.resolve()

@@ -1,5 +1,5 @@
-// The receiving side of a simulated process: the node's real admission of frames, its rates and bans of peers, and its slots for
-// requests, on the virtual clock.
+// The receiving side of a simulated process: the node's real frame admission, peer rate limits and bans, and request
+// slots, running on the virtual clock.
 import {
   type Answers,
   encodeFrame,
@@ -33,13 +33,13 @@ interface InboundOptions {
   readonly handler: Pick<NetworkHandler, 'onFrame' | 'onAhead' | 'heightWindow' | 'log'>
   readonly now: () => number
   readonly after: (delayMs: number, action: () => void) => void
-  /** Called with every frame that passes. */
+  /** Called with every admitted frame. */
   readonly onSeen: (frame: Frame) => void
-  /** Called when a peer is blamed or banned. */
+  /** Called when a peer is penalized or banned. */
   readonly onBlamed: (peer: PeerId, reason: string) => void
 }
 
-/** Tells the run of every blame, which no honest peer may get. */
+/** Reports every penalty to the run, because an honest peer must never get one. */
 class ObservedPeerScores extends PeerScores {
   readonly #onBlamed: InboundOptions['onBlamed']
 
@@ -96,7 +96,7 @@ export class Inbound {
     this.#admission.remember(frame, encodeFrame(frame))
   }
 
-  /** Admits a frame of a direct stream or of gossip. @returns whether gossip may forward it. */
+  /** Admits a frame from a direct stream or from gossip. @returns whether gossip may forward it. */
   receive(bytes: Uint8Array, { from, isDirect }: { from: PeerId; isDirect: boolean }): boolean {
     if (isDirect) return this.#admission.admit({ channel: 'direct', bytes, from }) === 'accept'
     const kind = frameKindOf(bytes)
@@ -104,7 +104,7 @@ export class Inbound {
     return this.#admission.admitMessage({ channel, bytes, from }) === 'accept'
   }
 
-  /** Records of the reply to a request; undefined if it is refused. */
+  /** The response records for a request; undefined if it is rejected. */
   async answer(
     { name, body, from }: { name: RequestName; body: Uint8Array; from: PeerId },
     answers: Answers,
@@ -117,7 +117,7 @@ export class Inbound {
       for (const frame of frames) this.#options.handler.onFrame(frame, from)
     }
     try {
-      // The links report a failure.
+      // Failures are reported by the links.
       const records = createResponder({ ...rules, answers, onPushed, onFailed: () => {} })(name, body, from)
       if (records !== undefined) return await listOf(records)
       peerScores.punish(from, `a request for ${name}: malformed`)

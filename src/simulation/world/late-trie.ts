@@ -1,5 +1,5 @@
-// A trie that answers as if it had a thread of its own (threads/trie-thread.ts). It works on each call at once, in
-// order, and answers in that order some time later.
+// A trie that responds with a delay, as if it ran in a worker thread (threads/trie-thread.ts). It executes each call
+// immediately and in order, and delivers the results later in the same order.
 import type {
   ExecutedTrie,
   PagePiece,
@@ -15,20 +15,20 @@ import type { Random } from './random.ts'
 interface LateTrieOptions {
   readonly random: Random
   readonly nowMs: () => number
-  /** Runs `action` after a delay, unless the process has ended. */
+  /** Runs `action` after a delay, unless the process has exited. */
   readonly after: (delayMs: number, action: () => void) => void
 }
 
-/** Usual delay of an answer between threads, and a rare long one, as behind a large block or a garbage collection. */
+/** The typical cross-thread latency, and a rare long one, as caused by a large block or a GC pause. */
 const usualMs = 1
 const slowMs = 60
 
 export class LateTrie implements StateTrie {
   readonly #trie: StateTrie
   readonly #options: LateTrieOptions
-  /** Time at which the last call is answered. */
+  /** When the latest call's result is delivered. */
   #answeredAtMs = 0
-  /** Height that the caller knows from the answers so far. */
+  /** The height known to the caller from the results delivered so far. */
   #height: number
   #top: TrieTop
 

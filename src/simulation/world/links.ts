@@ -1,5 +1,5 @@
-// Links between the nodes of a run. They carry frames, requests and answers as bytes, with the latency and loss of the
-// simulated network and the changes of liars at either end. Nodes have no other contact.
+// The links between a run's nodes. They carry frames, requests and responses as bytes, subject to the simulated
+// latency and loss and to Byzantine tampering at either end. Nodes have no other way to communicate.
 import { encodeFrame, type Frame, frameKindOf } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import type { ConnectedPeer } from '../../replica/ports.ts'
@@ -10,30 +10,30 @@ import type { NetworkConditions } from './network-conditions.ts'
 import type { CarriedRequest } from './wire.ts'
 
 interface LinksOptions {
-  /** All nodes, also those added later. */
+  /** All nodes, including those added later. */
   readonly nodes: readonly SimulatedNode[]
-  /** Groups of nodes that are connected to each other; undefined if all are. */
+  /** Fully connected groups of nodes; undefined for a full mesh. */
   readonly groups: readonly (readonly number[])[] | undefined
   readonly conditions: NetworkConditions
   readonly scheduler: Scheduler
   readonly trace: (text: string) => void
-  /** Called when bytes leave a node for another. */
+  /** Called when a node sends bytes to another. */
   readonly onCarried: (from: number, to: number, sizeBytes: number) => void
 }
 
-/** Time for which gossipsub remembers a message, and neither publishes nor forwards it again. */
+/** The TTL of gossipsub's seen cache, during which it neither publishes nor forwards a message again. */
 const seenMs = 60_000
 
 export class Links {
   readonly #options: LinksOptions
-  /** The time at which a process first gossiped each frame. */
+  /** When each process first gossiped each frame. */
   readonly #gossiped = new WeakMap<object, Map<string, number>>()
 
   constructor(options: LinksOptions) {
     this.#options = options
   }
 
-  /** Sends a frame to all peers. A liar may send each a different one. */
+  /** Sends a frame to all peers. A Byzantine node may send each a different one. */
   broadcast(from: SimulatedNode, frame: Frame): void {
     const bytes = from.isByzantine ? undefined : encodeFrame(frame)
     const isRepeated =
@@ -49,17 +49,17 @@ export class Links {
     }
   }
 
-  /** Sends bytes, a frame or not, to one node as gossip. */
+  /** Gossips arbitrary bytes, not necessarily a valid frame, to one node. */
   send(from: SimulatedNode, to: number, bytes: Uint8Array): void {
     const target = this.#options.nodes[to]
     if (target !== undefined) this.#deliver(from, target, bytes)
   }
 
-  /** Carries a request and its answer. If either is lost, no answer comes. */
+  /** Delivers a request and its response. If either is lost, no response arrives. */
   carry(from: SimulatedNode, { peer, name, body, answer }: CarriedRequest): void {
     const { nodes, conditions, scheduler, onCarried, trace } = this.#options
     if (!from.behaviours.asks(name)) return
-    // A liar with a twin answers each peer as one of the two.
+    // For a validator with a twin, each peer reaches one of the two.
     const candidates = nodes.filter(
       (node) => node.peerId === peer && node.isUp && this.#areLinked(from, node),
     )
@@ -77,7 +77,7 @@ export class Links {
           const [backMs] = conditions.fateOf(to.number, from.number, `${name} reply`)
           if (backMs !== undefined) scheduler.after(backMs + delayMs + from.lagMs, () => answer(reply))
         },
-        // The answering process failed, so no answer comes.
+        // The responding process failed, so no response arrives.
         (error: unknown) => trace(`node ${to.number} did not answer: ${String(error)}`),
       )
     })
@@ -95,7 +95,7 @@ export class Links {
     return [...peers.values()]
   }
 
-  /** Numbers of all nodes to which it may ever be connected. */
+  /** The numbers of all nodes that it can ever connect to. */
   othersOf(node: SimulatedNode): number[] {
     return this.#options.nodes.filter((other) => this.#areLinked(node, other)).map(({ number }) => number)
   }
@@ -105,7 +105,7 @@ export class Links {
     return this.#options.groups?.some((group) => group.includes(a.number) && group.includes(b.number)) ?? true
   }
 
-  /** Notes that a node gossips a frame. @returns false if its process did so recently. */
+  /** Records that a node gossips a frame. @returns false if its process did so recently. */
   #isNewGossip({ replica }: SimulatedNode, bytes: Uint8Array): boolean {
     if (replica === undefined) return true
     const gossiped = this.#gossiped.get(replica) ?? new Map<string, number>()
@@ -116,7 +116,7 @@ export class Links {
     return true
   }
 
-  /** @param isForwarded the sender passes on a frame of another node. Validators send their own on direct streams. */
+  /** @param isForwarded the sender is relaying another node's frame. Validators send their own over direct streams. */
   #deliver(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array, isForwarded = false): void {
     const { conditions, scheduler, onCarried } = this.#options
     onCarried(from.number, to.number, bytes.length)
@@ -127,7 +127,7 @@ export class Links {
       })
   }
 
-  /** Where all nodes are connected, nobody forwards: every frame then has one chance, and requests repair the losses. */
+  /** In a full mesh nothing is relayed: each frame gets one chance, and requests repair the losses. */
   #forward(from: SimulatedNode, node: SimulatedNode, bytes: Uint8Array): void {
     const { nodes, groups } = this.#options
     if (groups === undefined || !this.#isNewGossip(node, bytes)) return

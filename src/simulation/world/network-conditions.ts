@@ -1,22 +1,22 @@
-// State of the simulated network: the latency of each frame, and whether it arrives. Faults change this state.
+// The simulated network's conditions, which decide each frame's latency and whether it arrives. Faults modify them.
 import { Random } from './random.ts'
 import { wanRoundTrips } from './wan.ts'
 
-/** Latencies of a network. */
+/** A network's latency model. */
 export type Distance =
   | { readonly kind: 'uniform'; readonly minMs: number; readonly maxMs: number }
   /** By default twelve regions on six continents. */
   | { readonly kind: 'wan'; readonly roundTrips?: typeof wanRoundTrips }
-  /** Half of the frames arrive almost at once, and half after almost the longest time. */
+  /** Bimodal: half of the frames arrive almost immediately, and half close to the maximum delay. */
   | { readonly kind: 'extreme'; readonly maxMs: number }
 
 /** Effects of an active network fault. Several can be active at once. */
 interface Disturbance {
-  /** Share of the frames that are lost, duplicated, or delayed so that others overtake them. */
+  /** The fractions of frames that are lost, duplicated, or delayed enough to be reordered. */
   readonly loss?: number
   readonly duplication?: number
   readonly delay?: { readonly rate: number; readonly maxMs: number }
-  /** Directed links that carry nothing. */
+  /** Directed links that drop everything. */
   readonly cuts?: (from: number, to: number) => boolean
 }
 
@@ -78,7 +78,7 @@ export class NetworkConditions {
     const { roundTrips = wanRoundTrips } = distance
     const regionOf = (node: number) => this.#regionOf(node, roundTrips.length)
     const trip = roundTrips[regionOf(from)]?.[regionOf(to)] ?? [0.5, 1]
-    // Nine of ten are between half the median and the 90th percentile; the rest is a long tail.
+    // 90% of round trips fall between 0.9 × p50 and p90; the rest form a long tail.
     const [p50Ms, p90Ms] = trip
     const roundTripMs = random.chance(0.9)
       ? random.within(p50Ms * 0.9, p90Ms)

@@ -1,10 +1,10 @@
-// Log of the trie's pages on a simulated disk. A loss of power can remove any part of the unsynced pages, because a
-// system writes the pieces of a file in any order.
+// The trie's page log on a simulated disk. A power loss can drop any subset of the unsynced pages, because the OS
+// writes back a file's blocks in any order.
 import type { PageLog, PageRange } from '../../storage/index.ts'
 import { nextPageId, pagesOf, type StoredPage } from '../../trie/index.ts'
 import type { Random } from './random.ts'
 
-/** Content of the log at one moment. */
+/** A snapshot of the log. */
 export type PageImage = ReadonlyMap<number, Uint8Array>
 
 export class SimulatedPages {
@@ -12,7 +12,7 @@ export class SimulatedPages {
   /** Ascending. */
   #pages = new Map<number, Uint8Array>()
   #unsynced: number[] = []
-  /** Place of the next page; undefined if any place is right. */
+  /** The id of the next page; undefined if any id is valid. */
   #next: number | undefined
 
   constructor(random: Random) {
@@ -20,7 +20,7 @@ export class SimulatedPages {
   }
 
   /** Opens the log for a new process.
-   *  @param assertUsable throws if the process has ended or the disk is damaged.
+   *  @param assertUsable throws if the process has exited or the disk is corrupted.
    *  @param assertWritable also throws if the disk is full. */
   open(assertUsable: () => void, assertWritable: () => void): PageLog {
     return {
@@ -74,7 +74,7 @@ export class SimulatedPages {
     this.#next = nextPageId({ id, bytes })
   }
 
-  /** Synced pages are never lost here. So a missing page of the range means that the node named it before it was
+  /** Synced pages are never lost here, so a page missing from the range means that the node referenced it before it was
    *  durable. */
   #cut({ first, next }: PageRange): void {
     let end = first

@@ -1,5 +1,5 @@
-// Random numbers from a seed. Each part of the simulator has its own stream, named by a label. So removing one fault
-// from a run does not change the random numbers of all others.
+// A seeded pseudorandom number generator. Each part of the simulator has its own labeled stream, so removing one fault
+// from a run does not change the random numbers of the others.
 
 export class Random {
   #state: number
@@ -18,7 +18,7 @@ export class Random {
     return new Random(state)
   }
 
-  /** From 0 to below 1 (the mixing of splitmix, in 32 bits). */
+  /** Uniform in [0, 1), using a 32-bit splitmix mixer. */
   next(): number {
     this.#state = (this.#state + 0x9e3779b9) >>> 0
     let mixed = this.#state
@@ -32,12 +32,12 @@ export class Random {
     return min + Math.floor(this.next() * (max - min + 1))
   }
 
-  /** A real number from `min` to below `max`. */
+  /** A real number in [`min`, `max`). */
   within(min: number, max: number): number {
     return min + this.next() * (max - min)
   }
 
-  /** Mostly short, sometimes long; `mean` on average. */
+  /** Exponentially distributed, with the given mean. */
   exponential(mean: number): number {
     return -mean * Math.log(1 - this.next())
   }

@@ -1,12 +1,12 @@
-// File of a node's signing record on the simulated disk. An append is durable when it resolves. A crash before that
-// leaves a part of it, from its beginning.
+// A node's signing record file on the simulated disk. An append is durable once it resolves. A crash before then
+// leaves a prefix of it (a torn write).
 import { type RecordFile, StorageError } from '../../storage/index.ts'
 import type { DiskOptions } from './disk.ts'
 
 export class SimulatedRecordFile {
   isFull = false
   readonly #options: DiskOptions
-  /** Grows in steps, so that an append costs only its own size. `#size` bytes are in use. */
+  /** Grows geometrically, so that appends are amortized. The first `#size` bytes are in use. */
   #bytes: Uint8Array | undefined
   #size = 0
   #pending: { readonly bytes: Uint8Array; readonly isReplacement: boolean } | undefined
@@ -21,7 +21,7 @@ export class SimulatedRecordFile {
     return this.#bytes?.slice(0, this.#size)
   }
 
-  /** Whether the durable content has this text. */
+  /** Whether the durable content contains this text. */
   includes(text: string): boolean {
     const bytes = this.#bytes
     return (
@@ -53,7 +53,7 @@ export class SimulatedRecordFile {
     this.#append(pending.bytes.subarray(0, reached))
   }
 
-  /** Replaces the content by an old copy, a damaged one, or none. The node must be down. */
+  /** Replaces the content with an old or corrupted copy, or deletes it. The node must be down. */
   restore(content: Uint8Array | undefined): void {
     this.#bytes = content
     this.#size = content?.length ?? 0

@@ -1,18 +1,19 @@
-// Virtual time. Everything in a run is an event of this scheduler: one event happens, then everything that follows from
-// it without waiting, then the next event. No other part of the simulator decides the order.
+// A discrete-event scheduler with virtual time. Everything in a run is one of its events: an event fires, everything
+// that it triggers without delay runs, and then the next event fires. Nothing else in the simulator determines
+// ordering.
 
-/** A turn of the event loop costs more than most events. */
+/** An event loop turn costs more than most events. */
 const eventsPerTurn = 8
 
 interface Event {
   readonly atMs: number
-  /** Decides between events of the same time: the one scheduled first happens first. */
+  /** Breaks ties between simultaneous events: the one scheduled first fires first. */
   readonly order: number
   action: (() => void) | undefined
 }
 
 export class Scheduler {
-  /** A binary heap with the next event first. */
+  /** A binary min-heap. */
   readonly #heap: Event[] = []
   #nowMs = 0
   #order = 0
@@ -48,7 +49,7 @@ export class Scheduler {
       this.#nowMs = event.atMs
       this.#eventCount += 1
       event.action()
-      // If the caller runs in a tick, the next tick would not wait for promises.
+      // If the caller is running in a nextTick callback, the next tick would not wait for microtasks.
       if (isFirst || this.#eventCount % eventsPerTurn === 0) await nextTurn()
       else await allSettled()
       isFirst = false
@@ -92,15 +93,15 @@ function isBefore(a: Event, b: Event): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)
 }
 
-/** Resolves when no promise can continue by itself: a tick requested from a promise begins only then. Everything in a
- *  run waits for promises or for the scheduler. */
+/** Resolves once the microtask queue has drained: a tick requested from a microtask runs only then. Everything in a run
+ *  waits on promises or on the scheduler. */
 function allSettled(): Promise<void> {
   return new Promise((resolve) => {
     process.nextTick(resolve)
   })
 }
 
-/** As `allSettled`, but through a turn of the event loop, which delivers signals and reports unhandled rejections. */
+/** Like `allSettled`, but takes a full event loop turn, which delivers signals and reports unhandled rejections. */
 function nextTurn(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve)

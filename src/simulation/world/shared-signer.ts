@@ -31,7 +31,7 @@ export class SimulatedSigner {
     void this.#openRecord().then((record) => this.#serve(record))
   }
 
-  /** Connects a process. Close the line when it ends. */
+  /** Connects a process. Close the link when the process exits. */
   connect(node: { readonly databaseNumber: () => number; readonly isCut: () => boolean }): SignerLink {
     const service = () => (node.isCut() ? undefined : this.#service)
     return new SignerLink({ ...this.#options, databaseNumber: node.databaseNumber, service })
@@ -42,7 +42,7 @@ export class SimulatedSigner {
     this.record.crash()
   }
 
-  /** `diseq signing resume` with the signer's home, then its start. It must be down. */
+  /** Runs `diseq signing resume` on the signer's home, then starts the signer. It must be down. */
   async resume({ isDecided }: { readonly isDecided: boolean }): Promise<void> {
     const record = await this.#openRecord()
     await record.startRecovery(0, { isDecided })

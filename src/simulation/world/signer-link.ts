@@ -1,5 +1,5 @@
-// The connection of one simulated process to its signer. As signer/client.ts does, it comes back by itself, asks again what
-// was not answered, and learns the signer's state from time to time.
+// A simulated process's connection to its remote signer. Like signer/client.ts, it reconnects automatically, retries
+// unanswered requests, and polls the signer's state.
 import { assert } from '../../util/assert.ts'
 import type { SharedSigner } from '../../replica/index.ts'
 import { type Client, type SignerService, signerProtocol } from '../../signer/index.ts'
@@ -13,7 +13,7 @@ interface SignerLinkOptions {
   readonly scheduler: Scheduler
   readonly random: Random
   readonly databaseNumber: () => number
-  /** Undefined while the signer cannot be reached. */
+  /** Undefined while the signer is unreachable. */
   readonly service: () => SignerService | undefined
 }
 
@@ -27,7 +27,7 @@ const beatMs = 250
 export class SignerLink implements SharedSigner {
   readonly #options: SignerLinkOptions
   readonly #met = Promise.withResolvers<readonly SignedPayload[]>()
-  /** Sends a question that has no answer yet. */
+  /** A resend function for each unanswered request. */
   readonly #unanswered = new Set<() => Promise<void>>()
   #connection: Connection | undefined
   #state: SharedSigner['state'] | undefined
@@ -39,7 +39,7 @@ export class SignerLink implements SharedSigner {
     this.#beat()
   }
 
-  /** Resolves when the signer was reached for the first time, with its signatures. */
+  /** Resolves with the signer's signatures on the first successful connection. */
   get met(): Promise<readonly SignedPayload[]> {
     return this.#met.promise
   }
@@ -63,7 +63,7 @@ export class SignerLink implements SharedSigner {
   reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     const first = this.#connection
     void this.#ask(async ({ service, client }) => {
-      // Lost with its connection.
+      // Not retried on a new connection.
       if (client === first?.client) await service.answer({ ask: 'seen', signed, isEvidence }, client)
     })
   }
@@ -129,7 +129,7 @@ export class SignerLink implements SharedSigner {
     return promise
   }
 
-  /** A connection that was seen to be broken stays so. */
+  /** A connection that has been seen broken never reopens. */
   #isOpen(connection: Connection | undefined): connection is Connection {
     if (this.#connection?.service !== this.#options.service()) this.#leave()
     return connection !== undefined && connection === this.#connection

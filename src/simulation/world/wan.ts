@@ -1,5 +1,5 @@
-// Round trips between twelve regions of a large cloud, for links of a wide-area network: median and 90th percentile in
-// milliseconds. They are part of the measurements in test/data/wan-rtt-ms.csv, and a test compares the two.
+// Round-trip times between twelve regions of a large cloud provider, for simulating a WAN: p50 and p90 in
+// milliseconds. They are a subset of the measurements in test/data/wan-rtt-ms.csv, and a test compares the two.
 
 export const wanRegions = [
   'us-east-1',

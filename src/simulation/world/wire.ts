@@ -1,11 +1,10 @@
-// Transport of one process of a simulated node. Frames and requests travel as bytes through the simulated network, and
-// the receiver admits them as on a real wire (inbound.ts). A crashed process receives nothing.
+// The transport of one simulated process. Frames and requests cross the simulated network as bytes, and the receiver
+// admits them as on a real connection (inbound.ts). A crashed process receives nothing.
 import type { Frame, RequestName } from '../../codec/index.ts'
 import { type AskingRules, createRequester, type Carrier } from '../../network/requests/asking.ts'
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 
-/** Time after which a request without an answer fails. */
 const requestTimeoutMs = 2_000
 
 /** A request to a peer. */
@@ -13,18 +12,18 @@ export interface CarriedRequest {
   readonly peer: PeerId
   readonly name: RequestName
   readonly body: Uint8Array
-  /** Called at most once, with the records of the reply. */
+  /** Called at most once, with the response records. */
   readonly answer: (records: readonly Uint8Array[]) => void
 }
 
-/** Functions that a wire needs from the node's surroundings. */
+/** What the transport needs from its node and the network. */
 interface WireOptions {
   readonly rules: AskingRules
   readonly isAlive: () => boolean
   readonly peers: () => readonly ConnectedPeer[]
-  /** Sends a frame to all others. Each copy has its own latency and loss. */
+  /** Broadcasts a frame. Each copy has its own latency and loss. */
   readonly broadcast: (frame: Frame) => void
-  /** Carries a request to a peer and its answer back. Never answers if either is lost. */
+  /** Delivers a request to a peer and returns its response. Never responds if either is lost. */
   readonly carry: (request: CarriedRequest) => void
   readonly after: (delayMs: number, action: () => void) => void
   readonly punish: (peer: PeerId, reason: string) => void
