@@ -1,5 +1,5 @@
-// A signer of its own on the simulated network: it holds the record of one validator for several nodes. It answers as the
-// real one does (signer/service.ts); only its sockets are imagined (signer-link.ts).
+// A simulated remote signer, which holds one validator's signing record for several nodes. It runs the real request
+// handler (signer/service.ts); only its sockets are simulated (signer-link.ts).
 import { SignerService, Failover } from '../../signer/index.ts'
 import { SigningRecord } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
