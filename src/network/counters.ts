@@ -1,5 +1,5 @@
-// Counters for metrics: incoming, outgoing, refused and dropped data. Their names have fixed parts only, so no peer can
-// make their number grow.
+// Metric counters for incoming, outgoing, rejected and dropped data. Names are built only from fixed parts, so peers
+// cannot increase their cardinality.
 
 export class Counters {
   readonly #values: Record<string, number> = {}
@@ -14,7 +14,7 @@ export class Counters {
     return this.#values[name] ?? 0
   }
 
-  /** A copy. */
+  /** Returns a copy of all counters. */
   snapshot(): Record<string, number> {
     return { ...this.#values }
   }

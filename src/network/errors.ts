@@ -1,21 +1,21 @@
-// Failures that callers of this room may have to handle. Bad bytes of a peer are never errors: they are counted, and
-// the peer is punished (peer-scores.ts).
+// Network errors that callers may need to handle. Invalid data from a peer is never thrown: it is counted, and
+// the peer is penalized (peer-scores.ts).
 import type { PeerId } from '../types/index.ts'
 
 export type NetworkFailure =
   /** The network was not started, or it was stopped. */
   | { readonly code: 'not-started' }
-  /** An address to listen on is taken, or does not belong to this machine. `reason` says what to do. */
+  /** A listen address is in use or does not belong to this machine. `reason` says what to do. */
   | { readonly code: 'cannot-listen'; readonly address: string; readonly reason: string }
   /** There is no connection to that peer. Requests do not dial. */
   | { readonly code: 'not-connected'; readonly peer: PeerId }
-  /** The peer took too long; it may be busy. */
+  /** The request timed out; the peer may be busy. */
   | { readonly code: 'timeout'; readonly peer: PeerId; readonly timeoutMs: number }
-  /** The stream broke, or the peer refused (its limits) or does not speak the protocol. */
+  /** The stream broke, or the peer rejected the request (over its limits) or does not support the protocol. */
   | { readonly code: 'broken'; readonly peer: PeerId }
-  /** The peer's answer was invalid, which was counted against it. */
+  /** The peer's response was invalid, and the peer was penalized. */
   | { readonly code: 'bad-reply'; readonly peer: PeerId; readonly reason: string }
-  /** The request does not fit the limit of its protocol. */
+  /** The request exceeds its protocol's size limit. */
   | { readonly code: 'too-large'; readonly sizeBytes: number; readonly maxBytes: number }
 
 export type NetworkErrorCode = NetworkFailure['code']
@@ -33,12 +33,12 @@ export class NetworkError extends Error {
   }
 }
 
-/** Code of a failed network call; undefined for errors that are no `NetworkError`. */
+/** Code of a failed network call; undefined if the error is not a `NetworkError`. */
 export function networkErrorCode(error: unknown): NetworkErrorCode | undefined {
   return error instanceof NetworkError ? error.code : undefined
 }
 
-/** Message of a library's error, for logs. */
+/** Formats a library error for logs. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? `${error.name}: ${error.message}` : String(error)
 }

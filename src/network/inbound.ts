@@ -1,4 +1,5 @@
-// The parts that judge what peers send. They need neither libp2p nor the real clock, so the simulator runs them too.
+// Exports the components that validate and rate-limit inbound traffic. They need neither libp2p nor a real clock, so
+// the simulator runs them too.
 export { Counters } from './counters.ts'
 export { Admission } from './frames/admission.ts'
 export { channelOf } from './frames/topics.ts'

@@ -1,4 +1,5 @@
-// Frames between nodes, by gossip, direct streams and requests. Bytes come in, and verified frames go out.
+// Peer-to-peer networking: exchanges frames by gossip, direct streams and requests, and hands the node only verified
+// ones.
 
 export { NetworkError, type NetworkErrorCode, type NetworkFailure, networkErrorCode } from './errors.ts'
 export type { FrameKind } from './frames/topics.ts'

@@ -1,5 +1,5 @@
-// The network of a node: builds its parts and is their interface to the rest of the node. Verified frames arrive
-// through `NetworkHandler.onFrame` and leave by `publish`. Missing data is requested from peers.
+// The network facade: wires up the networking components and exposes them to the rest of the node. Verified frames
+// arrive through `NetworkHandler.onFrame` and are sent with `publish`. Missing data is requested from peers.
 import { strict as assert } from 'node:assert'
 import type { Connection, MultiaddrConnection } from '@libp2p/interface'
 import {
@@ -59,7 +59,7 @@ import { createNode, type Libp2pNode } from './transport/libp2p.ts'
 import { Listening } from './transport/listening.ts'
 import { meter } from './transport/metering.ts'
 
-/** Parts that exist while the network runs. */
+/** Components that exist only while the network is running. */
 interface Running {
   readonly node: Libp2pNode
   readonly listening: Listening
@@ -73,22 +73,22 @@ interface Running {
 }
 
 const now = () => performance.now()
-/** Before Node 22.19 only the CPU time of all threads together is known. */
+/** Before Node 22.19, only process-wide CPU time is available. */
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage?.() ?? process.cpuUsage()
   return (user + system) / 1000
 }
 const after = (delayMs: number, action: () => void) => void setTimeout(action, delayMs).unref()
-/** Vouchers are made for a day. */
+/** Delegations are issued for one day. */
 const delegationMaxMs = 2 * 86_400_000
 
 export class Network {
   /** This node's own peer id. */
   readonly peerId: PeerId
-  /** Checks frames and blocks from any source, and shares this network's memory of good signatures. */
+  /** Verifies frames and blocks from any source, using this network's signature cache. */
   readonly verifier: FrameVerifier
-  /** Asks a connected peer. Frames of its reply are verified, but may belong to any height; everything else is only
-   *  decoded. Rejects with a `NetworkError`. Leaving the loop over a reply early ends the transfer. */
+  /** Sends a request to a connected peer. Frames in the reply are verified but may be of any height; everything else is
+   *  only decoded. Rejects with a `NetworkError`. Breaking out of the loop over a reply cancels the transfer. */
   readonly ask: Ask
   readonly #options: NetworkOptions
   readonly #rules: AskingRules
@@ -139,7 +139,7 @@ export class Network {
       isValidator: (peer) => sets.members.has(peer),
       access,
       ...settings,
-      // Without peer exchange the book has only configured peers, and all are wanted.
+      // Without peer exchange the address book holds only configured peers, and all are dialled.
       wantedPeers: hasPex ? Math.min(settings.wantedPeers, settings.maxPeers) : Number.POSITIVE_INFINITY,
       now,
       random: Math.random,
@@ -180,7 +180,7 @@ export class Network {
     )
   }
 
-  /** Listens, joins gossip, answers requests and begins to dial. @throws NetworkError `cannot-listen` */
+  /** Starts listening, gossiping, serving requests and dialling. @throws NetworkError `cannot-listen` */
   async start(): Promise<void> {
     assert(this.#running === undefined, 'the network is started already')
     const running = await this.#build()
@@ -207,7 +207,7 @@ export class Network {
     this.#options.handler.log.info({ peer: this.peerId, addresses }, 'network started')
   }
 
-  /** Closes all connections and saves the addresses of peers. The network can be started again. */
+  /** Closes all connections and saves peer addresses. The network can be restarted. */
   async stop(): Promise<void> {
     const running = this.#running
     if (running === undefined) return
@@ -228,9 +228,9 @@ export class Network {
     return listening.addresses().map((address) => `${address}/p2p/${this.peerId}`)
   }
 
-  /** Sends this node's own frame, or a certificate it saw first, to everybody: at once to connected validators, and by
-   *  gossip. Best effort: never throws, and counts what the queues cannot hold. Blocks cannot be gossiped as frames.
-   *  @param withinMs longest time that it may wait for the next frame, to leave in one packet with it. */
+  /** Broadcasts this node's own frame, or a certificate it saw first: directly to connected validators, and by gossip.
+   *  Best effort: never throws, and counts frames dropped from full queues. Blocks cannot be gossiped as frames.
+   *  @param withinMs how long it may be delayed to share a packet with the next frame. */
   publish(frame: Frame, withinMs = 0): void {
     assert(frame.kind !== 'block', 'a block travels in proposals and replies only')
     const running = this.#running
@@ -241,18 +241,18 @@ export class Network {
     running.outgoing.send(frame, withinMs)
   }
 
-  /** Sends these frames to nodes without a vote, unless gossip brings them everything. Best effort, as `publish`. */
+  /** Sends frames to followers, unless they already get everything by gossip. Best effort, like `publish`. */
   notifyFollowers(frames: readonly SentFrame[]): void {
     this.#running?.outgoing.notifyFollowers(frames)
   }
 
-  /** Shows all peers that this node works for a validator, from now on. */
+  /** Presents a validator's delegation for this node to all current and future peers. */
   present(delegation: NodeDelegation): void {
     this.#started().peers.present(encodeDelegation(delegation))
   }
 
-  /** Sends this many bytes and resolves when the peer has taken them in and said so. Only peers of a network of the
-   *  synchronous model answer. @throws NetworkError */
+  /** Sends this many bytes and resolves when the peer has acknowledged them. Only peers in a network with the
+   *  synchronous model respond. @throws NetworkError */
   async requestEcho(peer: PeerId, sizeBytes: number): Promise<void> {
     return this.#started().protocols.requestEcho(peer, sizeBytes)
   }
@@ -290,14 +290,14 @@ export class Network {
     return this.#running?.peers.greeted() ?? []
   }
 
-  /** Reports a peer that sent something dishonest which passed the checks here, such as a wrong block. Ten reports
-   *  within a minute disconnect the peer. */
+  /** Penalizes a peer for invalid data that passed the checks here, such as a wrong block. Ten reports within a minute
+   *  disconnect the peer. */
   reportPeer(peer: PeerId, reason: string): void {
     this.#counters.add('peers_reported')
     this.#peerScores.punish(peer, reason)
   }
 
-  /** Numbers for metrics since the start of the process. */
+  /** Metric values since the process started. */
   counters(): Record<string, number> {
     return {
       ...this.#counters.snapshot(),
@@ -422,13 +422,13 @@ export class Network {
     meter(connection, { peer, budget: this.#time, onPaused: () => this.#counters.add('peers_throttled') })
   }
 
-  /** Answers all kinds of requests from now on. */
+  /** Registers handlers for all request kinds. */
   async #answer({ requests, peers }: Running): Promise<void> {
     const { handler } = this.#options
     const answers: Answers = {
       ...handler.answers,
       status: (status, from) => {
-        // A peer of another chain gets an answer too, and learns from it why it is disconnected.
+        // A peer on another chain gets a response too, which shows it why it is being disconnected.
         peers.takeStatus(from, status)
         return handler.status()
       },
@@ -457,7 +457,7 @@ export class Network {
   #takeDelegation(peer: PeerId, { validator, until, signature }: NodeDelegation): boolean {
     const { genesis, sets } = this.#options
     const publicKey = sets.newest.set.validators[validator]?.votingKey
-    // This node may not know the validator yet, and clocks differ.
+    // This node may not know the validator yet, and clocks may be skewed.
     if (publicKey === undefined || until <= Date.now() || until > Date.now() + delegationMaxMs) return true
     const bytes = encodeDelegationBody({ peer, until })
     const message = signingInput({ kind: 'validator-node', genesisHash: genesis.hash, bytes })
@@ -469,7 +469,7 @@ export class Network {
   #cutOff(peer: PeerId, reason: string): void {
     this.#counters.add('peers_cut_off')
     this.#options.handler.log.warn({ peer, reason }, 'disconnecting a misbehaving peer')
-    // Later, because a connection must not be closed inside its own read.
+    // Deferred, because a connection must not be closed from within its own read handler.
     setImmediate(() => this.#running?.peers.disconnect(peer, 'cut off'))
   }
 
@@ -497,7 +497,7 @@ export class Network {
   }
 }
 
-/** gossipsub's type does not declare its method. */
+/** gossipsub's type does not declare this method. */
 function scoreOf({ services: { pubsub } }: Libp2pNode, peer: PeerId): number {
   if (!('getScore' in pubsub) || typeof pubsub.getScore !== 'function') return 0
   const score: unknown = pubsub.getScore(peer)

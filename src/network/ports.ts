@@ -1,4 +1,5 @@
-// Functions that the network needs from the node (`NetworkHandler`), and the plain data that it returns.
+// The network's interfaces: callbacks that it needs from the node (`NetworkHandler`), its options, and the plain data
+// that it returns.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import type { Answers, PeerStatus } from '../codec/index.ts'
 import type {
@@ -37,18 +38,18 @@ export interface HeightWindow {
   readonly viewMax?: View
   /** Leader of a view of `final + 1`; absent if it is not known. */
   readonly leaderOf?: (view: View) => ValidatorIndex
-  /** Whether a vote can change nothing here, because its certificate is complete; absent if that is not known. */
+  /** Whether a vote is redundant because its certificate is already complete; absent if unknown. */
   readonly isSurplus?: (vote: Vote) => boolean
   /** Only in the synchronous model. */
   readonly synchronous?: SynchronousWindow
 }
 
-/** Frames that a node of the synchronous model takes besides, because every honest validator has to know them in time
- *  (protocol V8s, V8t). */
+/** Additional frames that a node accepts in the synchronous model, because every honest validator must receive them in
+ *  time (protocol V8s, V8t). */
 export interface SynchronousWindow {
   /** Number of heights above the final one. */
   readonly heightsAhead: number
-  /** Highest view of a height after the next whose votes and proposals are accepted. */
+  /** For a height beyond the next, the highest view whose votes and proposals are accepted. */
   viewMaxOf(height: Height): View
   /** Whether a notarization is strong, which makes it a second version. */
   isStrong(certificate: Certificate): boolean
@@ -62,45 +63,46 @@ interface HeardHeartbeat {
   readonly finalHeight: Height
 }
 
-/** Functions of the node. The network calls them in the frame's own turn of the event loop, so they must be quick and
+/** Callbacks into the node. They run in the event loop turn that received the frame, so they must return quickly and
  *  queue their work. */
 export interface NetworkHandler {
-  /** Called with a verified frame of a height in the window, or a batch; about once for each distinct frame, because
-   *  the memory is bounded. An exception here is a bug of the node and ends the process. */
+  /** Called with a verified batch, or a verified frame for a height in the window. Deduplication uses a bounded cache,
+   *  so a frame may occasionally repeat. An exception here is a bug in the node and terminates the process. */
   onFrame(frame: VerifiedFrame, from: PeerId): void
-  /** A validator signed something for a height beyond the window, so this node is behind. Called at most once a second
-   *  and height. */
+  /** A validator signed something at a height beyond the window, so this node is behind. Called at most once per second
+   *  for each height. */
   onAhead(height: Height, from: PeerId): void
   heightWindow(): HeightWindow
   status(): PeerStatus
-  /** Answers to requests of peers. */
+  /** Handlers for peers' requests. */
   readonly answers: Answers
-  /** Called with the verified frames that a peer handed over with a request. */
+  /** Called with the verified frames that a peer pushed with a request. */
   onPushed(frames: readonly VerifiedFrame[], from: PeerId): void
-  /** Called with the status of a peer of this chain: on connecting, and at a slow interval. */
+  /** Called with the status of a peer on this chain: on connect, then at a long interval. */
   onPeerStatus(peer: PeerId, status: PeerStatus): void
   onHeartbeat?(heartbeat: HeardHeartbeat): void
   /** Returns the list that `savePeers` last stored; empty at first. */
   loadPeers(): Promise<readonly KnownPeer[]>
-  /** The list need not be durable at once, because addresses can be requested again. */
+  /** The list need not be durable immediately, because addresses can be rediscovered. */
   savePeers(peers: readonly KnownPeer[]): Promise<void>
   readonly log: NetworkLogger
 }
 
-/** Validators as the network needs them. They may change at any time. */
+/** The network's view of the validators, which may change at any time. */
 export interface NetworkSets extends KnownSets {
-  /** Present and coming validators, with their indexes. */
+  /** Current and incoming validators, with their indexes. */
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
   readonly validatorPeers: ValidatorPeers
-  /** Whether a peer always finds room: a validator, or one that was a little while ago. */
+  /** Whether a peer is always accepted: a current or recent validator. */
   isWelcome(peer: PeerId): boolean
-  /** Counts a peer as a node of this validator, whose voucher was checked. */
+  /** Treats a peer as one of this validator's nodes. The caller has verified its delegation. */
   vouch(peer: PeerId, delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void
-  /** Call when a peer has gone. It counts as a validator's node again when it comes back and shows its voucher. */
+  /** Call when a peer disconnects. It counts as a validator's node again once it reconnects and presents its
+   *  delegation. */
   noteGone(peer: PeerId): void
 }
 
-/** The nodes that validator sets name, without those that only have a voucher. */
+/** The nodes named in validator sets, excluding those that only have a delegation. */
 interface ValidatorPeers {
   /** Validators of the newest known set. */
   readonly newest: ReadonlySet<PeerId>
@@ -112,7 +114,7 @@ interface ValidatorPeers {
   readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
 }
 
-/** The operator's choice of peers. A peer in any of the three lists is a listed peer (peers/access.ts). */
+/** The operator's peering policy. A peer in any of the three lists is a listed peer (peers/access.ts). */
 export interface PeerPolicy {
   /** Only validators and listed peers are allowed. */
   readonly isPermissioned?: boolean
@@ -120,7 +122,7 @@ export interface PeerPolicy {
   readonly allowlist?: readonly string[]
   /** Multiaddrs with `/p2p/<id>`. */
   readonly persistentPeers?: readonly string[]
-  /** Ids of peers whose addresses are revealed to nobody. */
+  /** Ids of peers whose addresses are never shared. */
   readonly privatePeerIds?: readonly string[]
   /** Whether the node takes part in peer exchange; true by default. Otherwise it dials only configured addresses. */
   readonly hasPex?: boolean
@@ -136,7 +138,7 @@ export interface RefusedPeer {
 /** The state of a permissioned node, for operators. */
 export interface Permissions {
   readonly listed: ReadonlySet<PeerId>
-  /** The latest, newest first. */
+  /** The most recent rejections, newest first. */
   readonly refused: readonly RefusedPeer[]
   /** Connected peers that are not permissioned themselves. */
   readonly open: readonly PeerId[]
@@ -149,45 +151,45 @@ export interface NetworkOptions extends PeerPolicy {
   readonly identitySeed: Uint8Array
   /** Multiaddrs to listen on, such as `/ip4/0.0.0.0/tcp/9080`. Port 0 lets the system choose. */
   readonly listen: readonly string[]
-  /** Multiaddrs that peers are told instead of those listened on. */
+  /** Multiaddrs to advertise instead of the listen addresses. */
   readonly announce?: readonly string[]
-  /** Multiaddrs of the first peers, with or without `/p2p/<id>`, or `/dnsaddr/<name>`. */
+  /** Multiaddrs of bootstrap peers, with or without `/p2p/<id>`, or `/dnsaddr/<name>`. */
   readonly bootstrap?: readonly string[]
   readonly handler: NetworkHandler
-  /** Whether the two payloads of evidence contradict each other. Without it only their signatures are checked. */
+  /** Whether the two payloads of evidence conflict. If unset, only their signatures are checked. */
   readonly convicts?: (evidence: Evidence) => boolean
   readonly settings?: Partial<NetworkSettings>
   /** Collects libp2p's own metrics. */
   readonly metrics?: Libp2pMetrics
 }
 
-/** Makes libp2p's collector of metrics, as `@libp2p/prometheus-metrics` does. */
+/** Creates libp2p's metrics collector, as `@libp2p/prometheus-metrics` does. */
 export type Libp2pMetrics = (components: { logger: ComponentLogger }) => Metrics
 
 /** Settings for operators and tests. */
 export interface NetworkSettings {
-  /** Most lasting connections with untrusted peers. Validators and listed peers do not count. */
+  /** Maximum long-lived connections to untrusted peers. Validators and listed peers do not count. */
   readonly maxPeers: number
-  /** Number of peers for which a node dials, beyond validators and bootstrap peers. */
+  /** Target peer count, up to which the node dials peers other than validators and bootstrap peers. */
   readonly wantedPeers: number
   readonly statusIntervalMs: number
   readonly peerExchangeIntervalMs: number
   readonly pingIntervalMs: number
-  /** First and longest wait before a peer is dialled again. */
+  /** Minimum and maximum redial backoff. */
   readonly redialMinMs: number
   readonly redialMaxMs: number
-  /** Time for which a disconnected peer is refused. */
+  /** How long a misbehaving peer is banned. */
   readonly banMs: number
-  /** The same for a validator, whose absence harms the chain too. */
+  /** Ban duration for a validator, whose absence also harms the chain. */
   readonly validatorBanMs: number
-  /** Frames and bytes a second that one peer may send; two to four times as many at once. */
+  /** Per-peer rate limits, in frames/s and bytes/s. Bursts may be two to four times as large. */
   readonly framesPerSecond: number
   readonly bytesPerSecond: number
   /** Base rate at which all untrusted peers together may submit messages (batch-budget.ts). */
   readonly untrustedMessagesPerSecond: number
   /** Share of a validator's main thread for all untrusted peers together (time-budget.ts). */
   readonly untrustedCpuPercent: number
-  /** Larger batches use direct streams of their own, or else gossip alone. */
+  /** Larger batches use their own direct streams, or else only gossip. */
   readonly directBatchBytesMax: number
 }
 
@@ -201,8 +203,7 @@ export const defaultSettings: NetworkSettings = {
   redialMaxMs: 10_000,
   banMs: 5 * 60_000,
   validatorBanMs: 10_000,
-  // A small gossip message costs 0.2 ms of processor time, so 5,000 a second fill a core. One peer may bring all of
-  // them.
+  // A small gossip message costs 0.2 ms of CPU time, so 5,000/s saturate a core. A single peer may relay all of them.
   framesPerSecond: 5_000,
   bytesPerSecond: 64 * 1024 * 1024,
   untrustedMessagesPerSecond: 400,
@@ -216,11 +217,11 @@ export interface PeerInfo {
   readonly addresses: readonly string[]
   readonly validator?: ValidatorIndex
   readonly direction: 'inbound' | 'outbound'
-  /** Round trip of the last ping or request. */
+  /** Round-trip time of the last ping or request. */
   readonly latencyMs?: number
   /** Gossip score: 0 is good, negative is bad. */
   readonly score: number
-  /** Number of invalid frames and answers. */
+  /** Number of invalid frames and responses. */
   readonly invalidCount: number
   /** The peer sent its status and belongs to this chain. */
   readonly greeted: boolean
@@ -228,7 +229,7 @@ export interface PeerInfo {
   readonly isSilent: boolean
 }
 
-/** Connections that a node may have: two for each trusted peer, because both sides may have dialled. */
+/** A node's connection limit. It allows two per trusted peer, because both sides may have dialled. */
 export function connectionsMax(trustedCount: number, maxPeers = defaultSettings.maxPeers): number {
   return maxPeers + visitorsMax + 2 * trustedCount
 }

@@ -1,14 +1,14 @@
-// A bounded memory of keys, for verified signatures and known frames.
+// A bounded set with FIFO eviction, for caches such as verified signatures and seen frames.
 
-/** Keeps at most `capacity` keys. A further one replaces the oldest. */
+/** Holds at most `capacity` keys, evicting the oldest. */
 export class RecentSet {
   readonly #capacity: number
   readonly #keys = new Set<string>()
-  /** The keys in the order in which they came. A set knows it too, but finds its first key only behind all deleted ones. */
+  /** The keys in insertion order. A Set is ordered too, but finding its first key scans past all deleted entries. */
   readonly #ring: string[] = []
   #at = 0
 
-  /** @param capacity an integer from 1 on. */
+  /** @param capacity a positive integer. */
   constructor(capacity: number) {
     this.#capacity = capacity
   }

@@ -1,9 +1,9 @@
-// Limits the work that batches of untrusted peers cause (protocol §4). Most of it comes after admission, when every validator
-// sequences and stores their messages, so it is counted in messages and paid in advance. A batch beyond the budget waits here,
-// undecoded.
+// Rate limit for batches from untrusted peers (protocol §4). Most of a batch's cost comes after admission, when every
+// validator sequences and stores its messages, so the budget is counted in messages and charged up front. A batch over
+// the budget is queued here, undecoded.
 //
-// Any load raises the latency of everybody else. So the budget is small while validators have clients of their own, and grows
-// by as much as those submit: untrusted peers can at most double the load, beyond a fixed rate.
+// Any load raises everyone's latency. So while validators have clients of their own, the budget is small and grows by
+// what those clients submit: beyond a fixed rate, untrusted peers can at most double the load.
 import { authorOf, messageCountOf, peerIdOf } from '../../codec/index.ts'
 import type { Hash, PeerId } from '../../types/index.ts'
 import { type BudgetClock, FairBudget } from '../peers/fair-budget.ts'
@@ -15,28 +15,29 @@ export interface HashedBatch {
   readonly hash: Hash
 }
 
-/** A batch's signature, gossip and commitment entries cost as much as so many messages. */
+/** Fixed cost of a batch (signature, gossip, commitment entries), in messages. */
 const batchCost = 10
 const bytesPerMessageCost = 2048
-/** A copy of a known batch is decoded and looked up, but not sequenced again. */
+/** A duplicate batch is decoded and looked up, but not sequenced again. */
 const copyCostFactor = 1 / 16
 const limits = {
-  /** One request of the largest size. */
+  /** One request of the maximum size. */
   burst: 11_000,
   /** Twenty small batches. */
   creditMax: 20 * (batchCost + 1),
   debtMax: 100_000,
-  /** Batches that have waited start together, and share a block. */
+  /** Queued batches are released together, so that they share a block. */
   tickMs: 250,
 }
-/** The rate is so many times higher when no validator has made a batch for so long. */
+/** The rate is multiplied by `factor` once no validator has created a batch for `afterMs`. */
 const idle = { factor: 10, afterMs: 10_000 }
-/** Most batches and bytes that wait for each account. Senders offer dropped batches again. */
+/** Maximum queued batches and bytes per account. Senders retry dropped batches. */
 const heldMax = 1_024
 const heldBytesMax = 2 * 1024 * 1024
 const rememberedBatches = 20_000
 
-/** A peer has one account for its own batches and one for those that it relays, so that relaying a flood does not delay its own. */
+/** A peer has separate accounts for its own and for relayed batches, so that relaying a flood does not delay its
+ *  own. */
 type Account = `${PeerId} ${'own' | 'relayed'}`
 
 function accountOf(peer: PeerId, { bytes }: HashedBatch): Account {
@@ -51,7 +52,7 @@ interface Held {
 
 export class BatchBudget {
   readonly #budget: FairBudget<Account>
-  /** Batches that were paid for in full, however they arrived. */
+  /** Batches already charged in full, on any channel. */
   readonly #paid = new RecentSet(rememberedBatches)
   readonly #held = new Map<Account, Held>()
   readonly #now: () => number
@@ -64,14 +65,14 @@ export class BatchBudget {
     this.#budget = new FairBudget({ ...limits, perSecond }, clock)
   }
 
-  /** Pays for a batch that may be admitted now. Returns false if there is no room. */
+  /** Charges for a batch that may be admitted now. Returns false if the budget does not allow it. */
   take(from: PeerId, batch: HashedBatch): boolean {
     if (!this.#budget.take(accountOf(from, batch), this.#costOf(batch))) return false
     this.#paid.add(batch.hash)
     return true
   }
 
-  /** Calls `admit` when it is the batch's turn. Returns false if the batch is dropped, because too many of the peer wait. */
+  /** Queues a batch and calls `admit` on its turn. Returns false, dropping the batch, if the peer's queue is full. */
   hold(peer: PeerId, batch: HashedBatch, admit: () => void): boolean {
     const from = accountOf(peer, batch)
     const { hash, bytes } = batch
@@ -92,13 +93,14 @@ export class BatchBudget {
     return true
   }
 
-  /** Pays for a batch that another validator or a listed peer has admitted. So the budget holds for the network, not once for each validator. */
+  /** Charges for a batch that another validator or a listed peer admitted, so that the budget applies to the whole
+   *  network rather than per validator. */
   chargeAll(batch: HashedBatch): void {
     if (!this.#paid.has(batch.hash)) this.#budget.chargeAll(this.#costOf(batch))
     this.#paid.add(batch.hash)
   }
 
-  /** Records a batch that a validator made, which is free once. Returns false for a copy. */
+  /** Records a validator's batch, whose first copy is free. Returns false for a duplicate. */
   waive({ hash }: HashedBatch): boolean {
     if (this.#paid.has(hash)) return false
     this.#paid.add(hash)
@@ -111,7 +113,7 @@ export class BatchBudget {
     this.#validatorsBatchMs = this.#now()
   }
 
-  /** Drops the waiting batches of a peer that has disconnected. */
+  /** Drops the queued batches of a disconnected peer. */
   forget(peer: PeerId): void {
     for (const account of [`${peer} own`, `${peer} relayed`] as const) {
       this.#held.delete(account)

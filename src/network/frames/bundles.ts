@@ -1,16 +1,16 @@
-// Puts several frames into one gossip message. A message of any size costs the sender, every peer and every forwarder
-// about 0.2 ms each (measured), and validators usually have the frames from direct streams already. So gossip collects
-// frames for a short time. Receivers check them one by one.
+// Bundles several frames into one gossip message. A message of any size costs the sender, every receiver and every
+// forwarder about 0.2 ms each (measured), and validators usually have the frames from direct streams already, so
+// gossip buffers frames briefly. Receivers validate each frame separately.
 
-/** Not the tag of any frame. */
+/** Distinct from every frame tag. */
 const bundleTag = 0xff
 const lengthBytes = 4
-/** Most frames of a valid bundle. */
+/** Maximum frames in a valid bundle. */
 export const bundleFramesMax = 256
-/** Most bytes of a bundle. A larger frame travels alone. */
+/** Maximum size of a bundle. A larger frame is sent alone. */
 export const bundleBytesMax = 256 * 1024
 
-/** Encodes frames as one message. A single frame stays as it is. */
+/** Encodes frames as one message. A single frame is returned unchanged. */
 export function encodeBundle(frames: readonly Uint8Array[]): Uint8Array {
   const [first] = frames
   if (first !== undefined && frames.length === 1) return first

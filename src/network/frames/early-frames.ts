@@ -1,24 +1,26 @@
-// Keeps frames of validators for the heights just beyond the window. A distant node that fetches blocks gets the votes on the
-// next block before it has the last one. Without them it would have to fetch the next block too, and would never vote again.
+// Buffers validators' frames for heights just beyond the window. A distant node in block sync receives the votes on
+// the next block before it has the previous one. Without them it would have to fetch the next block too, and would
+// never resume voting.
 import type { Height, PeerId } from '../../types/index.ts'
 
-/** Number of heights beyond the window. A node that is further behind fetches more blocks first. */
+/** Heights buffered beyond the window. A node that is further behind fetches more blocks first. */
 const heightsKept = 6
-/** Bounds for each sender: enough for what one validator sends and forwards in these heights. */
+/** Per-sender limits: enough for what one validator sends and forwards at these heights. */
 const framesOfPeer = 128
 const bytesOfPeer = 512 * 1024
-/** A validator that lost its signing record trusts that none of its frames is on its way for a minute (protocol D8). */
+/** A validator that lost its signing record assumes that none of its frames stays in flight for a minute (protocol
+ *  D8). */
 const keptMs = 10_000
 
 export interface EarlyFrame {
   readonly height: Height
   readonly bytes: Uint8Array
   readonly from: PeerId
-  /** Time of arrival by a monotonic clock. */
+  /** Arrival time on a monotonic clock. */
   readonly cameMs: number
 }
 
-/** Bounded only for each sender, so it must get frames of validators' nodes alone. */
+/** Bounded only per sender, so it must be given frames from validators' nodes only. */
 export class EarlyFrames<T extends EarlyFrame> {
   #kept: T[] = []
 
@@ -26,7 +28,7 @@ export class EarlyFrames<T extends EarlyFrame> {
     return this.#kept.length === 0
   }
 
-  /** @param windowEnd the highest height that the node takes now. */
+  /** @param windowEnd the highest height that the node currently accepts. */
   keep(frame: T, windowEnd: Height): void {
     if (frame.height > windowEnd + heightsKept) return
     const others = this.#kept.filter(({ from }) => from === frame.from)
@@ -34,7 +36,7 @@ export class EarlyFrames<T extends EarlyFrame> {
     if (others.length < framesOfPeer && sizeBytes <= bytesOfPeer) this.#kept.push(frame)
   }
 
-  /** Returns the frames that the node takes by now, in order of arrival. Forgets them and those of lower heights. */
+  /** Removes and returns the frames that are now within the window, in arrival order. Drops those below it. */
   take({
     final,
     windowEnd,

@@ -1,21 +1,21 @@
-// Reasons to refuse a frame, and how the verifier words them.
+// Reasons for rejecting a frame, and helpers that build them for the verifier.
 import type { Block, Height, Proposal, ValidatorIndex } from '../../types/index.ts'
 
-/** Reasons why a frame is invalid for every node at any time, but for the last. */
+/** Reasons why a frame is invalid. All but the last hold for every node at any time. */
 export type InvalidReason =
-  /** Not the canonical bytes of a frame. */
+  /** Not a canonical frame encoding. */
   | 'malformed'
-  /** Names somebody who is no validator of its height. */
+  /** Names a signer that is not a validator at its height. */
   | 'unknown-validator'
   | 'bad-signature'
-  /** Signers of a certificate that are not distinct and ascending, or not a quorum. */
+  /** A certificate's signers are not distinct and ascending, or do not form a quorum. */
   | 'no-quorum'
   /** Its parts contradict each other. */
   | 'inconsistent'
-  /** Two signatures that an honest validator may have made. */
+  /** Evidence whose two signatures an honest validator could have made. */
   | 'no-offence'
-  /** It may be valid: this node does not know the validators or limits of its height yet, or no longer. Nobody is to
-   *  blame. */
+  /** Possibly valid: this node does not know the validators or limits at its height, yet or any longer. The sender is
+   *  not penalized. */
   | 'unknown-set'
 
 export interface Fault {
@@ -23,7 +23,7 @@ export interface Fault {
   readonly detail: string
 }
 
-/** Compares a proposal with its block. The decoder has compared the id. */
+/** Checks that a proposal matches its block. The decoder has already checked the id. */
 export function faultOfProposedBlock(
   proposal: Proposal,
   { id, header, signature }: Block,
@@ -57,7 +57,7 @@ export function unknownValidator(validator: ValidatorIndex): Fault {
   return fault('unknown-validator', `validator ${validator}`)
 }
 
-/** For a batch that only a later set can allow. */
+/** For a batch that only a later validator set could allow. */
 export const notYetListable = fault('unknown-set', 'a batch that no set known to this node allows')
 
 export function unknownSet(height: Height): Fault {

@@ -1,37 +1,37 @@
-// Limits how many versions of each validator's statement are forwarded for the current heights. A liar can sign without
-// end, and anybody can combine a certificate with other signers or a proposal with other certificates. Honest nodes
-// would verify and forward all of it. So only a few versions of each statement are accepted, enough to convict a
-// validator that contradicts itself. Frames lost this way can be requested (protocol §4). This file never decides about
-// validity and blames nobody, because a forwarder may have seen another version first.
+// Limits how many versions of each validator's statement are forwarded at the current heights. A Byzantine validator
+// can sign endlessly, and anyone can recombine a certificate with other signers or a proposal with other certificates.
+// Honest nodes would verify and forward all of it. So only a few versions of each statement are accepted, enough to
+// prove equivocation. Frames dropped here can be requested (protocol §4). This file never judges validity or penalizes
+// a peer, because a forwarder may have seen another version first.
 import { type Frame, heightOf } from '../../codec/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { HeightWindow, SynchronousWindow } from '../ports.ts'
 
 export type Uselessness =
-  /** Enough versions of it were accepted already. */
+  /** Enough versions of it have already been accepted. */
   | 'repeated'
-  /** A statement about a view that the core does not look at yet. */
+  /** A statement for a view that the core does not process yet. */
   | 'far-view'
   /** A proposal by a validator that does not lead the view. */
   | 'not-leader'
 
-/** Two contradicting versions are evidence, and a third adds nothing. */
+/** Two conflicting versions are evidence; a third adds nothing. */
 const versionsMax = { 'pool-commitment': 2, vote: 2, proposal: 4, certificate: 1, evidence: 2 } as const
-/** Synchronous model: different blocks in one leader's proposals of a view. */
+/** Synchronous model: maximum distinct blocks in one leader's proposals for a view. */
 const blocksMax = 2
-/** For the next height: the core keeps only these views until it starts (consensus/state.ts). */
+/** The core buffers only these views of the next height until it starts (consensus/state.ts). */
 const nextHeightViewMax = 1
 
 type LimitedFrame = Exclude<Frame, { kind: 'batch' | 'block' }>
 
 export class Statements {
-  /** Bound: the views of the window, times kinds and validators, for two heights; in the synchronous model for those of
-   *  its window, and as many again of a chain that is far ahead. Certificates need a quorum. */
+  /** Bounded by the window's views × kinds × validators, for two heights. In the synchronous model: for the heights of
+   *  its window, plus as many again of a chain that is far ahead. Certificates require a quorum. */
   readonly #byHeight = new Map<Height, Map<string, number>>()
-  /** Number of pieces of evidence against each validator, for all heights together, because one convicts. */
+  /** Evidence count per validator, across all heights, because one piece is enough to convict. */
   readonly #evidence = new Map<ValidatorIndex, number>()
 
-  /** Reason why a frame is useless; undefined if it is useful or if others have to decide. */
+  /** Why a frame is useless; undefined if it is useful or cannot be judged here. */
   uselessnessOf(frame: Frame, window: HeightWindow): Uselessness | undefined {
     if (frame.kind === 'batch' || frame.kind === 'block') return undefined
     const view = viewOf(frame)
@@ -77,7 +77,7 @@ export class Statements {
     return this.#countOf(frame, window) > 0
   }
 
-  /** Number of heights with remembered statements. */
+  /** Number of heights with tracked statements. */
   get heightCount(): number {
     return this.#byHeight.size
   }
@@ -87,7 +87,7 @@ export class Statements {
     return this.#byHeight.get(heightOf(frame))?.get(keyOf(frame, synchronous)) ?? 0
   }
 
-  /** V8s: the first two blocks that a leader proposes in a view count, in whatever copies. */
+  /** V8s: only the first two blocks that a leader proposes in a view count, in any number of versions. */
   #isThirdBlock(frame: LimitedFrame, window: HeightWindow): boolean {
     if (window.synchronous === undefined || frame.kind !== 'proposal') return false
     const blocks = this.#byHeight.get(heightOf(frame))?.get(blocksKeyOf(frame)) ?? 0
@@ -95,8 +95,8 @@ export class Statements {
   }
 }
 
-/** Synchronous model: a node that fetches the chain gets certificates of every height that the others work on meanwhile.
- *  Those between the window and the present heights of the others say nothing new. */
+/** Synchronous model: during block sync a node receives certificates for every height that the others pass through.
+ *  Those between its window and the others' current heights add no information. */
 function isPassedBy(
   known: Height,
   { height, window: { final, synchronous } }: { readonly height: Height; readonly window: HeightWindow },

@@ -1,18 +1,17 @@
-// Verifies signatures and remembers the good ones. A known vote then costs nothing inside a certificate, and a known
-// commitment nothing inside a proposal.
+// Verifies signatures and caches the valid ones, so that a known vote is free inside a certificate, and a known
+// commitment inside a proposal.
 import { signatureBytes } from '../../codec/index.ts'
 import { type SigningKind, signingInput } from '../../crypto/domain.ts'
 import type { Hash, PublicKey } from '../../types/index.ts'
 import { type Fault, fault } from './faults.ts'
 import { RecentSet } from '../../util/recent-set.ts'
 
-/** The native half of the crypto room, as a port. */
+/** Port to the native implementations in the crypto module. */
 export interface VerifierCrypto {
   /** SHA-256. */
   readonly sha256: (bytes: Uint8Array) => Uint8Array
   readonly sha256Hex: (bytes: Uint8Array) => Hash
-  /** Ed25519 under the one rule of protocol §2. Returns false, and never throws, for signatures and keys of any
-   *  form. */
+  /** Ed25519 with the validation rule of protocol §2. Returns false for malformed signatures and keys; never throws. */
   readonly verifySignature: (signed: {
     readonly publicKey: PublicKey
     readonly message: Uint8Array
@@ -20,9 +19,9 @@ export interface VerifierCrypto {
   }) => boolean
 }
 
-/** A signature that is not remembered as good. */
+/** A signature that is not in the cache. */
 export interface UnverifiedSignature {
-  /** Identifies the signature. */
+  /** Cache key of the signature. */
   readonly key: string
   readonly signed: Parameters<VerifierCrypto['verifySignature']>[0]
 }
@@ -36,12 +35,12 @@ export interface Signed {
   readonly digest?: string
 }
 
-/** Most signatures remembered as good, about 250 bytes each: 5 MB. */
+/** Cache capacity. At about 250 bytes each, 5 MB in total. */
 const rememberedSignatures = 20_000
-/** Digests in hex have 64 characters. Shorter bytes are used as they are. */
+/** Hex digests have 64 characters. Shorter payloads are used directly, without hashing. */
 const shortBytes = 63
 
-/** An empty memory of good signatures. */
+/** Creates an empty cache of valid signatures. */
 export function goodSignatures(): RecentSet {
   return new RecentSet(rememberedSignatures)
 }
@@ -53,14 +52,14 @@ export class SignatureChecks {
     readonly good: RecentSet
   }
   #verifications = 0
-  /** Set while signatures are listed instead of verified. */
+  /** Set while signatures are being collected instead of verified. */
   #collecting: UnverifiedSignature[] | undefined
 
   constructor(options: { genesisHash: Hash; crypto: VerifierCrypto; good: RecentSet }) {
     this.#options = options
   }
 
-  /** Number of verified signatures, without remembered ones. */
+  /** Number of signature verifications, excluding cache hits. */
   get verifications(): number {
     return this.#verifications
   }
@@ -76,13 +75,13 @@ export class SignatureChecks {
     }
   }
 
-  /** Remembers signatures that another thread found good. */
+  /** Caches signatures that another thread has verified. */
   remember(good: readonly UnverifiedSignature[]): void {
     this.#verifications += good.length
     for (const { key } of good) this.#options.good.add(key)
   }
 
-  /** Takes the signatures that `check` would verify for good ones. */
+  /** Caches the signatures that `check` would verify, without verifying them. */
   trust(check: () => boolean): void {
     for (const { key } of this.listed(check)) this.#options.good.add(key)
   }
@@ -90,7 +89,7 @@ export class SignatureChecks {
   faultOf(signed: Signed): Fault | undefined {
     const { genesisHash, crypto, good } = this.#options
     const { kind, publicKey, bytes, signature } = signed
-    // The fixed length ensures that no two signatures have the same key.
+    // The fixed length makes cache keys unambiguous.
     if (signature.length !== signatureBytes) return fault('bad-signature', `of ${kind}`)
     const key = `${kind}/${publicKey}/${latin1(signature)}/${this.#textOf(signed)}`
     if (good.has(key)) return undefined

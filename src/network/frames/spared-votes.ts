@@ -1,5 +1,5 @@
-// Keeps surplus votes, which are not verified (protocol §4). Such a vote can still be one half of evidence (E1), whose other
-// half comes later.
+// Holds surplus votes, whose verification is skipped (protocol §4). Such a vote can still become evidence (E1) if a
+// conflicting one arrives later.
 import type { Height, PeerId, Vote } from '../../types/index.ts'
 
 export interface SparedVote {
@@ -9,12 +9,12 @@ export interface SparedVote {
   readonly from: PeerId
 }
 
-/** Bound: one vote of each kind and validator in each view that the core has of one height. */
+/** Bounded to one vote per kind and validator in each view that the core tracks at one height. */
 export class SparedVotes {
   readonly #votes = new Map<string, SparedVote>()
   #height: Height = 0
 
-  /** Returns false for a second vote of its kind, view and validator, which has to be verified. */
+  /** Returns false for a second vote of the same kind, view and validator, which must be verified. */
   keep(spared: SparedVote): boolean {
     const { vote } = spared
     if (vote.height !== this.#height) this.#votes.clear()
@@ -24,7 +24,7 @@ export class SparedVotes {
     return true
   }
 
-  /** Removes and returns the kept vote that is for another block than this verified one. */
+  /** Removes and returns the held vote that is for a different block than this verified one. */
   takeContradictedBy(vote: Vote): SparedVote | undefined {
     const spared = vote.height === this.#height ? this.#votes.get(keyOf(vote)) : undefined
     if (spared === undefined || blockOf(spared.vote) === blockOf(vote)) return undefined

@@ -1,5 +1,5 @@
-// The gossip topics (protocol §4). A topic is one row of the table below; subscriptions, queues, size limits and the way
-// of each frame follow from it.
+// The gossip topics (protocol §4). Each topic is one row of the table below, from which subscriptions, queues, size
+// limits and frame routing are derived.
 import {
   commitmentEntryBytes,
   decodingLimits,
@@ -16,18 +16,17 @@ export type GossipKind = Exclude<FrameKind, 'block'>
 interface Topic {
   /** Kinds of frames on this topic. Validators send each kind on the first topic that carries it. */
   readonly carries: readonly GossipKind[]
-  /** Most bytes that wait to be published. Frames beyond it are dropped and counted. */
+  /** Maximum bytes queued for publishing. Excess frames are dropped and counted. */
   readonly queueMaxBytes: number
   /** Size of the largest valid frame. */
   readonly frameMaxBytes: (genesis: Genesis) => number
 }
 
-/** Bytes of a frame besides its lists, rounded up. */
+/** Size of a frame excluding its lists, rounded up. */
 const overheadBytes = 128
 const MiB = 1024 * 1024
 
-/** The most urgent topic comes first, which matters on a slow network: without votes and proposals nothing becomes
- *  final. */
+/** In priority order, which matters on a slow network: without votes and proposals nothing becomes final. */
 const topics = {
   commitments: {
     carries: ['pool-commitment', 'vote', 'certificate', 'evidence'],
@@ -49,7 +48,7 @@ const topics = {
     queueMaxBytes: 32 * MiB,
     frameMaxBytes: (genesis) => decodingLimits(genesis).limits.maxBatchBytes + overheadBytes,
   },
-  // Only nodes without a vote subscribe. Validators publish there what direct streams brought to each other, once.
+  // Only followers subscribe. Validators publish here, once, what they exchanged over direct streams.
   followers: {
     carries: ['batch', 'proposal', 'certificate'],
     queueMaxBytes: 16 * MiB,
@@ -65,18 +64,18 @@ export function topicOf(chainId: string, channel: GossipChannel | 'heartbeats'):
   return `diseq/${chainId}/${channel}`
 }
 
-/** Row of a topic. */
+/** A topic's row in the table. */
 export function rulesOfTopic(channel: GossipChannel): Topic {
   return topics[channel]
 }
 
 type CarriedKind = (typeof topics)[Exclude<GossipChannel, 'followers'>]['carries'][number]
-/** Topic of each kind of frame. A kind that no topic carries is an error of types here. */
+/** The topic for each kind of frame. A kind that no topic carries is a type error here. */
 export const channelOf: Readonly<Record<GossipKind, GossipChannel>> = Object.fromEntries(
   gossipChannels.toReversed().flatMap((channel) => topics[channel].carries.map((kind) => [kind, channel])),
 ) as Record<CarriedKind, GossipChannel>
 
-/** Makes one value for each topic. */
+/** Creates one value per topic. */
 export function perTopic<T>(make: (channel: GossipChannel) => T): Readonly<Record<GossipChannel, T>> {
   return Object.fromEntries(gossipChannels.map((channel) => [channel, make(channel)])) as Record<
     GossipChannel,

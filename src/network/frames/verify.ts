@@ -1,6 +1,6 @@
-// Bytes -> verified frames. Only this file makes `Verified<…>` from bytes (protocol §4). It decides from genesis and the
-// validators of a height whether a frame is well-formed and all its signatures hold. The core has to decide whether the
-// leader is right for its view, the justification complete and the block's content correct, because that takes the chain.
+// Frame verification: the only file that turns bytes into `Verified<…>` (protocol §4). Given genesis and a height's
+// validators, it checks that a frame is well-formed and that all its signatures are valid. Checks that need the chain
+// are left to the core: the view's leader, the completeness of the justification and the block's content.
 import {
   claimOf,
   commitmentBytesMax,
@@ -59,11 +59,11 @@ export type Verification<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly rejected: InvalidReason; readonly detail: string }
 
-/** The validators by height, as far as a node knows them. */
+/** Validator sets by height, as far as this node knows them. */
 export interface KnownSets {
-  /** Undefined where they are not known yet, or no longer. */
+  /** Undefined if the set is not known yet, or no longer known. */
   at(height: Height): SetRules | undefined
-  /** The newest known set. A validator keeps its place and its keys in all later ones. */
+  /** The newest known set. A validator keeps its index and keys in all later sets. */
   readonly newest: SetRules
 }
 
@@ -71,10 +71,10 @@ export interface FrameVerifierOptions {
   readonly genesis: Genesis
   readonly sets: KnownSets
   readonly crypto: VerifierCrypto
-  /** Whether the two payloads contradict each other (protocol §2, evidence). Without it all evidence with good
-   *  signatures passes, and the receiver decides. */
+  /** Whether the two payloads conflict (protocol §2, evidence). If unset, all validly signed evidence passes and the
+   *  receiver decides. */
   readonly convicts?: (evidence: Evidence) => boolean
-  /** Memory of good signatures, if verifiers of the same chain share one. */
+  /** Signature cache, for sharing between verifiers of the same chain. */
   readonly good?: RecentSet
 }
 
@@ -84,15 +84,15 @@ const voteKinds: Record<Certificate['kind'], VoteKind> = {
   finalization: 'finalize',
 }
 
-/** Validators by which a frame is judged. */
+/** The validator set that a frame is verified against. */
 interface Judges {
   readonly rules: SetRules
-  /** They are those of the frame's height. Otherwise they are the newest known ones, and what they do not confirm may
-   *  still be right. */
+  /** True if this is the set at the frame's height. Otherwise it is the newest known set, and a frame that fails
+   *  against it may still be valid. */
   readonly areExact: boolean
 }
 
-/** Has no state except the memory of good signatures. No method throws, for any bytes. */
+/** Stateless except for the signature cache. No method throws on any input. */
 export class FrameVerifier {
   readonly #genesis: Genesis
   readonly #crypto: VerifierCrypto
@@ -110,17 +110,17 @@ export class FrameVerifier {
     this.#signatures = new SignatureChecks({ genesisHash: genesis.hash, crypto, good })
   }
 
-  /** Number of verified signatures, without remembered ones. */
+  /** Number of signature verifications, excluding cache hits. */
   get verifications(): number {
     return this.#signatures.verifications
   }
 
-  /** Parameters for this network's decoders. */
+  /** Decoding parameters for this network. */
   get context(): FrameContext {
     return this.#context
   }
 
-  /** Verifies everything about a frame that takes no look at the chain. */
+  /** Verifies everything about a frame that does not depend on the chain. */
   verify(bytes: Uint8Array): Verification<VerifiedFrame> {
     const unsigned = this.faultOfClaim(bytes)
     if (unsigned !== undefined) return { ok: false, ...unsigned }
@@ -129,47 +129,48 @@ export class FrameVerifier {
     return this.verifyFrame(decoded.value)
   }
 
-  /** As `verify`, for a decoded frame of the API or of this node. */
+  /** Like `verify`, for an already decoded frame from the API or this node. */
   verifyFrame(frame: Frame): Verification<VerifiedFrame> {
     const fault = this.#faultOf(frame)
     if (fault !== undefined) return { ok: false, ...fault }
     return { ok: true, value: frame as VerifiedFrame }
   }
 
-  /** Verifies a block of block sync: its own signatures, its finalization by a quorum, and its batches' signatures. The
-   *  caller has to check that the batches are those of the block's content.
-   *  @param rules the validators of its height, if the caller knows them better than `sets`. */
+  /** Verifies a block from block sync: its own signatures, its finalization by a quorum, and its batches' signatures.
+   *  The caller must check that the batches match the block's content.
+   *  @param rules the validator set at its height, overriding `sets`. */
   verifyFinalBlock(final: FinalBlock, rules?: SetRules): Verification<Verified<FinalBlock>> {
     const fault = this.#faultOfFinalBlock(final, rules && { rules, areExact: true })
     if (fault !== undefined) return { ok: false, ...fault }
     return { ok: true, value: final as Verified<FinalBlock> }
   }
 
-  /** Verifies a certificate by given validators, whatever its height. */
+  /** Verifies a certificate against a given validator set, regardless of its height. */
   verifyCertificateBy(certificate: Certificate, rules: SetRules): Verification<Verified<Certificate>> {
     const fault = this.#faultOfCertificate(certificate, { rules, areExact: true })
     if (fault !== undefined) return { ok: false, ...fault }
     return { ok: true, value: certificate as Verified<Certificate> }
   }
 
-  /** Signatures that still have to be verified for a block of block sync, so that another thread can do it. Empty if
-   *  the block is invalid in any case. */
+  /** The uncached signatures of a block from block sync, for another thread to verify. Empty if the block is invalid
+   *  anyway. */
   unverifiedOf(final: FinalBlock): readonly UnverifiedSignature[] {
     return this.#signatures.listed(() => this.#faultOfFinalBlock(final) === undefined)
   }
 
-  /** Remembers these signatures as good. */
+  /** Caches these signatures as valid. */
   remember(good: readonly UnverifiedSignature[]): void {
     this.#signatures.remember(good)
   }
 
-  /** Call with a commitment that this node signed or verified. It comes back in the proposal, and costs no check there. */
+  /** Caches a commitment that this node signed or verified, so that it needs no check when it reappears in the
+   *  proposal. */
   trust(commitment: PoolCommitment): void {
     this.#signatures.trust(() => this.#faultOfCommitment(commitment) === undefined)
   }
 
-  /** Reason to refuse a large frame before it is decoded, for the signature at its start; undefined if that holds, or if
-   *  there is none. */
+  /** Checks a large frame's leading signature before the frame is decoded. Undefined if it is valid or there is
+   *  none. */
   faultOfClaim(frame: Uint8Array): Fault | undefined {
     const claim = claimOf(frame)
     if (claim === undefined) return undefined
@@ -220,7 +221,8 @@ export class FrameVerifier {
     return this.#faultOfSigner(this.#judgesOf(height), signed)
   }
 
-  /** Every signature must hold: a certificate with one bad signature beyond its quorum is invalid (protocol §2). */
+  /** Every signature must be valid: one bad signature invalidates a certificate, even if the rest form a quorum
+   *  (protocol §2). */
   #faultOfCertificate(
     certificate: Certificate,
     judges = this.#judgesOf(certificate.height),
@@ -274,9 +276,9 @@ export class FrameVerifier {
     return firstFault(justification, (certificate) => this.#faultOfCertificate(certificate))
   }
 
-  /** Checks the signatures of the maker and of the commitments (protocol §3.3). The header names the commitments by
-   *  their hash. Without that check a relay could exchange them under the leader's good signature, and keep out its
-   *  real block. */
+  /** Checks the signatures of the proposer and of the commitments (protocol §3.3), and that the commitments match the
+   *  hash in the header. Otherwise a relay could swap them under the leader's valid signature and displace the real
+   *  block. */
   #faultOfBlock(block: Block, judges = this.#judgesOf(block.header.height)): Fault | undefined {
     const { header, id, signature, commitments } = block
     if (header.chainId !== this.#genesis.chainId) return fault('inconsistent', 'a block of another chain')
@@ -299,7 +301,7 @@ export class FrameVerifier {
     return fault('no-offence', 'the two signatures do not contradict')
   }
 
-  /** A key stays at its place for ever, also without power. A later place may be of somebody who joins. */
+  /** A key keeps its index forever, even without voting power. A higher index may belong to an incoming validator. */
   #faultOfAccused(
     validator: ValidatorIndex,
     height: Height,

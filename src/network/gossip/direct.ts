@@ -1,6 +1,6 @@
-// Direct streams between validators. One open one-way stream to each connected validator carries copies of frames
-// sooner than gossip (0.3 ms against 7.5 ms, measured). Nodes ask for frames that are lost here. Large batches have a
-// stream of their own, so that no vote queues behind one.
+// Direct streams between validators. A persistent one-way stream to each connected validator delivers frames faster
+// than gossip (0.3 ms versus 7.5 ms, measured). Nodes request any frames that are lost here. Large batches use a
+// separate stream, so that they cannot delay votes (head-of-line blocking).
 import type { Connection, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
@@ -17,23 +17,23 @@ export interface DirectOptions {
   readonly chainId: string
   /** Name in the protocol id. */
   readonly name: 'direct' | 'direct-batches'
-  /** Whether a peer may open such a stream. By default any may. */
+  /** Whether a peer may open such a stream. By default, any peer may. */
   readonly accepts?: (peer: PeerId) => boolean
   readonly node: Libp2pNode
   readonly admission: Admission
   readonly peerScores: PeerScores
   readonly counters: Counters
   readonly log: NetworkLogger
-  /** Milliseconds of a monotonic clock. */
+  /** Monotonic clock, in milliseconds. */
   readonly now: () => number
 }
 
-/** Most bytes that wait for a slow peer. Further copies are dropped. */
+/** Maximum bytes buffered for a slow peer. Further frames are dropped. */
 const unsentMaxBytes = 8 * 1024 * 1024
 const openTimeoutMs = 5_000
 const reopenMinMs = 300
 const reopenMaxMs = 10_000
-/** One, and a second while it is renewed. */
+/** One stream, plus a second while it is being reopened. */
 const inboundStreamsMax = 2
 
 interface Attempt {
@@ -41,7 +41,7 @@ interface Attempt {
   readonly notBefore: number
 }
 
-/** What the peer manager needs to keep streams in step with connections. */
+/** What the peer manager needs to keep streams in sync with connections. */
 export type DirectLinks = Pick<DirectStreams, 'ensure' | 'end' | 'forget'>
 
 /** Manages both streams to a peer as one. Only a validator opens the second. */
@@ -74,12 +74,12 @@ export class DirectStreams {
   readonly #streams = new Map<PeerId, Stream>()
   readonly #opening = new Set<PeerId>()
   readonly #attempts = new Map<PeerId, Attempt>()
-  /** Records of this turn of the event loop, and earlier ones that may wait. They leave as one piece, because each piece costs a frame of the
-   *  multiplexer, an encryption and a system call at each peer. */
+  /** Records from this event loop turn, plus earlier ones that may be delayed. They are coalesced into one write,
+   *  because each write costs a muxer frame, an encryption and a system call per peer. */
   readonly #unsent = new Map<PeerId, Uint8Array[]>()
-  /** Peers whose records leave at the end of this turn. */
+  /** Peers whose records are flushed at the end of this turn. */
   readonly #due = new Set<PeerId>()
-  /** Sends all records that still wait. */
+  /** Timer that flushes all delayed records. */
   #flushTimer: { readonly timeout: NodeJS.Timeout; readonly atMs: number } | undefined
 
   constructor(options: DirectOptions) {
@@ -100,7 +100,7 @@ export class DirectStreams {
     return this.#streams.has(peer)
   }
 
-  /** Number of validators that get copies. */
+  /** Number of validators with an open stream. */
   get openCount(): number {
     return this.#streams.size
   }
@@ -115,8 +115,8 @@ export class DirectStreams {
     return (this.#streams.get(peer)?.writeBufferLength ?? 0) + unsentBytes + sizeBytes <= unsentMaxBytes
   }
 
-  /** Opens a stream to a connected validator if there is none. After failures the pause between attempts grows. Called
-   *  on connecting and at an interval. */
+  /** Opens a stream to a connected validator if there is none, with exponential backoff after failures. Called on
+   *  connect and periodically. */
   ensure(peer: PeerId): void {
     if (this.#streams.has(peer) || this.#opening.has(peer)) return
     if ((this.#attempts.get(peer)?.notBefore ?? 0) > this.#options.now()) return
@@ -124,22 +124,22 @@ export class DirectStreams {
     void this.#open(peer)
   }
 
-  /** Closes the stream to a peer that is no validator any more. */
+  /** Closes the stream to a peer that is no longer a validator. */
   end(peer: PeerId): void {
     const stream = this.#streams.get(peer)
     this.forget(peer)
     if (stream !== undefined) this.#closeGently(stream)
   }
 
-  /** Drops the stream of a peer that is gone. */
+  /** Drops the stream of a disconnected peer. */
   forget(peer: PeerId): void {
     this.#streams.delete(peer)
     this.#attempts.delete(peer)
   }
 
-  /** Sends a copy to every validator with an open stream, except those that are too far behind.
-   *  @param withinMs longest time that it may wait for the next one.
-   *  @param isAwaitedBy tells the peers that get it at once in any case. */
+  /** Sends a frame to every validator with an open stream, except those whose buffer is full.
+   *  @param withinMs how long it may be delayed to share a packet with the next frame.
+   *  @param isAwaitedBy selects the peers that get it without delay. */
   send(bytes: Uint8Array, withinMs = 0, isAwaitedBy?: (peer: PeerId) => boolean): void {
     const { counters } = this.#options
     for (const peer of this.#streams.keys()) {
@@ -157,7 +157,7 @@ export class DirectStreams {
     }
   }
 
-  /** Sends all copies that still wait. Call it before the connections close. */
+  /** Sends all buffered frames. Call before closing the connections. */
   flush(): void {
     this.#flush([...this.#unsent.keys()])
   }

@@ -1,5 +1,5 @@
-// Options of gossipsub for this protocol (measured): unsigned envelopes around frames that have their own signatures,
-// ids by content, and peer scores that count only invalid frames.
+// gossipsub configuration, tuned by measurement: unsigned envelopes (frames carry their own signatures), content-based
+// message ids, and peer scoring that counts only invalid frames.
 import type { GossipsubOpts } from '@libp2p/gossipsub'
 import { gossipChannels, topicOf } from '../frames/topics.ts'
 import { pointsMax } from '../peers/peer-scores.ts'
@@ -7,27 +7,27 @@ import { pointsMax } from '../peers/peer-scores.ts'
 export interface GossipScores {
   readonly chainId: string
   readonly sha256: (bytes: Uint8Array) => Uint8Array
-  /** Points of a peer for its conduct outside gossip (peer-scores.ts). */
+  /** A peer's penalty points from outside gossip (peer-scores.ts). */
   readonly pointsOf: (peer: string) => number
-  /** Whether a peer is beyond its share of this node's time (time-budget.ts). */
+  /** Whether a peer has exceeded its share of this node's CPU time (time-budget.ts). */
   readonly isThrottled?: (peer: string) => boolean
 }
 
-/** Largest envelope that gossipsub can send. A larger one silently fails at the sender, and a receiver with a lower
- *  limit loses all later gossip of the sender (measured). If that still happens, peers.ts renews the connection. */
+/** Largest envelope that gossipsub can send. A larger one fails silently at the sender, and a receiver with a lower
+ *  limit loses all later gossip from that sender (measured). If that happens anyway, peers.ts reconnects. */
 const envelopeMaxBytes = 4 * 1024 * 1024
-/** A peer with more unread bytes is disconnected from gossip and dialled again. */
+/** A peer with a larger backlog is dropped from gossip and redialled. */
 const unsentMaxBytes = 32 * 1024 * 1024
-/** Time for which ids are remembered to drop duplicates. About 200 bytes each; the rates of all peers bound their
- *  number. */
+/** How long ids are kept for deduplication. About 200 bytes each; the peers' rate limits bound their number. */
 const seenMs = 60_000
 /** Multiplied by the square of the number of invalid frames. The tenth disconnects the peer, as in peer-scores.ts. */
 const invalidWeight = -10
 const utf8 = new TextEncoder()
 
-/** Below this score a peer's gossip is not even read. network.ts also closes the connection. */
+/** Gossip from a peer below this score is ignored. network.ts also closes the connection. */
 export const graylistScore = invalidWeight * pointsMax ** 2
-/** Just below the threshold for publishing: a throttled peer is still heard, but gets no gossip, which costs time too. */
+/** Just below the publish threshold: a throttled peer's gossip is still read, but it is sent none, since sending costs
+ *  time too. */
 const throttledScore = graylistScore / 2 - 1
 
 export function gossipOptions({
@@ -50,17 +50,17 @@ export function gossipOptions({
     batchPublish: true,
     allowPublishToZeroTopicPeers: true,
     ignoreDuplicatePublishError: true,
-    // Up to a dozen peers all are in one another's mesh.
+    // Networks of up to a dozen peers form a full mesh.
     D: 6,
     Dlo: 4,
     Dhi: 12,
     seenTTL: seenMs,
-    // Keeps requests for missed messages below an envelope. Older losses are repaired by requests.
+    // Keeps the response to a request for missed messages within one envelope. Older losses are repaired by requests.
     mcacheLength: 3,
     mcacheGossip: 2,
     maxInboundDataLength: envelopeMaxBytes,
     maxOutboundBufferSize: unsentMaxBytes,
-    // One in each direction, and more only while one is renewed.
+    // One per direction, plus another while it is being reopened.
     maxInboundStreams: 2,
     maxOutboundStreams: 2,
     maxTopicBytesPerPeer: 16 * 1024,
@@ -72,13 +72,13 @@ export function gossipOptions({
       appSpecificWeight: 1,
       // Whole networks may share one address (containers, one machine).
       IPColocationFactorWeight: 0,
-      // A delayed process also breaks its promises, so only repeated cases count.
+      // A stalled process also breaks gossip promises, so only repeated offenses count.
       behaviourPenaltyWeight: -1,
       behaviourPenaltyThreshold: 20,
       behaviourPenaltyDecay: 0.9,
       decayInterval: 1_000,
       decayToZero: 0.01,
-      // peer-scores.ts remembers a peer's conduct. Here a validator starts over after its ban.
+      // peer-scores.ts keeps the long-term record. Here a validator starts afresh after its ban.
       retainScore: 5_000,
     },
     scoreThresholds: {
@@ -91,8 +91,8 @@ export function gossipOptions({
   }
 }
 
-/** The default scores reward long presence, which hides later faults, and punish idle meshes, which honest ones are
- *  (measured). Only the square of invalid frames remains. */
+/** The default scoring rewards time in the mesh, which masks later faults, and penalizes idle meshes, which are normal
+ *  here (measured). Only the squared count of invalid frames is kept. */
 const topicScore = {
   topicWeight: 1,
   timeInMeshWeight: 0,

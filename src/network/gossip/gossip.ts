@@ -1,6 +1,6 @@
-// Gossip of frames. Every frame travels here, and any may be lost (protocol §4). admission.ts checks frames before
-// gossipsub forwards them. Outgoing frames wait in a bounded queue, because gossipsub itself accepts everything and
-// buffers without limit.
+// Publishes and receives frames over gossipsub, best effort (protocol §4). admission.ts validates frames before
+// gossipsub forwards them. Outgoing frames wait in a bounded queue with backpressure, because gossipsub itself accepts
+// everything and buffers without limit.
 import { type GossipSub, TopicValidatorResult } from '@libp2p/gossipsub'
 import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../types/index.ts'
@@ -16,22 +16,21 @@ export interface GossipOptions {
   readonly counters: Counters
   readonly connections: () => readonly Connection[]
   readonly isValidator: (peer: PeerId) => boolean
-  /** Whether this node reaches every other validator directly, so that their messages need no forwarder. */
+  /** Whether this node reaches every other validator directly, so that their messages need no forwarding. */
   readonly isCovered: () => boolean
 }
 
-/** Delay before a large message is forwarded when everybody probably has it from its author. In that time other peers
- *  announce that they have it (IDONTWANT of gossipsub 1.2), and do not get it again. Without the delay, processes that
- *  share cores forward before they hear each other, and such copies were two thirds of the bytes that four nodes
- *  sent. */
+/** Delay before forwarding a large message that all peers probably received from its author. Meanwhile peers announce
+ *  that they have it (IDONTWANT, gossipsub 1.2) and are skipped. Without the delay, processes that share cores forward
+ *  before hearing from each other; such duplicates were two thirds of the bytes sent by four nodes. */
 const forwardDelayMs = 150
-/** From this size on gossipsub announces that it has a message. */
+/** Minimum message size for which gossipsub sends IDONTWANT. */
 const largeMessageBytes = 512
 
-/** Publishing pauses while half of the relevant peers (`#backlogBytes`) have more unread bytes than this. */
+/** Publishing pauses while the median backlog (`#backlogBytes`) exceeds this. */
 const unreadMaxBytes = 4 * 1024 * 1024
 const backlogPollMs = 10
-/** Published bytes between two checks of the backlog. */
+/** Bytes published between backlog checks. */
 const backlogCheckBytes = 256 * 1024
 const meshProtocol = '/meshsub/'
 
@@ -54,7 +53,7 @@ export class Gossip {
     this.#options = options
   }
 
-  /** Joins the topics. libp2p has to run. */
+  /** Subscribes to the topics. libp2p must be running. */
   start(): void {
     const { pubsub, chainId, admission } = this.#options
     for (const channel of gossipChannels) {
@@ -69,7 +68,7 @@ export class Gossip {
     }
   }
 
-  /** Joins or leaves the topic that only nodes without a vote need. Call at any time and interval. */
+  /** Subscribes to or unsubscribes from the followers' topic. Idempotent. */
   follow(isFollower: boolean): void {
     const { pubsub, chainId } = this.#options
     if (this.#isStopped || isFollower === this.#isFollower) return
@@ -79,7 +78,7 @@ export class Gossip {
     else pubsub.unsubscribe(topic)
   }
 
-  /** Whether all these peers get what is published for followers. */
+  /** Whether all these peers subscribe to the followers' topic. */
   areFollowing(peers: readonly PeerId[]): boolean {
     const { pubsub, chainId } = this.#options
     const listening = new Set(pubsub.getSubscribers(topicOf(chainId, 'followers')).map(String))
@@ -91,13 +90,13 @@ export class Gossip {
     clearTimeout(this.#pumpTimer)
   }
 
-  /** Bytes that wait to be published. */
+  /** Bytes queued for publishing. */
   get queuedBytes(): number {
     return gossipChannels.reduce((sum, channel) => sum + this.#queues[channel].sizeBytes, 0)
   }
 
-  /** Queues a frame. Never throws, and drops a frame that does not fit.
-   *  @param withinMs longest time that it may wait for others to share its message. */
+  /** Queues a frame, or drops it if the queue is full. Never throws.
+   *  @param withinMs how long it may be delayed to share a message with other frames. */
   publish(channel: GossipChannel, bytes: Uint8Array, withinMs = 0): void {
     const queue = this.#queues[channel]
     if (queue.sizeBytes + bytes.length > rulesOfTopic(channel).queueMaxBytes) {
@@ -145,7 +144,7 @@ export class Gossip {
     return undefined
   }
 
-  /** The oldest frames that fit one message. A frame larger than a bundle goes alone. */
+  /** Takes the oldest frames that fit in one message. A frame larger than a bundle is sent alone. */
   #takeBundle(queue: Uint8Array[]): Uint8Array[] {
     let sizeBytes = 1
     let count = 0
@@ -164,14 +163,14 @@ export class Gossip {
       counters.add('gossip_out')
       counters.add('gossip_bytes_out', bytes.length * recipients.length)
     } catch {
-      // gossipsub is stopping or not started. Gossip may lose anything, because requests repair it.
+      // gossipsub is stopping or not started. Gossip is best effort; requests repair losses.
       counters.add('dropped_gossip_publish')
     }
   }
 
-  /** Median of the bytes that validators have not read, or other peers if no validator is connected. A few slow
-   *  validators delay nobody and are disconnected in time. While a validator is connected, strangers that read nothing
-   *  have no effect. */
+  /** Median send backlog of the connected validators, or of other peers if there are none. A few slow validators delay
+   *  no one and are eventually disconnected. While a validator is connected, untrusted peers that stop reading have no
+   *  effect. */
   #backlogBytes(): number {
     const { isValidator } = this.#options
     const all = this.#options.connections()
@@ -200,7 +199,7 @@ export function hasGossip(pubsub: GossipSub, connections: readonly Connection[])
   return isKnown && isSending
 }
 
-/** Stopping does not wait for this delay. Messages that are not forwarded then are lost, which gossip allows. */
+/** Shutdown does not wait for this delay. Messages not yet forwarded are lost, which gossip tolerates. */
 function later(result: TopicValidatorResult): Promise<TopicValidatorResult> {
   return new Promise((resolve) => {
     setTimeout(() => resolve(result), forwardDelayMs).unref()

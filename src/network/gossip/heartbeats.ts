@@ -26,19 +26,19 @@ export interface HeartbeatsOptions {
   readonly nowMs: () => TimeMs
 }
 
-/** An older heartbeat may be a replay. Far more than the ten seconds by which clocks may differ without an alarm. */
+/** An older heartbeat may be a replay. Well above the ten seconds of clock skew allowed without an alarm. */
 const ageMaxMs = 60_000
-/** Most heartbeats of one validator per interval: two of its own node and of each of four standby nodes. */
+/** Maximum heartbeats per validator and interval: two each from its own node and four standby nodes. */
 const perValidatorMax = 10
 
-/** Grows in large networks, so that all validators together send at most ten heartbeats a second. */
+/** Grows with the network, so that all validators together send at most 10 heartbeats/s. */
 export function heartbeatIntervalMs(validatorCount: number): number {
   return Math.max(2_000, 100 * validatorCount)
 }
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions
-  /** Time in the newest heartbeat of each validator's node. */
+  /** Timestamp of the latest heartbeat from each validator node. */
   readonly #newest = new Map<PeerId, TimeMs>()
   /** Local times at which each validator's recent heartbeats were accepted. */
   readonly #acceptedAt = new Map<ValidatorIndex, readonly TimeMs[]>()
@@ -48,7 +48,7 @@ export class Heartbeats {
     this.#options = options
   }
 
-  /** Joins the topic, and publishes whenever this node is a validator's. libp2p has to run. */
+  /** Subscribes to the topic, and publishes while this is a validator's node. libp2p must be running. */
   start(pubsub: GossipSub): void {
     const { genesis, sets, counters } = this.#options
     const topic = topicOf(genesis.chainId, 'heartbeats')
@@ -84,13 +84,13 @@ export class Heartbeats {
     if (!decoded.ok) return this.#reject(from, decoded.reason)
     const { nodeKey, time, finalHeight, signature } = decoded.value
     const peer = peerIdOf(nodeKey)
-    // The forwarder may know a newer validator set, or have another clock.
+    // The forwarder may know a newer validator set, or its clock may differ.
     const validator = sets.members.get(peer)
     if (validator === undefined || Math.abs(nowMs() - time) > ageMaxMs) return TopicValidatorResult.Ignore
     const intervalMs = heartbeatIntervalMs(sets.members.size)
     if (time < (this.#newest.get(peer) ?? 0) + intervalMs / 2) return TopicValidatorResult.Ignore
-    // A Byzantine validator chooses its times and can vouch for ever new nodes. Forwarding them all would use up the rate that
-    // this node's peers allow for its votes.
+    // A Byzantine validator picks its own timestamps and can delegate to any number of nodes. Forwarding all their
+    // heartbeats would exhaust the rate limit that peers apply to this node's votes.
     const recent = (this.#acceptedAt.get(validator) ?? []).filter((at) => Math.abs(nowMs() - at) < intervalMs)
     if (recent.length >= perValidatorMax) return TopicValidatorResult.Ignore
     if (!verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature }))
@@ -98,7 +98,7 @@ export class Heartbeats {
     this.#newest.set(peer, time)
     this.#acceptedAt.set(validator, [...recent, nowMs()])
     counters.add('heartbeats_in')
-    // In a task of its own, because gossipsub swallows exceptions.
+    // In a separate microtask, because gossipsub swallows exceptions.
     queueMicrotask(() => handler.onHeartbeat?.({ peer, validator, time, finalHeight }))
     return TopicValidatorResult.Accept
   }

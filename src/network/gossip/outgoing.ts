@@ -1,5 +1,5 @@
-// Sends frames: decides which go directly to validators, which by gossip, and how long gossip may collect frames before
-// it sends them. Best effort: frames that do not fit the queues are counted.
+// Routes outgoing frames: decides which go directly to validators and which by gossip, and how long gossip may buffer
+// them. Best effort: frames that do not fit in the queues are dropped and counted.
 import { encodeFrame, type Frame } from '../../codec/index.ts'
 import type { PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
@@ -17,28 +17,29 @@ export interface OutgoingOptions {
   readonly counters: Counters
   /** Number of validators besides this node. */
   readonly otherValidators: () => number
-  /** Connected peers without a vote. */
+  /** Connected peers that are not validators. */
   readonly followers: () => readonly PeerId[]
   readonly validatorOf: (peer: PeerId) => ValidatorIndex | undefined
   readonly heightWindow: () => HeightWindow
   /** Larger batches use `directBatches`. */
   readonly directBatchBytesMax: number
-  /** Synchronous model: every certificate has to reach all validators in time. */
+  /** Synchronous model: every certificate must reach all validators within the delay bound. */
   readonly isSynchronous: boolean
 }
 
 /** Blocks cannot be sent as frames. */
 export type SentFrame = Exclude<Frame, { readonly kind: 'block' }>
 
-/** Time for which gossip collects frames. `uncovered`: some validators depend on others to forward. `covered`: only
- *  followers wait for gossip. `followers`: they need the batches when their block is final, a few packets later. */
+/** How long gossip buffers frames. `uncovered`: some validators depend on forwarding. `covered`: only followers depend
+ *  on gossip. `followers`: they need a batch once its block is final, a few packets later. */
 const gossipDelayMs = { uncovered: 4, covered: 40, followers: 10 } as const
 
-/** Only the leader waits for a pool commitment. Copies for the others wait so long for this validator's vote, and share
- *  its packet. If no proposal comes, their view begins that much later. */
+/** Only the leader needs a pool commitment immediately. Copies for the others wait up to this long to share a packet
+ *  with this validator's vote. If no proposal arrives, their view starts that much later. */
 const commitmentDelayMs = 50
 
-/** Among more untrusted peers, one that does not listen as a follower could make a validator gossip every vote to them all. */
+/** Caps the fallback to full gossip. Otherwise one untrusted peer that does not subscribe as a follower could make a
+ *  validator gossip every vote to all of them. */
 const fullGossipPeersMax = 4
 
 export class Outgoing {
@@ -60,8 +61,8 @@ export class Outgoing {
     const isCovered = this.#isCovered && (!isLarge || this.#canSendLarge(bytes, followers))
     if (isLarge && isCovered) directBatches.send(bytes)
     if (!isLarge && (isSynchronous || isUrgent(frame))) this.#sendDirectly(frame, bytes, withinMs)
-    // Every validator has its copy, or makes the certificate itself. Nodes ask for a lost one sooner than gossip would
-    // bring it (protocol §4). Followers get batches, and each block when it is final.
+    // Every validator has a direct copy or builds the certificate itself. Requesting a lost frame is faster than
+    // waiting for gossip (protocol §4). Followers get batches, and each block once it is final.
     if (isCovered && !isSynchronous && !this.#needFullGossip(followers)) {
       if (frame.kind === 'batch' && followers.length > 0)
         gossip.publish('followers', bytes, gossipDelayMs.followers)
@@ -70,7 +71,7 @@ export class Outgoing {
     gossip.publish(channelOf[frame.kind], bytes, gossipDelayMs[isCovered ? 'covered' : 'uncovered'])
   }
 
-  /** Sends frames to followers in one message, unless gossip brings them all frames. Never throws. */
+  /** Sends frames to followers in one message, unless they already get all frames by gossip. Never throws. */
   notifyFollowers(frames: readonly SentFrame[]): void {
     const { gossip, isSynchronous } = this.#options
     const followers = this.#options.followers()
@@ -80,7 +81,8 @@ export class Outgoing {
     }
   }
 
-  /** Whether a peer that does not listen as a follower gets every frame by gossip. Otherwise it has to ask for blocks. */
+  /** Whether to gossip every frame for a peer that does not subscribe as a follower. Otherwise it must request
+   *  blocks. */
   #needFullGossip(followers: readonly PeerId[]): boolean {
     return followers.length <= fullGossipPeersMax && !this.#options.gossip.areFollowing(followers)
   }
@@ -112,8 +114,8 @@ export class Outgoing {
   }
 }
 
-/** Whether validators wait for the frame. They make the certificates of view 0 themselves from the votes that all of
- *  them get, and forward each by gossip to others. */
+/** Whether validators are waiting for the frame. They build view 0's certificates themselves from the votes that they
+ *  all receive, and gossip them to other nodes. */
 function isUrgent(frame: Frame): boolean {
   return (
     frame.kind !== 'certificate' || frame.certificate.view > 0 || frame.certificate.kind === 'nullification'

@@ -1,11 +1,11 @@
-// Wraps a layer of libp2p's connections with changes on both sides.
+// Wraps libp2p's connection encrypter to patch the streams below and above it.
 import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface'
 
 type CreateEncrypter<Components> = (components: Components) => ConnectionEncrypter
 
-/** The same encrypter, with these functions applied to its connections.
- *  @param raw gets the connection below the encryption, before the handshake.
- *  @param secured gets the encrypted connection. */
+/** Returns the encrypter with these functions applied to its connections.
+ *  @param raw receives the underlying connection, before the handshake.
+ *  @param secured receives the encrypted connection. */
 export function withStreams<Components>(
   create: CreateEncrypter<Components>,
   {

@@ -1,8 +1,8 @@
-// Forwards all gossip to listed peers, whether or not they are in the mesh. A sentry with a hundred peers would otherwise
-// prune the validator behind it. gossipsub's own `directPeers` refuses such a peer's GRAFT, so it starves unless both sides
-// configure it.
+// Patches gossipsub to forward all gossip to listed peers, whether or not they are in the mesh. A sentry with a
+// hundred peers would otherwise prune the validator behind it. gossipsub's own `directPeers` rejects such a peer's
+// GRAFT, so the peer starves unless both sides configure it.
 
-/** Members of gossipsub outside its interface. */
+/** Private members of gossipsub. */
 interface Forwarding {
   /** Subscribers of each topic. */
   readonly topics: ReadonlyMap<string, ReadonlySet<string>>

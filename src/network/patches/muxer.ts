@@ -1,8 +1,8 @@
-// Yamux with delayed window updates. The library sends one for each frame that it reads, alone in a packet. Each costs
-// an encryption, a system call and a wake-up at the other end, as much as a vote, and such packets were half of the
-// traffic between idle validators (measured). This file adds up the updates of a connection and sends them with its
-// next frame, after half a second, or when they reach a quarter of a stream's first window, so that a sender never has
-// to wait for them.
+// Patches Yamux to coalesce window updates. The library sends one for each frame that it reads, in its own packet.
+// Each costs as much as a vote (an encryption, a system call and a wake-up at the other end), and they were half of
+// the traffic between idle validators (measured). This file accumulates a connection's updates and sends them with its
+// next frame, after half a second, or when they reach a quarter of a stream's initial window, so that a sender never
+// has to wait for them.
 import type { MultiaddrConnection, StreamMuxer } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 
@@ -10,7 +10,7 @@ type YamuxOptions = NonNullable<Parameters<typeof yamux>[0]>
 /** Bytes, or the library's list of them (`uint8arraylist`). */
 type Frames = Uint8Array | { prepend(bytes: Uint8Array): void }
 
-/** A sender's first window is 256 KiB. */
+/** A sender's initial window is 256 KiB. */
 export const heldBytesMax = 64 * 1024
 export const holdMs = 500
 
@@ -20,12 +20,12 @@ const windowUpdate = 1
 const streamAt = 4
 const lengthAt = 8
 
-/** The library muxer's method that is used beyond its interface. */
+/** A private method of the library's muxer. */
 interface SendingMuxer extends StreamMuxer {
   send(frames: Frames): boolean
 }
 
-/** Yamux with these options, in the form that `createLibp2p` takes. */
+/** A Yamux factory with these options, for `createLibp2p`. */
 export function quietYamux(options: YamuxOptions): ReturnType<typeof yamux> {
   const create = yamux(options)
   return () => {
@@ -40,10 +40,10 @@ export function quietYamux(options: YamuxOptions): ReturnType<typeof yamux> {
   }
 }
 
-/** Delays the muxer's window updates from now on. */
+/** Patches a muxer to delay its window updates. */
 export function holdWindowUpdates(muxer: Pick<SendingMuxer, 'send'>): void {
   const send = muxer.send.bind(muxer)
-  /** Held credit by stream. There are at most as many streams as the muxer allows. */
+  /** Withheld credit by stream. Bounded by the muxer's stream limit. */
   const held = new Map<number, number>()
   let heldBytes = 0
   let timer: NodeJS.Timeout | undefined
@@ -60,7 +60,7 @@ export function holdWindowUpdates(muxer: Pick<SendingMuxer, 'send'>): void {
     try {
       return send(take())
     } catch {
-      // The connection is closing, so nobody needs the window.
+      // The connection is closing, so the update is not needed.
       return false
     }
   }

@@ -1,5 +1,6 @@
-// Noise's ciphers with key objects. For large frames the library passes raw key bytes to Node, which checks them again
-// for each packet by catching exceptions: 15 µs of about 40 (measured). Everything else is the library's.
+// Noise ciphers that reuse Node key objects. For large frames the library passes raw key bytes to Node, which
+// revalidates them for every packet using exceptions: 15 µs out of about 40 (measured). Everything else is delegated
+// to the library.
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto'
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto'
@@ -10,7 +11,7 @@ const tagOptions = { authTagLength: tagBytes }
 /** Below this size the library's WebAssembly is faster (by its own measurement). */
 const nativeMinBytes = 1_200
 
-/** A session uses one array for each direction as long as it lives. */
+/** A session uses the same key array for each direction throughout its lifetime. */
 const keyObjects = new WeakMap<Uint8Array, KeyObject>()
 
 export const noiseCrypto: ICryptoInterface = {

@@ -1,21 +1,21 @@
-// Opens gossip's streams to different peers at the same time. gossipsub opens one after another: with a hundred peers at
-// 100 ms the last stream took 12 s, and one frozen process delayed all streams after its own.
+// Patches gossipsub to open its streams to different peers concurrently. By default it opens them one at a time: with
+// a hundred peers at 100 ms the last stream took 12 s, and one frozen process delayed all streams after its own.
 import type { Connection, PeerId } from '@libp2p/interface'
 
-/** A method of gossipsub outside its interface. It does nothing if the peer has a stream, and never throws. */
+/** A private method of gossipsub. It does nothing if the peer has a stream, and never throws. */
 type Open = (peer: PeerId, connection: Connection) => Promise<void>
 
 interface Opening {
-  /** The newest connection since this opening began: the older one may be closing. */
+  /** The newest connection since this attempt started; the older one may be closing. */
   next?: Connection
 }
 
-/** Changes `pubsub` so that no peer waits for another. @throws if this version of gossipsub lacks the method. */
+/** Patches `pubsub` so that no peer waits for another. @throws if this version of gossipsub lacks the method. */
 export function openSideBySide(pubsub: object): void {
   if (!hasOpen(pubsub))
     throw new Error('gossipsub has no method createOutboundStream: see outbound-streams.ts')
   const open = pubsub.createOutboundStream.bind(pubsub)
-  /** Openings by peer id, at most one for each connected peer. */
+  /** Attempts in progress by peer id, at most one per connected peer. */
   const openings = new Map<string, Opening>()
 
   const openInTurn = async (peer: PeerId, connection: Connection) => {

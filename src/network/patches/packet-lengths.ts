@@ -1,7 +1,7 @@
-// Noise reads packets until no complete length is left, which it notices by an exception with a recorded stack trace,
-// once for each arrival of bytes. With small blocks this took a twentieth of a node's main thread (measured by `perf`;
-// V8's own profiler shows it as time of the loop around it). This file returns NaN for a missing length instead, which
-// the library's comparisons treat as "not yet".
+// Patches Noise's length decoder to avoid exceptions. Noise reads packets until no complete length prefix is left,
+// which it detects by throwing, with a stack trace, every time bytes arrive. With small blocks this took 5 % of the
+// main thread (measured with `perf`; V8's profiler attributes it to the enclosing loop). This decoder returns NaN for
+// a missing length instead, which the library's comparisons treat as "not yet".
 import type { MessageStream } from '@libp2p/interface'
 
 const lengthBytes = 2
@@ -12,12 +12,12 @@ interface Buffered {
   get(at: number): number
 }
 
-/** The decoder of the library's encrypted stream, which is not part of its interface. */
+/** The private decoder of the library's encrypted stream. */
 interface ReadingPackets {
   readonly decoder?: { lengthDecoder?: (buffer: Buffered) => number }
 }
 
-/** Makes the stream read lengths without exceptions from now on. Streams of another kind stay unchanged. */
+/** Patches a stream to read lengths without exceptions. Other kinds of streams are left unchanged. */
 export function readingQuietly(stream: MessageStream): MessageStream {
   const { decoder } = stream as ReadingPackets
   if (typeof decoder?.lengthDecoder === 'function') decoder.lengthDecoder = packetLength

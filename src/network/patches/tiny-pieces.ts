@@ -1,20 +1,20 @@
-// Limits tiny pieces of data on a connection. Yamux and its readers keep a stream's data in the pieces in which it
-// arrived, with about 250 bytes of overhead each (measured). A stranger that sends single bytes would cost a node 250
-// times as much memory, within all limits of bytes. So tiny pieces are counted, and a connection with too many is
-// closed. The data itself passes unchanged.
+// Rate limit for tiny Yamux frames, against memory exhaustion. Yamux and its readers buffer a stream's data in the
+// chunks in which it arrived, with about 250 bytes of overhead each (measured). A peer that sends single bytes could
+// make a node use 250 times as much memory without exceeding any byte limit. So a connection with too many tiny frames
+// is closed. The data itself passes through unchanged.
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
 
-/** Pieces with a smaller payload count as tiny. This node's own pieces are votes and larger, and libp2p's own, while a
- *  stream is opened, are few. */
+/** Frames with a smaller payload count as tiny. DISEQ's smallest are votes, and libp2p sends only a few while opening a
+ *  stream. */
 export const tinyBytes = 16
-/** Most tiny pieces at once, which cost 5 MB, and then so many a second. */
+/** Burst (5 MB of overhead) and sustained rate of tiny frames. */
 const tinyMax = 20_000
 const tinyPerSecond = 500
 
 const headerBytes = 12
 const dataType = 0
 
-/** Reads the headers of yamux's frames (version, type, flags u16, stream u32, length u32) and counts tiny ones. */
+/** Parses Yamux frame headers (version, type, flags u16, stream u32, length u32) and counts tiny frames. */
 export class TinyPieces {
   readonly #now: () => number
   readonly #header = new Uint8Array(headerBytes)
@@ -60,7 +60,7 @@ export class TinyPieces {
   }
 }
 
-/** The same muxer, but connections with too many tiny pieces are closed. @param onCut called for each. */
+/** Wraps a muxer to close connections with too many tiny frames. @param onCut called for each closed connection. */
 export function withoutTinyPieces(
   factory: StreamMuxerFactory,
   { now, onCut }: { readonly now: () => number; readonly onCut: () => void },

@@ -1,9 +1,11 @@
-// Decides whom this node may connect to, and whom it trusts with its resources (protocol §4, P1 to P3).
+// Peer access control: which peers this node may connect to, and which are exempt from its resource limits (protocol
+// §4, P1 to P3).
 import type { Height, PeerId, TimeMs } from '../../types/index.ts'
 import type { NetworkSets, PeerPolicy } from '../ports.ts'
 import { parseAddress } from './address.ts'
 
-/** Time for which an outgoing validator stays allowed after its set's last block. It needs peers to learn that it may stop. */
+/** How long an outgoing validator stays allowed after its set's last block. It needs peers to learn that it may
+ *  stop. */
 const outgoingGraceMs = 10 * 60_000
 
 export class PeerAccess {
@@ -29,7 +31,8 @@ export class PeerAccess {
     this.#wallClock = wallClock
   }
 
-  /** Whether this node may have a connection with the peer. A voucher does not count, because it arrives over one. */
+  /** Whether this node may be connected to the peer. A delegation does not count, because it arrives over a
+   *  connection. */
   allows(peer: PeerId): boolean {
     if (!this.isPermissioned || this.#isCurrent(peer)) return true
     const { next, lastBlockTimes } = this.#sets.validatorPeers
@@ -42,7 +45,7 @@ export class PeerAccess {
     return this.listed.has(peer) || this.#sets.isWelcome(peer)
   }
 
-  /** Whether the peer's address must be revealed to nobody. */
+  /** Whether the peer's address must not be shared. */
   isPrivate(peer: PeerId): boolean {
     return this.#private.has(peer)
   }
@@ -60,7 +63,8 @@ export class PeerAccess {
     return this.listed.has(peer) || this.#sets.validatorPeers.newest.has(peer)
   }
 
-  /** Whether this node is replaying old blocks that a current peer has too, so that it needs none of their validators. */
+  /** Whether this node is replaying old blocks that a current peer also has, so that it does not need their
+   *  validators. */
   #isSuperseded(): boolean {
     const { provenFrom } = this.#sets.validatorPeers
     if (provenFrom === undefined) return false

@@ -1,5 +1,6 @@
-// Keeps known peers and their addresses, and decides when to dial which. dialler.ts does the dialling. Validators,
-// listed peers and bootstrap peers are tried for ever, others only as long as it seems worthwhile.
+// The address book: stores known peers and their addresses, and schedules dials with exponential backoff. dialler.ts
+// does the dialling. Validators, listed peers and bootstrap peers are retried forever; others are dropped after
+// repeated failures.
 import type { PeerId } from '../../types/index.ts'
 import type { KnownPeer } from '../ports.ts'
 import type { PeerAccess } from './access.ts'
@@ -8,16 +9,16 @@ import { type AddressOrigin, KnownAddresses } from './known-addresses.ts'
 
 export interface AddressBookOptions {
   readonly self: PeerId
-  /** Validators are tried for ever. Who is one may change at any time. */
+  /** Validators are retried forever. The set may change at any time. */
   readonly isValidator: (peer: PeerId) => boolean
   readonly access: Pick<PeerAccess, 'allows' | 'listed'>
   readonly redialMinMs: number
   readonly redialMaxMs: number
-  /** Strangers are dialled only while fewer peers than this are connected. */
+  /** Untrusted peers are dialled only while fewer than this many peers are connected. */
   readonly wantedPeers: number
-  /** Milliseconds of a monotonic clock. */
+  /** Monotonic clock, in milliseconds. */
   readonly now: () => number
-  /** Random numbers from 0 to below 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number
 }
 
@@ -28,15 +29,15 @@ export interface DialTarget {
   readonly address: string
 }
 
-/** Most peers in the book. Strangers never replace validators and bootstrap peers. */
+/** Capacity of the book. Untrusted peers never evict validators or bootstrap peers. */
 const entriesMax = 1_000
-/** Most dials at once. Most of them wait for hosts that never answer, at the cost of a socket each. A hundred dead
+/** Maximum concurrent dials. Most wait for hosts that never respond, and cost only a socket each. A hundred dead
  *  validators must not delay a live one. */
 export const dialsMax = 100
-/** A stranger is forgotten after this many failures. */
+/** An untrusted peer is removed after this many failures. */
 const untrustedFailuresMax = 8
-/** When two validators lose each other, the one with the smaller id dials at once and the other waits this much longer,
- *  so that they do not open two connections. */
+/** When two validators disconnect, the one with the smaller id redials first and the other waits this much longer, to
+ *  avoid duplicate connections. */
 const politeWaitMs = 700
 
 interface Entry {
@@ -45,12 +46,12 @@ interface Entry {
   readonly peer?: PeerId
   readonly isBootstrap: boolean
   readonly addresses: KnownAddresses
-  /** Rounds in which no address of it answered or it refused this node, since the last lasting connection. */
+  /** Rounds in which no address responded or the peer rejected this node, since the last stable connection. */
   failures: number
-  /** Connections in a row that it accepted and ended early, because it is full or permissioned. */
+  /** Consecutive connections that the peer accepted and closed early, because it is full or permissioned. */
   refusals: number
   notBefore: number
-  /** End of a rest after a disconnection on purpose. The loss of the connection, noticed later, does not shorten it. */
+  /** End of the cooldown after a deliberate disconnect. The later disconnect event does not shorten it. */
   restsUntil: number
   isDialling: boolean
 }
@@ -81,8 +82,8 @@ export class AddressBook {
     return entry?.addresses.learn(texts, origin) ?? false
   }
 
-  /** At most `max` peers to dial now. Each counts as being dialled until `dialled` is called. Peers with the fewest
-   *  failures come first, then those that have waited longest. */
+  /** Up to `max` peers to dial now. Each counts as in progress until `dialled` is called. Ordered by fewest failures,
+   *  then longest wait. */
   takeDue(connected: ReadonlySet<PeerId>, max = dialsMax): DialTarget[] {
     const now = this.#options.now()
     const all = [...this.#entries.values()]
@@ -107,8 +108,8 @@ export class AddressBook {
     return targets
   }
 
-  /** Call at the end of a dial. After a success, `peer` and `address` say who answered where. After a failure the
-   *  peer's next address is due at once, and after the last one the peer rests. `skipped`: nobody dialled. */
+  /** Call when a dial ends. On success, `peer` and `address` identify who responded and where. On failure the peer's
+   *  next address is due immediately; after the last one, backoff applies. `skipped`: no dial was attempted. */
   dialled(
     { key, address: dialledAddress }: DialTarget,
     result: { readonly peer: PeerId; readonly address?: string } | 'failed' | 'skipped',
@@ -129,14 +130,14 @@ export class AddressBook {
       this.#backOff(entry)
       return
     }
-    // The peer may yet refuse this node, so its failures count until the connection has lasted.
+    // The peer may still reject this node, so keep its failure count until the connection proves stable.
     entry.notBefore = Math.max(entry.notBefore, this.#options.now() + this.#options.redialMinMs)
     entry.addresses.newRound()
     if (entry.peer === undefined) this.#nameBootstrap(entry, result.peer)
     if (result.address !== undefined) this.learn(result.peer, [result.address], 'worked')
   }
 
-  /** Call when a connection is lost. The peer is dialled again soon. */
+  /** Call when a connection is lost. The peer is redialled soon. */
   lost(peer: PeerId): void {
     const entry = this.#entries.get(peer)
     if (entry === undefined) return
@@ -146,8 +147,8 @@ export class AddressBook {
     entry.notBefore = this.#options.now() + this.#waitMs(entry)
   }
 
-  /** Call instead of `lost` when a peer that this node dialled ended the connection early. It counts as a failed dial.
-   *  @returns how often that has happened in a row. */
+  /** Call instead of `lost` when a dialled peer closed the connection early. It counts as a failed dial.
+   *  @returns the number of consecutive rejections. */
   refused(peer: PeerId): number {
     const entry = this.#entries.get(peer)
     if (entry === undefined) return 0
@@ -156,8 +157,8 @@ export class AddressBook {
     return entry.refusals
   }
 
-  /** Whether a peer only served to join the network, which a follower has done once it has enough other peers and a
-   *  validator among them. Its slot there is then better left to the next new node. */
+  /** Whether a bootstrap peer is no longer needed, because this follower has enough other peers, including a validator.
+   *  Disconnecting then frees a slot there for the next new node. */
   isSpare(peer: PeerId, others: ReadonlySet<PeerId>): boolean {
     const { self, isValidator, access, wantedPeers } = this.#options
     if (this.#entries.get(peer)?.isBootstrap !== true || isValidator(self)) return false
@@ -165,12 +166,12 @@ export class AddressBook {
     return others.size >= wantedPeers && [...others].some(isValidator)
   }
 
-  /** Removes a peer. It is dialled again only if its address is learnt again. */
+  /** Removes a peer. It is not dialled again unless its address is rediscovered. */
   forget(key: string): void {
     this.#entries.delete(key)
   }
 
-  /** Call when a peer was disconnected on purpose, so that it is not dialled for some time. */
+  /** Call after deliberately disconnecting a peer, to suspend dials to it for a while. */
   rest(peer: PeerId, durationMs: number): void {
     const entry = this.#entries.get(peer)
     if (entry !== undefined) entry.restsUntil = this.#options.now() + durationMs
@@ -181,7 +182,7 @@ export class AddressBook {
     return this.#listed((addresses) => addresses.all())
   }
 
-  /** Peers with a reliable address, which are worth telling others. */
+  /** Peers with a reliable address, suitable for peer exchange. */
   sure(): KnownPeer[] {
     return this.#listed((addresses) => addresses.sure())
   }
@@ -203,8 +204,8 @@ export class AddressBook {
     return !connected.has(peer) && this.#options.access.allows(peer) && !this.isSpare(peer, connected)
   }
 
-  /** The more peers a follower has, the longer it leaves alone one that keeps refusing it. Hundreds of followers would
-   *  otherwise use up the handshakes of a full validator. */
+  /** The more peers a follower has, the longer it backs off from one that keeps rejecting it. Hundreds of followers
+   *  would otherwise exhaust a full validator's handshake budget. */
   #dueAt({ peer, notBefore, restsUntil, refusals }: Entry, peerCount: number): number {
     const { self, isValidator, access, redialMaxMs } = this.#options
     const isPatient = refusals >= 2 && !isValidator(self) && peer !== undefined && !access.listed.has(peer)
@@ -217,20 +218,20 @@ export class AddressBook {
     entry.notBefore = this.#options.now() + this.#waitMs(entry)
   }
 
-  /** 0.3 s, doubled with every failure up to 10 s, with a random quarter. */
+  /** Exponential backoff from 0.3 s to 10 s, with 25 % jitter. */
   #waitMs({ failures, peer }: Entry): number {
     const { redialMinMs, redialMaxMs, random } = this.#options
     const baseMs = Math.min(redialMaxMs, redialMinMs * 2 ** Math.max(0, failures - 1))
     return baseMs * (0.75 + 0.25 * random()) + (failures === 0 && this.#waitsFor(peer) ? politeWaitMs : 0)
   }
 
-  /** Whether the other one of two validators dials first. */
+  /** Whether both nodes are validators and the other one dials first. */
   #waitsFor(peer: PeerId | undefined): boolean {
     const { self, isValidator } = this.#options
     return peer !== undefined && isValidator(self) && isValidator(peer) && self > peer
   }
 
-  /** Call when the id of a bootstrap peer that was known only by its address became known. */
+  /** Call when the id of a bootstrap peer configured by address alone becomes known. */
   #nameBootstrap(entry: Entry, peer: PeerId): void {
     this.#entries.delete(entry.key)
     this.#entryOf(peer, { peer, isBootstrap: true })?.addresses.learn(entry.addresses.all(), 'configured')
@@ -264,8 +265,8 @@ export class AddressBook {
     return isBootstrap || (peer !== undefined && (isValidator(peer) || access.listed.has(peer)))
   }
 
-  /** Removes a stranger that is known only from others, or failed most often.
-   *  @param isForHearsay the new peer is also known only from others, so better known ones stay. */
+  /** Evicts an untrusted peer: one known only second-hand, or the one with the most failures.
+   *  @param isForHearsay the new peer is also known only second-hand, so better known peers are kept. */
   #makeRoom(isForHearsay: boolean): boolean {
     let worst: Entry | undefined
     for (const entry of this.#entries.values()) {

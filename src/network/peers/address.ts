@@ -1,4 +1,4 @@
-// Parses peers' addresses, to listen on and to dial. The check of the config uses it too.
+// Parses and classifies listen and dial addresses. Also used by config validation.
 import { BlockList, isIP } from 'node:net'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../types/index.ts'
@@ -27,8 +27,7 @@ export function parseAddress(text: string): PeerAddress | undefined {
   return parts.peer === undefined ? { address } : { address, peer: parts.peer }
 }
 
-/** Whether a node can listen on the address. All addresses of a machine and a port chosen by the system (0) are
- *  allowed. */
+/** Whether a node can listen on the address. Wildcard hosts and port 0 are allowed. */
 export function isListenable(text: string): boolean {
   return partsOf(text) !== undefined
 }
@@ -41,7 +40,7 @@ export function parseDnsaddr(text: string): { readonly name: string; readonly pe
   return isPeerId(peer) ? { name, peer } : undefined
 }
 
-/** From where an address can be reached, the narrowest first: its own machine, its own network, anywhere. */
+/** Where an address is reachable from, narrowest first: the same machine, the same network, anywhere. */
 export const scopes = { loopback: 0, private: 1, public: 2 } as const
 export type Scope = (typeof scopes)[keyof typeof scopes]
 
@@ -62,8 +61,8 @@ export function scopeOfHost(host: string): Scope {
   return privateRanges.check(host, familyOf(host)) ? scopes.private : scopes.public
 }
 
-/** The addresses that may be exchanged over a connection of this scope. Narrower ones would lead to other machines at its far
- *  end, and dialling them looks like a port scan. */
+/** The addresses that may be exchanged over a connection of this scope. Narrower ones would refer to different machines
+ *  at the other end, and dialling them looks like a port scan. */
 export function validIn(scope: Scope, addresses: readonly string[]): string[] {
   return addresses.filter((address) => scopeOf(address) >= scope)
 }

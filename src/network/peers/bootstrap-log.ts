@@ -1,12 +1,12 @@
-// Tells the operator which bootstrap address does not work, and why, because without one a new node stays alone. Each
-// reason is logged once for as long as it lasts, and not while other nodes of a starting network are still missing.
+// Logs which bootstrap addresses fail and why, because a new node cannot join without one. Each reason is logged once
+// per outage, after a grace period for nodes that start at the same time.
 import type { PeerId } from '../../types/index.ts'
 import type { NetworkLogger } from '../ports.ts'
 import { type PeerAddress, parseAddress } from './address.ts'
 
 interface Configured {
   readonly address: string
-  /** Known from the start, or after a peer answered there. */
+  /** Configured, or learned when a peer responded at the address. */
   peer: PeerId | undefined
   failingSince: number | undefined
   readonly told: Set<string>
@@ -15,11 +15,11 @@ interface Configured {
 export interface BootstrapLogOptions {
   readonly self: PeerId
   readonly log: NetworkLogger
-  /** Milliseconds of a monotonic clock. */
+  /** Monotonic clock, in milliseconds. */
   readonly now: () => number
 }
 
-/** Time that a peer may take to start beside this node. */
+/** Grace period for a peer that starts at the same time as this node. */
 const patienceMs = 2_000
 
 export class BootstrapLog {
@@ -31,7 +31,7 @@ export class BootstrapLog {
     this.#options = options
   }
 
-  /** Takes an address of the config. @returns the address if it can be dialled; otherwise the reason is logged. */
+  /** Registers a configured address. @returns the address if it can be dialled; otherwise the reason is logged. */
   take(text: string): PeerAddress | undefined {
     const { self, log } = this.#options
     const parsed = parseAddress(text)
@@ -60,7 +60,7 @@ export class BootstrapLog {
     for (const known of this.#at(dialled)) known.peer = peer
   }
 
-  /** Call when a dial failed. @param startedAt when it began: a silent host takes longer than the patience here. */
+  /** Call when a dial failed. @param startedAt when it started; an unresponsive host outlasts the grace period. */
   failed(dialled: PeerAddress, failure: { readonly reason: string; readonly startedAt: number }): void {
     const now = this.#options.now()
     for (const known of this.#at(dialled)) {
@@ -69,15 +69,15 @@ export class BootstrapLog {
     }
   }
 
-  /** Call when a peer answered but is useless. @returns whether it is a bootstrap peer, so that the operator was
-   *  told. */
+  /** Call when a peer responded but is unusable. @returns whether it is a bootstrap peer, in which case the reason was
+   *  logged. */
   refused(peer: PeerId, reason: string): boolean {
     const known = this.#configured.filter((each) => each.peer === peer)
     for (const each of known) this.#notify(each, reason)
     return known.length > 0
   }
 
-  /** Call when a `/dnsaddr/` address has led to no peer. */
+  /** Call when a `/dnsaddr/` address resolved to no peers. */
   unresolved(address: string, reason: string): void {
     const known = this.#unresolved.get(address) ?? {
       address,
@@ -114,7 +114,7 @@ export class BootstrapLog {
   }
 }
 
-/** Reason of a failed dial, for people. For some causes the library offers only texts. */
+/** Human-readable reason for a failed dial. The library reports some causes only as text. */
 export function dialFailure(error: unknown): string {
   const { code, message = '' } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   const other = /identity key (\w+) does not match|connected to (\w+)/.exec(message)

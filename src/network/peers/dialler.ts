@@ -1,5 +1,5 @@
-// Dials the peers that are due in the address book, and maintains the book: adds new addresses, loads it at the start,
-// and saves it after changes. address-book.ts decides whom to dial when, and peers.ts handles connected peers.
+// Dials the peers that are due in the address book, and maintains the book: adds new addresses, loads it at startup
+// and saves it after changes. address-book.ts schedules the dials, and peers.ts handles connected peers.
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
@@ -23,12 +23,12 @@ export interface DiallerOptions {
   readonly access: Pick<PeerAccess, 'allows' | 'listed'>
   /** Addresses of bootstrap peers and persistent peers. */
   readonly bootstrap: readonly string[]
-  /** Whether addresses other than those are used. */
+  /** Whether peer exchange is on. If not, only the addresses above are used. */
   readonly hasPex: boolean
   readonly bootstrapLog: BootstrapLog
   readonly isValidator: (peer: PeerId) => boolean
   readonly handler: Pick<NetworkHandler, 'loadPeers' | 'savePeers' | 'log'>
-  /** Milliseconds of a monotonic clock. */
+  /** Monotonic clock, in milliseconds. */
   readonly now: () => number
 }
 
@@ -39,26 +39,26 @@ export interface DialFailure {
 }
 
 const saveEveryMs = 5_000
-/** A `/dnsaddr/` name is looked up again after this time, or sooner while the node has no peer. */
+/** A `/dnsaddr/` name is re-resolved at this interval, or sooner while the node has no peers. */
 const resolveEveryMs = 5 * 60_000
 const resolveAloneEveryMs = 5_000
-/** Most addresses taken from DNS while the node runs. */
+/** Maximum addresses accepted from DNS during one run. */
 const resolvedMax = 256
-/** Fewer refusals in a row may be restarts of the peer. */
+/** Fewer consecutive rejections may just be restarts of the peer. */
 const refusalsReported = 3
-/** A node that has had no peer for this long reports the bootstrap peers that it does not allow. */
+/** After this long without a peer, the node reports the bootstrap peers that it does not allow. */
 const aloneReportedMs = 3_000
-/** Time for a host to accept a connection. A dial to an absent host takes all of it. */
+/** Connect timeout. A dial to an absent host uses all of it. */
 const connectTimeoutMs = 4_000
-/** Time for the handshake that follows. A busy process answers late, and a new dial would add to its work. */
+/** Timeout for the handshake that follows. A busy process responds late, and a retry would add to its load. */
 const handshakeTimeoutMs = 10_000
-/** Each handshake costs both sides some milliseconds of computing. On a small machine a hundred at once would all end too
- *  late, begin again, and keep the network from forming. So dials begin a few at a time, one at a time while this process
- *  is late itself, and none while so many handshakes run. */
+/** Each handshake costs both sides a few milliseconds of CPU time. On a small machine a hundred at once would all time
+ *  out and retry, and the network would never form. So dials start a few per tick, one per tick while this process is
+ *  lagging, and none while `handshakesMax` are in progress. */
 const dialsPerTick = 4
 const lateTickMs = 250
 const handshakesMax = 32
-/** A peer that is silent for so long computes nothing, and no longer counts. */
+/** A handshake that has stalled this long is not using CPU, and no longer counts towards the limit. */
 const silentMs = 4_000
 
 export class Dialler {
@@ -68,9 +68,9 @@ export class Dialler {
   #tickedAt = 0
   /** The last failed dial of each validator and bootstrap peer, by its key in the book. */
   readonly #failures = new Map<string, DialFailure>()
-  /** Those that keep refusing this node. */
+  /** Peers that keep rejecting this node. */
   readonly #refusals = new Map<PeerId, DialFailure>()
-  /** Addresses of the config and of its DNS names, by their text. */
+  /** Configured addresses and those resolved from DNS, keyed by their text. */
   readonly #configured = new Map<string, PeerAddress>()
   #resolvedAt = Number.NEGATIVE_INFINITY
   #hadPeerAt = 0
@@ -92,13 +92,13 @@ export class Dialler {
     this.#hadPeerAt = now()
   }
 
-  /** Resolves when changes are on their way to the disk. */
+  /** Resolves when pending changes have been handed to storage. */
   async stop(): Promise<void> {
     if (this.#isBookChanged) this.#save()
     await this.#saving
   }
 
-  /** @param told.scope of the connection over which the addresses came. */
+  /** Adds a peer's addresses, filtered by the scope of the connection that they arrived on. */
   learn(peer: PeerId, told: { addresses: readonly string[]; scope: Scope; origin: AddressOrigin }): void {
     const { book, hasPex } = this.#options
     if (hasPex && book.learn(peer, validIn(told.scope, told.addresses), told.origin))
@@ -111,7 +111,7 @@ export class Dialler {
     this.#refusals.delete(peer)
   }
 
-  /** Call when a peer that this node dialled has ended the connection early. @param wasGreeted it had sent its status. */
+  /** Call when a dialled peer closed the connection early. @param wasGreeted whether it had sent its status. */
   refused(peer: PeerId, wasGreeted: boolean): void {
     const { book, bootstrapLog, counters, self } = this.#options
     counters.add('dials_refused')
@@ -124,7 +124,7 @@ export class Dialler {
     if (this.#mindsRefusalOf(peer)) bootstrapLog.refused(peer, reason)
   }
 
-  /** Dials due peers, and saves the book at intervals. Call it several times a second. */
+  /** Dials due peers and periodically saves the book. Call several times per second. */
   tick(connected: ReadonlySet<PeerId>): void {
     const { book, peerScores, now } = this.#options
     this.#connected = connected
@@ -166,7 +166,7 @@ export class Dialler {
     this.#resolvedAt = now()
   }
 
-  /** Bootstrap peers that this permissioned node does not dial, while it has no peer. */
+  /** While this permissioned node has no peers: the bootstrap peers that it is not allowed to dial. */
   #notAllowed(): (DialFailure & { readonly peer: PeerId })[] {
     const { access, now } = this.#options
     if (now() - this.#hadPeerAt < aloneReportedMs) return []
@@ -231,7 +231,7 @@ export class Dialler {
     book.dialled(target, 'failed')
     if (peer !== undefined) this.#refusals.delete(peer)
     if (this.#isWanted(target)) this.#failures.set(key, { peer, address, reason: dialFailure(error) })
-    // The peer may have connected by itself meanwhile.
+    // The peer may have connected inbound in the meantime.
     if (peer === undefined || !this.#connected.has(peer))
       bootstrapLog.failed(target, { reason: dialFailure(error), startedAt })
   }
@@ -275,13 +275,13 @@ export class Dialler {
   }
 }
 
-/** The time limits of one dial. libp2p takes this object as the dial's options. */
+/** The timeouts of one dial. This object is passed to libp2p as the dial options. */
 class DialTime {
   readonly #controller = new AbortController()
   #timer = this.#endAfter(connectTimeoutMs)
   readonly #now: () => number
   handshakeAt = Number.NEGATIVE_INFINITY
-  /** A property of the object itself, since libp2p copies its options. */
+  /** An own property, because libp2p copies its options. */
   readonly signal = this.#controller.signal
 
   constructor(now: () => number) {

@@ -3,10 +3,10 @@
 import dns from 'node:dns/promises'
 import { type PeerAddress, parseAddress, parseDnsaddr } from './address.ts'
 
-/** Most names that one address leads to, itself included. */
+/** Maximum names resolved for one address, including its own. */
 const namesMax = 8
 
-/** The peers that a `/dnsaddr/` address names, also through further names. Records without a peer id are skipped.
+/** Resolves a `/dnsaddr/` address to peers, following nested names. Records without a peer id are skipped.
  *  @throws the first DNS error if no peer was found. */
 export async function resolveDnsaddr(address: string): Promise<PeerAddress[]> {
   const wanted = parseDnsaddr(address)

@@ -1,25 +1,25 @@
-// A budget of work that many parties share. The total is bounded however many they are, because peer ids cost nothing.
-// Work that does not fit waits its turn, in order within each party. Two rules keep it fair:
-// - Among those who wait, the party that has used least goes first (self-clocked fair queueing).
-// - Half of the rate also accrues, in equal parts, as small personal credits. Work within a party's credit does not wait
-//   for the debts of others.
+// A rate limiter with fair queueing, shared by many parties. The total is bounded regardless of their number, because
+// peer ids are free to create. Work over the budget is queued, in FIFO order per party. Two rules keep it fair:
+// - Among waiting parties, the one that has used the least goes first (self-clocked fair queueing).
+// - Half of the rate also accrues, in equal shares, as small per-party credits. Work within a party's credit is not
+// delayed by the debts of others.
 
 export interface BudgetClock {
-  /** Milliseconds of a monotonic clock. */
+  /** Monotonic clock, in milliseconds. */
   readonly now: () => number
   readonly after: (delayMs: number, action: () => void) => void
 }
 
 interface BudgetLimits {
-  /** Units of work a second, for all parties together. It may change. */
+  /** Units of work per second, for all parties together. May change over time. */
   readonly perSecond: () => number
-  /** Most units that accrue while nobody uses them. */
+  /** Maximum unused units that accumulate. */
   readonly burst: number
-  /** Most personal credit of one party. */
+  /** Maximum credit per party. */
   readonly creditMax: number
-  /** Debt at which personal credits stop working, so that new parties cannot raise the total. */
+  /** Debt at which per-party credits are suspended, so that new parties cannot raise the total. */
   readonly debtMax: number
-  /** Waiting jobs are looked at so often. */
+  /** Interval at which queued jobs are checked. */
   readonly tickMs: number
 }
 
@@ -35,18 +35,18 @@ interface Account {
   used: number
 }
 
-/** Beyond this number the oldest account without waiting jobs is dropped, in case `forget` came before its last use. */
+/** Beyond this, the oldest idle account is evicted, in case one was used again after `forget`. */
 const accountsMax = 2_000
 
 export class FairBudget<Party> {
   readonly #limits: BudgetLimits
   readonly #clock: BudgetClock
-  /** The oldest comes first. */
+  /** Oldest first. */
   readonly #accounts = new Map<Party, Account>()
   readonly #waiting = new Set<Account>()
   readonly #belowCreditMax = new Set<Account>()
   #balance: number
-  /** A party that was idle starts from here: it cannot save up a claim to go first. */
+  /** Virtual time. An idle party restarts from here, so it cannot save up priority. */
   #servedUpTo = 0
   #refilledMs: number
   #isTicking = false
@@ -58,7 +58,7 @@ export class FairBudget<Party> {
     this.#refilledMs = clock.now()
   }
 
-  /** Pays for work that may start now. Returns false, and pays nothing, if it has to `wait`. */
+  /** Charges for work that may start now. Returns false, charging nothing, if it must `wait`. */
   take(party: Party, cost: number): boolean {
     this.#refill()
     const account = this.#accountOf(party)
@@ -68,8 +68,8 @@ export class FairBudget<Party> {
     return true
   }
 
-  /** Pays for work and runs it when its turn comes. Its cost may change until then. The caller bounds the number of
-   *  waiting jobs. */
+  /** Queues work, then charges for it and runs it on its turn. Its cost may change until then. The caller bounds the
+   *  queue length. */
   wait(party: Party, costOf: () => number, run: () => void): void {
     const account = this.#accountOf(party)
     if (account.jobs.length === 0) account.used = Math.max(account.used, this.#servedUpTo)
@@ -78,7 +78,7 @@ export class FairBudget<Party> {
     this.#tickLater()
   }
 
-  /** Pays for a party's work whose cost is known only afterwards. */
+  /** Charges a party for work whose cost is known only afterwards. */
   charge(party: Party, cost: number): void {
     this.#refill()
     const account = this.#accountOf(party)
@@ -87,14 +87,14 @@ export class FairBudget<Party> {
     this.#balance -= cost
   }
 
-  /** Pays for work that could not be refused and belongs to no party. It never stops personal credits. */
+  /** Charges for work that could not be refused and belongs to no party. Never suspends per-party credits. */
   chargeAll(cost: number): void {
     this.#refill()
     const floor = -this.#limits.debtMax / 2
     this.#balance = Math.min(this.#balance, Math.max(floor, this.#balance - cost))
   }
 
-  /** Drops a party's account. Its waiting jobs never run. */
+  /** Drops a party's account. Its queued jobs never run. */
   forget(party: Party): void {
     const account = this.#accounts.get(party)
     if (account === undefined) return
@@ -140,7 +140,7 @@ export class FairBudget<Party> {
     return credit >= cost && this.#balance > -this.#limits.debtMax
   }
 
-  /** Work above the burst starts when the balance is full, and leaves a debt. */
+  /** Work larger than the burst starts once the balance is full, and leaves a debt. */
   #hasBalance(cost: number): boolean {
     return this.#balance >= Math.min(cost, this.#limits.burst)
   }
@@ -149,7 +149,7 @@ export class FairBudget<Party> {
     if (account.credit >= cost) this.#spendCredit(account, cost)
     account.used += cost
     this.#balance -= cost
-    // Use that delayed nobody is not held against a party later.
+    // Usage that delayed no one does not count against a party later.
     if (this.#waiting.size === 0) this.#servedUpTo = Math.max(this.#servedUpTo, account.used)
   }
 

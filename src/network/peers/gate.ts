@@ -1,4 +1,4 @@
-// Admits connections. It refuses peers that are banned or not allowed, and untrusted ones when there is no room.
+// libp2p connection gater. Rejects peers that are banned or not allowed, and untrusted peers when the node is full.
 import type { Connection, ConnectionGater, MultiaddrConnection } from '@libp2p/interface'
 import type { PeerId } from '../../types/index.ts'
 import { setReading } from '../transport/metering.ts'
@@ -12,14 +12,14 @@ interface GateOptions extends BudgetClock {
   readonly access: Pick<PeerAccess, 'allows' | 'isTrusted'>
   /** Called when a peer that is not allowed has dialled this node. */
   readonly onRefused: (peer: PeerId, host: string) => void
-  /** Most connections with untrusted peers, visitors included. */
+  /** Maximum connections to untrusted peers, including visitors. */
   readonly maxConnections: number
   readonly connections: () => readonly Pick<Connection, 'remotePeer'>[]
   /** Called with each connection, in either direction, when its peer is known. */
   readonly onConnection: (peer: PeerId, connection: MultiaddrConnection) => void
 }
 
-/** Both sides may have dialled, and connections that broke unnoticed linger. More would take the room of others. */
+/** Both sides may have dialled, and dead connections linger undetected. More would take slots from other peers. */
 const connectionsOfPeerMax = 4
 
 export function createConnectionGater(options: GateOptions): ConnectionGater {
@@ -49,7 +49,7 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
         if (connection.status !== 'open') return deny(true)
         const host = originOf(connection)
         const queue = [...trustedHosts.values()].includes(host) ? queues.validators : queues.others
-        // The library would buffer megabytes for a connection that waits.
+        // Otherwise the library would buffer megabytes for a queued connection.
         setReading(connection, false)
         const start = () => {
           setReading(connection, true)
@@ -77,7 +77,7 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
   }
 }
 
-/** The host by which handshakes take turns. An IPv6 host can use every address of its /64. */
+/** The key for fair queueing of handshakes. An IPv6 host can use every address in its /64. */
 function originOf(connection: MultiaddrConnection): string {
   const host = hostOf(connection)
   return host.includes(':') ? connection.remoteAddr.bytes.subarray(1, 9).join() : host

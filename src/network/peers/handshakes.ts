@@ -1,16 +1,16 @@
-// Limits incoming handshakes, which cost some milliseconds each before anybody knows who is calling. Hosts take turns in a
-// common budget. Hosts from which trusted peers have connected have a budget and a queue of their own.
+// Rate limit for inbound handshakes, which cost a few milliseconds each before the peer is identified. Hosts share one
+// budget by fair queueing. Hosts that trusted peers have connected from get a separate budget and queue.
 import { type BudgetClock, FairBudget } from './fair-budget.ts'
 
 /** A whole network may start at once. */
 const limits = { perSecond: () => 10, burst: 128, creditMax: 2, debtMax: 600, tickMs: 20 }
-/** Most handshakes that wait or are under way, in each of the two queues. */
+/** Maximum handshakes queued or in progress, in each of the two queues. */
 export const pendingHandshakesMax = 128
 
 interface Handshake {
   /** Called when it is this handshake's turn. */
   readonly start: () => void
-  /** Called when it has to make room for another. */
+  /** Called when it is evicted from a full queue. */
   readonly abort: () => void
 }
 
@@ -24,8 +24,8 @@ export class HandshakeQueue {
     this.#budget = new FairBudget(limits, clock)
   }
 
-  /** Returns the function to call when the handshake has ended in any way. A full queue drops the oldest handshake of the host
-   *  that has most, so idle sockets cannot keep others out. */
+  /** Returns a function to call when the handshake ends, with any result. A full queue evicts the oldest handshake of
+   *  the host that has the most, so idle sockets cannot lock others out. */
   add(host: string, handshake: Handshake): () => void {
     if (this.#count === pendingHandshakesMax) this.#evict()
     const ofHost = this.#pending.get(host) ?? new Set()

@@ -1,12 +1,12 @@
-// Addresses of one peer: chooses which to keep and which to dial next. Bounded. Claims of others never displace
-// addresses that may be right, so a liar can cause failed dials but cannot remove a working address.
+// One peer's bounded set of addresses: chooses which to keep and which to dial next. Second-hand addresses never
+// displace ones that may work, so a malicious peer can cause failed dials but cannot evict a working address.
 
-/** Sources of an address, the most reliable first: a successful dial, the operator's config, the peer itself, the list
- *  of an earlier run, other peers. */
+/** Sources of an address, most reliable first: a successful dial, the operator's config, the peer itself, the list
+ *  saved by an earlier run, other peers. */
 const origins = ['worked', 'configured', 'itself', 'remembered', 'hearsay'] as const
 export type AddressOrigin = (typeof origins)[number]
 
-/** Most addresses kept for each source. All configured ones are kept. */
+/** Maximum addresses per source. All configured ones are kept. */
 const keptMax: Record<AddressOrigin, number> = {
   worked: 2,
   configured: Number.POSITIVE_INFINITY,
@@ -25,7 +25,7 @@ export class KnownAddresses {
   }
   /** Addresses that failed in this round. */
   readonly #tried = new Set<string>()
-  /** Addresses that failed in the round before and were not tried again yet. */
+  /** Addresses that failed in the previous round and have not been retried yet. */
   #failedBefore: ReadonlySet<string> = new Set()
 
   /** @param addresses the most likely first. @returns whether any was new. */
@@ -41,7 +41,7 @@ export class KnownAddresses {
     return [...new Set(origins.flatMap((origin) => this.#kept[origin]))]
   }
 
-  /** Addresses worth telling others, the best first. */
+  /** Addresses reliable enough to share with other peers, best first. */
   sure(): string[] {
     return [...new Set([...this.#kept.worked, ...this.#kept.configured, ...this.#kept.itself])]
   }
@@ -51,7 +51,7 @@ export class KnownAddresses {
     return this.all().find((address) => !this.#tried.has(address))
   }
 
-  /** Call when dialling an address failed. @returns whether all were tried, which begins a new round. */
+  /** Call when dialling an address failed. @returns whether all have been tried, which starts a new round. */
   failed(address: string): boolean {
     this.#tried.add(address)
     if (this.next() !== undefined) return false
@@ -59,14 +59,13 @@ export class KnownAddresses {
     return true
   }
 
-  /** Begins a new round, in which all addresses may be tried again. */
+  /** Starts a new round, in which all addresses may be retried. */
   newRound(): void {
     this.#failedBefore = new Set(this.#tried)
     this.#tried.clear()
   }
 
-  /** Adds an address that another peer claims. If there is no room, it replaces the oldest such address that failed, or
-   *  is dropped. */
+  /** Adds a second-hand address. If the list is full, it replaces the oldest one that failed, or is dropped. */
   #hear(address: string): void {
     const { hearsay } = this.#kept
     if (this.all().includes(address)) return

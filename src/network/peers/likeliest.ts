@@ -1,11 +1,10 @@
-// Orders the addresses that a peer names by the chance that they work from here.
+// Ranks a peer's advertised addresses by how likely they are to be reachable from here.
 import { parseAddress, scopeOf, scopes } from './address.ts'
 
-/** Addresses that a peer names, the most likely first: those at the host from which it connected, then public ones,
- *  private ones (perhaps of its containers), and those of its own machine. If it does not name the host from which it
- *  connected, that host is tried with the named port: behind a router that forwards the port, only other nodes see the
- *  peer's public address.
- *  @param cameFrom address from which it connected; undefined if this node dialled. */
+/** Sorts advertised addresses: those on the host that the peer connected from, then public, private (possibly its
+ *  containers') and loopback ones. If the peer does not advertise the host that it connected from, that host is added
+ *  with the advertised port: behind NAT with port forwarding, only other nodes see the peer's public address.
+ *  @param cameFrom the address that it connected from; undefined if this node dialled. */
 export function likeliestFirst(named: readonly string[], cameFrom?: string): string[] {
   const addresses = [...new Set(named.flatMap((text) => parseAddress(text)?.address ?? []))]
   const seenHost = cameFrom === undefined ? undefined : hostOf(cameFrom)

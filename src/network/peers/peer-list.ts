@@ -3,11 +3,11 @@ import { type ByteReader, ByteWriter, type Decoded, decodeAll } from '../../code
 import type { KnownPeer } from '../ports.ts'
 import { addressMaxBytes, isPeerId, parseAddress, peerIdMaxBytes } from './address.ts'
 
-/** Most peers of a list. */
+/** Maximum peers in a list. */
 export const listedPeersMax = 64
-/** Most addresses of one peer in a list. */
+/** Maximum addresses per peer in a list. */
 export const listedAddressesMax = 4
-/** Most bytes of a list. */
+/** Maximum size of an encoded list. */
 export const peerListMaxBytes =
   2 + listedPeersMax * (2 + peerIdMaxBytes + listedAddressesMax * (1 + addressMaxBytes))
 
@@ -23,7 +23,7 @@ export function encodePeerList(peers: readonly KnownPeer[]): Uint8Array {
   return writer.finish()
 }
 
-/** Decodes a list of strangers' claims. Addresses that nobody could dial are omitted. */
+/** Decodes an untrusted peer list, omitting addresses that cannot be dialled. */
 export function decodePeerList(bytes: Uint8Array): Decoded<KnownPeer[]> {
   return decodeAll(bytes, (reader: ByteReader) => {
     const limits = { count: reader.u16(), maxCount: listedPeersMax, itemBytes: 2 }

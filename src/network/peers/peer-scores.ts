@@ -1,5 +1,5 @@
-// Tracks the conduct of peers: their rates, points for invalid data, and bans. Decides when to disconnect a peer; the
-// caller does it (`onCutOff`). The constructor takes the clock.
+// Peer scoring: per-peer rate limits, penalty points for invalid data, and bans. Decides when to disconnect a peer and
+// leaves the disconnecting to the caller. The clock is injected.
 import type { PeerId } from '../../types/index.ts'
 
 export interface PeerScoreRules {
@@ -13,31 +13,31 @@ export interface PeerScoresOptions {
   readonly rules: PeerScoreRules
   /** Whether a peer is a validator or listed. */
   readonly isTrusted: (peer: PeerId) => boolean
-  /** Milliseconds of a monotonic clock. */
+  /** Monotonic clock, in milliseconds. */
   readonly now: () => number
-  /** Called when a peer exceeded its points. It is banned from then on. */
+  /** Called when a peer reaches the penalty limit and is banned. */
   readonly onCutOff: (peer: PeerId, reason: string) => void
 }
 
-/** A peer is disconnected at this many points, which is the tenth fault in quick succession. Points halve every minute,
- *  so rare faults are forgiven, and ten points always have decayed a little. */
+/** A peer is disconnected at this many points, reached by ten faults in quick succession. Points halve every minute, so
+ *  rare faults are forgiven and ten faults always add up to slightly less than ten. */
 export const pointsMax = 9.5
 const pointsHalfLifeMs = 60_000
-/** Frames over the rate are dropped. Only a long flood of 2,000 disconnects a peer. */
+/** Frames over the rate limit are dropped. Only a sustained flood of 2,000 disconnects a peer. */
 const overRatePoints = pointsMax / 2_000
-/** Seconds' worth that may come at once, because a delayed process sends its backlog in one go. */
+/** Burst size in seconds of the rate, because a stalled process sends its backlog all at once. */
 const burstSeconds = 4
-/** Cost of a message beside its own bytes: decoding, hashing and look-ups take 1 to 2 µs. With 64 MiB a second this
- *  allows a quarter of a core instead of a whole one and more. */
+/** Per-message overhead, charged as bytes: decoding, hashing and lookups take 1 to 2 µs. At 64 MiB/s this limits a peer
+ *  to a quarter of a core instead of more than a whole one. */
 const messageCostBytes = 512
-/** Requests a second of one peer, all protocols together. */
+/** Per-peer limit in requests/s, across all protocols. */
 const requestsPerSecond = 100
-/** Most peers with remembered conduct, 1 KB each. Those silent for longest are forgotten first. */
+/** Maximum peers tracked, at 1 KB each. The least recently active are evicted first. */
 const recordsMax = 2_000
-/** Most bans at once. Further ones end the oldest early. */
+/** Maximum concurrent bans. Beyond that, the oldest is lifted early. */
 const bansMax = 10_000
 
-/** Batches, which anybody can make, have a rate of their own, so that votes always get through. */
+/** Batches, which anyone can create, have a separate rate limit so that they cannot crowd out votes. */
 export type RateClass = 'batches' | 'votes'
 
 interface Rate {
@@ -77,16 +77,16 @@ class TokenBucket {
 
 export class PeerScores {
   readonly #options: PeerScoresOptions
-  /** The peer that was silent for longest comes first. */
+  /** Least recently active peer first. */
   readonly #records = new Map<PeerId, Record>()
-  /** End of each ban. */
+  /** Expiry time of each ban. */
   readonly #bans = new Map<PeerId, number>()
 
   constructor(options: PeerScoresOptions) {
     this.#options = options
   }
 
-  /** Whether a frame of this size is within the peer's rate. A long flood disconnects a stranger. */
+  /** Whether a frame of this size is within the peer's rate limit. A sustained flood disconnects an untrusted peer. */
   allowFrame(peer: PeerId, sizeBytes: number, rateClass: RateClass): boolean {
     const record = this.#recordOf(peer)
     const now = this.#options.now()
@@ -96,8 +96,8 @@ export class PeerScores {
     return false
   }
 
-  /** As `allowFrame`, for the messages of a batch before it is decoded. Tiny messages cost far more than their
-   *  bytes. */
+  /** Like `allowFrame`, for a batch's messages before it is decoded. Tiny messages cost far more than their size
+   *  suggests. */
   allowMessages(peer: PeerId, count: number): boolean {
     const record = this.#recordOf(peer)
     if (record.batches.bytes.take(count * messageCostBytes, this.#options.now())) return true
@@ -105,7 +105,7 @@ export class PeerScores {
     return false
   }
 
-  /** As `allowFrame`, for a request. */
+  /** Like `allowFrame`, for a request. */
   allowRequest(peer: PeerId): boolean {
     const record = this.#recordOf(peer)
     if (record.requests.take(1, this.#options.now())) return true
@@ -113,7 +113,7 @@ export class PeerScores {
     return false
   }
 
-  /** Counts something that no honest peer sends. */
+  /** Penalizes a peer for data that no honest peer sends. */
   punish(peer: PeerId, reason: string, points = 1): void {
     const record = this.#recordOf(peer)
     record.invalidCount += 1
@@ -135,7 +135,7 @@ export class PeerScores {
     return false
   }
 
-  /** Present points: 0 is good, and `pointsMax` disconnects. */
+  /** Current penalty points: 0 is good, and `pointsMax` disconnects. */
   pointsOf(peer: PeerId): number {
     const record = this.#records.get(peer)
     return record === undefined ? 0 : this.#decayed(record)
@@ -145,7 +145,7 @@ export class PeerScores {
     return this.#records.get(peer)?.invalidCount ?? 0
   }
 
-  /** An honest validator or sentry forwards floods of others. Frames beyond its rate are dropped without further consequences. */
+  /** An honest validator or sentry may relay other peers' floods, so its excess frames are dropped without penalty. */
   #onFlood(peer: PeerId, record: Record, reason: string): void {
     if (!this.#options.isTrusted(peer)) this.#addPoints(peer, record, { points: overRatePoints, reason })
   }
@@ -155,7 +155,7 @@ export class PeerScores {
     record.pointsAt = this.#options.now()
     if (record.points < pointsMax || this.isBanned(peer)) return
 
-    // After the ban the peer begins without points.
+    // The peer starts with zero points after the ban.
     record.points = 0
     const { banMs, validatorBanMs } = this.#options.rules
     this.ban(peer, this.#options.isTrusted(peer) ? validatorBanMs : banMs)

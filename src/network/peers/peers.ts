@@ -1,6 +1,5 @@
-// Manages connected peers: asks each for its status and for other peers, renews connections on which gossip broke, and
-// disconnects peers that may not stay. dialler.ts makes the connections, and address-book.ts decides
-// whom to dial when.
+// The peer manager: polls connected peers for their status and for other peers, reconnects when gossip breaks, and
+// disconnects peers that may not stay. dialler.ts opens connections, and address-book.ts schedules the dials.
 import type { Connection, IdentifyResult, PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Ask, PeerStatus } from '../../codec/index.ts'
@@ -58,21 +57,19 @@ interface Session {
 
 const tickMs = 100
 const healthEveryTicks = 10
-/** A peer that has not sent its status is asked again after this time. After so many attempts it is not a peer of
- *  ours. */
+/** Retry interval and maximum attempts for a peer's first status request, after which it is disconnected. */
 const greetRetryMs = 500
 const greetFailuresMax = 6
-/** A peer that sends its status by itself is asked only after a silence of so many intervals. */
+/** A peer that sends its status unprompted is polled only after this many intervals of silence. */
 const statusSilenceFactor = 1.5
-/** The first requests for other peers follow soon after one another, because the first peers asked may know nobody
- *  yet. */
+/** The first peer exchanges are close together, because the first peers asked may not know any others yet. */
 const firstExchangesMs = [0, 1_000, 3_000]
 /** Gossip opens and closes streams while a connection is set up. */
 const gossipGraceMs = 8_000
 const downloadProtocol = /\/(blocks|ids|sets)\/1$/
-/** A peer of another chain, or one that is no node of ours, is left alone for this long. */
+/** Cooldown for a peer that is on another chain or is not a DISEQ node. */
 const foreignPeerBanMs = 60_000
-/** Lets a peer of another chain read the answer that explains the disconnection. */
+/** Lets a peer on another chain read the response that explains the disconnect. */
 const farewellMs = 200
 /** A visitor has this long to read the peer list. */
 const servedLingerMs = 1_000
@@ -94,7 +91,7 @@ export class Peers {
     this.#dialler = new Dialler(options)
   }
 
-  /** Loads known addresses, listens for connections, and begins to dial. libp2p has to run. */
+  /** Loads known addresses, subscribes to connection events and starts dialling. libp2p must be running. */
   async start(): Promise<void> {
     const { node } = this.#options
     await this.#dialler.start()
@@ -121,7 +118,7 @@ export class Peers {
     return this.#dialler.failures
   }
 
-  /** Connected peers without a vote. */
+  /** Connected peers that are not validators. */
   get followers(): PeerId[] {
     return [...this.#sessions.keys()].filter((peer) => !this.#options.isValidator(peer))
   }
@@ -145,7 +142,7 @@ export class Peers {
     return pings[0] ?? this.#sessions.get(peer)?.latencyMs
   }
 
-  /** Takes a peer's status, requested or sent by itself. @returns whether the peer belongs to this chain; otherwise it
+  /** Handles a peer's status, whether requested or unprompted. @returns whether the peer is on this chain; if not, it
    *  is disconnected. */
   takeStatus(peer: PeerId, status: PeerStatus): boolean {
     const { genesisHash, peerScores, handler, bootstrapLog, counters } = this.#options
@@ -172,7 +169,7 @@ export class Peers {
     return true
   }
 
-  /** Shows peers this node's voucher, now and when they connect. */
+  /** Sends this node's delegation to peers, now and whenever they connect. */
   present(delegation: Uint8Array): void {
     this.#delegation = delegation
     for (const peer of this.greeted()) this.#show(peer)
@@ -185,8 +182,8 @@ export class Peers {
     for (const connection of this.#connectionsOf(peer)) connection.abort(new Error(reason))
   }
 
-  /** Answer to a peer that asks for others: this node first, whose addresses may have changed, then peers with reliable
-   *  addresses, in random order if there are many. */
+  /** The peer exchange response: this node first, since its addresses may have changed, then peers with reliable
+   *  addresses, shuffled if there are many. */
   knownFor(asker: PeerId): KnownPeer[] {
     const { node, self, book, access, hasPex, now } = this.#options
     const session = this.#sessions.get(asker)
@@ -209,7 +206,7 @@ export class Peers {
   readonly #onDisconnect = (event: CustomEvent<Libp2pPeerId>) => {
     const { node, book, peerScores, direct, settings, handler, access } = this.#options
     const peer = event.detail.toString() as PeerId
-    // libp2p would remember every invented identity. The address book has everything worth keeping.
+    // libp2p would otherwise retain every throwaway identity. The address book has everything worth keeping.
     void node.peerStore.delete(event.detail).catch(() => {
       // The store is in memory and closes with the node.
     })
@@ -225,7 +222,7 @@ export class Peers {
     else this.#dialler.lost(peer)
   }
 
-  /** The dialling side finishes its handshake first, so a refusal looks like a connection that ends early. */
+  /** The dialling side finishes its handshake first, so a rejection looks like a connection that closes early. */
   #wasRefused({ isOutbound, isDropped, isGreeted, since }: Session): boolean {
     const { self, isValidator, now } = this.#options
     if (!isOutbound || isDropped) return false
@@ -328,7 +325,7 @@ export class Peers {
     } finally {
       session.isAsking = false
     }
-    // Sends the next request at once if one is due.
+    // Send the next request immediately if one is due.
     if (this.#timer !== undefined && this.#sessions.get(session.peer) === session) this.#attend(session.peer)
   }
 
@@ -346,8 +343,8 @@ export class Peers {
     }
   }
 
-  /** A peer that just sent its status need not be asked for it. A request opens a stream, and asking twice took a
-   *  seventh of the processor time of idle nodes (measured). Each peer is still asked once, to measure its latency. */
+  /** Postpones polling a peer that just sent its status. Each request opens a stream, and redundant polling took a
+   *  seventh of an idle node's CPU time (measured). Each peer is still polled once, to measure its latency. */
   #putOffAsking(session: Session): void {
     const { settings, now } = this.#options
     if (session.latencyMs !== undefined)
@@ -379,7 +376,7 @@ export class Peers {
     this.#show(session.peer)
     if (!isValidator(session.peer)) return
     direct.ensure(session.peer)
-    // If there are too many connections, libp2p closes those of peers without a tag first.
+    // Over its connection limit, libp2p closes connections to untagged peers first.
     const tags = { 'diseq-validator': { value: 100 } }
     void node.peerStore.merge(peerIdFromString(session.peer), { tags }).catch(() => {
       // The store is in memory and closes with the node, so there is nothing to do.
@@ -413,7 +410,8 @@ export class Peers {
     }
   }
 
-  /** Ends a connection that may not stay. libp2p does not repair a connection without gossip, so it is closed and made again. */
+  /** Closes a connection that is no longer allowed or healthy. libp2p does not restore broken gossip on a connection,
+   *  so this forces a reconnect. */
   #checkHealth(peer: PeerId): void {
     const { node, peerScores, handler, scoreOf, now, counters, access } = this.#options
     const session = this.#sessions.get(peer)
@@ -433,7 +431,7 @@ export class Peers {
     }
     session.gossipBrokenSince ??= now()
     if (now() - session.gossipBrokenSince < gossipGraceMs) return
-    // On a slow link a download keeps gossip from starting, and a new connection would only begin it again.
+    // On a slow link a download can delay the start of gossip, and reconnecting would only restart the download.
     const streams = this.#connectionsOf(peer).flatMap((connection) => connection.streams)
     if (streams.some(({ protocol }) => downloadProtocol.test(protocol))) return
     handler.log.info({ peer }, 'gossip with this peer failed; reconnecting')

@@ -1,5 +1,5 @@
-// Records the peers that a permissioned node has refused, so that its operator can see whom to list. Peer ids cost nothing,
-// so both the record and the log are bounded.
+// Records the peers that a permissioned node has rejected, so that its operator can see which to add to the allowlist.
+// Peer ids are free to create, so both the record and the logging are bounded.
 import type { PeerId, TimeMs } from '../../types/index.ts'
 import { RecentSet } from '../../util/recent-set.ts'
 import type { NetworkLogger, RefusedPeer } from '../ports.ts'

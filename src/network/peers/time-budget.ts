@@ -1,11 +1,12 @@
-// One budget of main-thread time for all untrusted peers together (protocol §4). It covers whatever they send, because it
-// measures the time that each piece of their connection takes (transport/metering.ts). A peer pays for one piece before the next
-// is read, and for each record of a reply before it is sent. So peers beyond their share are slowed down, and lose nothing.
+// A shared budget of main-thread CPU time for all untrusted peers (protocol §4). It covers anything they send, because
+// it measures the processing time of each chunk read from their connections (transport/metering.ts). A peer is charged
+// for one chunk before the next is read, and for each reply record before it is sent. Peers over their share are
+// therefore throttled, but lose no data.
 import type { PeerId } from '../../types/index.ts'
 import { type BudgetClock, FairBudget } from './fair-budget.ts'
 
 interface TimeBudgetOptions extends BudgetClock {
-  /** Share of the main thread, from 1 to 100. */
+  /** Percentage of the main thread, from 1 to 100. */
   readonly percent: number
   /** CPU time of the main thread, as of the scheduler's last tick. */
   readonly cpuMs: () => number
@@ -24,21 +25,22 @@ interface Session {
   readonly unpaid: Set<Payment>
 }
 
-/** Share at a node that may get the chain through untrusted peers: a follower, or a validator without a direct quorum. */
+/** The share on a node that may depend on untrusted peers for the chain: a follower, or a validator without a direct
+ *  quorum. */
 const dependentPercent = 90
 const burstSeconds = 1
 const debtMaxSeconds = 60
 const creditMaxMs = 20
-/** One packet can complete a message with thousands of frames. Those left after this time are dropped. */
+/** One packet can complete a message with thousands of frames. Those still unprocessed after this time are dropped. */
 const pieceMaxMs = 100
-/** Most by which `cpuMs` lags. */
+/** Maximum lag of `cpuMs`. */
 const cpuTickMs = 4
 
 export class TimeBudget {
   readonly #options: TimeBudgetOptions
   readonly #budget: FairBudget<PeerId>
   readonly #sessions = new Map<PeerId, Session>()
-  /** The piece that is being processed. */
+  /** The chunk being processed. */
   #piece: { readonly peer: PeerId; readonly tookMs: () => number } | undefined
 
   constructor(options: TimeBudgetOptions) {
@@ -58,7 +60,7 @@ export class TimeBudget {
       session.connections -= 1
       if (session.connections > 0) return
       this.#sessions.delete(peer)
-      // Leaving does not cancel a debt, or a peer could return under another name for each piece.
+      // Disconnecting does not cancel a debt, or a peer could return with a new identity for each chunk.
       for (const { cost } of session.unpaid) this.#budget.charge(peer, cost)
       this.#budget.forget(peer)
       for (const { onPaid } of session.unpaid) onPaid()
@@ -69,11 +71,11 @@ export class TimeBudget {
     return !this.#options.isTrusted(peer)
   }
 
-  /** Call before a piece of a peer's data is processed. The returned function gives the time that it took. */
+  /** Call before processing a chunk of a peer's data. The returned function gives the time taken. */
   startPiece(peer: PeerId): () => number {
     const { now, cpuMs } = this.#options
     const [startMs, startCpuMs] = [now(), cpuMs()]
-    // The clock is precise, but also counts the time in which a busy machine runs other processes.
+    // Elapsed time is precise, but on a busy machine it includes time spent running other processes.
     const piece = { peer, tookMs: () => Math.min(now() - startMs, cpuMs() - startCpuMs + cpuTickMs) }
     this.#piece = piece
     return () => {
@@ -82,12 +84,13 @@ export class TimeBudget {
     }
   }
 
-  /** Whether the piece that this peer has just sent has held the main thread for too long. */
+  /** Whether this peer's current chunk has held the main thread for too long. */
   isOverrunning(peer: PeerId): boolean {
     return this.#piece?.peer === peer && this.#piece.tookMs() > pieceMaxMs && this.#options.isIndependent()
   }
 
-  /** Pays for time. Returns undefined if the peer may go on now, or else a promise of its turn or its disconnection. */
+  /** Charges a peer for time. Returns undefined if it may continue now, or else a promise that resolves on its turn or
+   *  when it disconnects. */
   pay(peer: PeerId, timeMs: number): Promise<void> | undefined {
     const { percent, isIndependent } = this.#options
     const session = this.#sessions.get(peer)
@@ -105,7 +108,7 @@ export class TimeBudget {
     })
   }
 
-  /** Whether a peer wants more than its share of a validator's time. */
+  /** Whether a peer is exceeding its share of a validator's time. */
   isThrottled(peer: PeerId): boolean {
     return (this.#sessions.get(peer)?.unpaid.size ?? 0) > 0 && this.#options.isIndependent()
   }

@@ -1,10 +1,10 @@
-// Enforces `maxPeers` without locking anybody out of the network (protocol §4, P5). A full node still accepts a connection,
-// as a visitor: the peer fetches the addresses of other peers, and is then disconnected.
+// Enforces `maxPeers` without locking anyone out of the network (protocol §4, P5). A node at its limit still accepts a
+// peer as a visitor, which fetches the addresses of other peers and is then disconnected.
 import type { Connection } from '@libp2p/interface'
 
-/** Longest visit. */
+/** Maximum duration of a visit. */
 export const visitMaxMs = 5_000
-/** Most visitors at once. Handshakes are limited to ten a second, so visitors that stay silent cannot hold all slots. */
+/** Maximum concurrent visitors. Handshakes are limited to 10/s, so idle visitors cannot hold all slots. */
 export const visitorsMax = 64
 
 /** The inbound connections beyond `maxPeers`, which are the newest. @param untrusted all connections with untrusted peers. */

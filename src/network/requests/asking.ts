@@ -1,5 +1,5 @@
-// Both sides of every request between nodes (protocol §4), by the rows of codec/request-kinds.ts. The network carries the
-// bytes over libp2p (requests.ts), and the simulator over its own links.
+// Client and server sides of requests between nodes (protocol §4), driven by the table in codec/request-kinds.ts. The
+// bytes travel over libp2p (requests.ts), or over the simulator's links.
 import type {
   AnswerOf,
   Answers,
@@ -22,13 +22,13 @@ type AskedProtocol = RequestProtocol & { readonly name: RequestName }
 export interface Carrier {
   /** Sends a request to a connected peer and yields the records of its reply as they arrive. */
   ask(protocol: AskedProtocol, peer: PeerId, request: Uint8Array): AsyncIterable<Uint8Array>
-  /** Counts a reply that no honest peer sends, and returns the error for the caller. */
+  /** Penalizes the peer for an invalid reply, and returns the error for the caller. */
   badReply(protocol: AskedProtocol, peer: PeerId, reason: string): Error
 }
 
 export interface AskingRules {
   readonly kinds: RequestKinds
-  /** Verifies each frame of a request or reply, and blames the peer for invalid ones. */
+  /** Verifies each frame of a request or reply, and penalizes the peer for invalid ones. */
   readonly verifyEach: (received: {
     readonly frames: readonly Uint8Array[]
     readonly kinds: readonly Frame['kind'][]
@@ -39,22 +39,23 @@ export interface AskingRules {
 
 export interface AnsweringOptions extends AskingRules {
   readonly answers: Answers
-  /** Called with the verified frames that a peer hands over with a request, before its answer is made. */
+  /** Called with the verified frames that a peer pushed with a request, before the request is handled. */
   readonly onPushed: (frames: readonly VerifiedFrame[], from: PeerId) => void
-  /** Called with an error of this node, because of which a peer gets no answer. */
+  /** Called with a local error that prevented a reply. */
   readonly onFailed: (error: unknown) => void
-  /** Charges a peer for time spent on its reply, and may make it wait (time-budget.ts). */
+  /** Charges a peer for time spent on its reply, and may throttle it (time-budget.ts). */
   readonly pay?: (from: PeerId, timeMs: number) => Promise<void> | undefined
 }
 
-/** Main-thread time to read and send one record of a reply. It cannot be measured, because it is spread over several tasks. */
+/** Estimated main-thread time to read and send one reply record. It is spread over several tasks, so it cannot be
+ *  measured. */
 const recordCost = { ms: 0.15, bytesPerMs: 250_000 }
 
 export function protocolsOf(kinds: RequestKinds): AskedProtocol[] {
   return Object.entries(kinds).map(([name, kind]) => ({ ...kind, name: name as RequestName }))
 }
 
-/** Makes the function by which a node asks its peers. */
+/** Creates the client side: a function that sends requests to peers. */
 export function createRequester(carrier: Carrier, { kinds, verifyEach }: AskingRules): Ask {
   async function* repliesOf<Name extends RequestName>(
     peer: PeerId,
@@ -89,8 +90,8 @@ async function only<Reply>(replies: AsyncIterable<Reply>, peer: PeerId): Promise
   return first
 }
 
-/** Makes the function by which a node answers the bytes of a request. It returns the records of the reply, or undefined
- *  for bytes that are no request. */
+/** Creates the server side: a function that takes an encoded request and returns the reply's records, or undefined if
+ *  the request is malformed. */
 export function createResponder({ kinds, verifyEach, answers, onPushed, onFailed, pay }: AnsweringOptions) {
   async function* recordsOf<Name extends RequestName>(
     name: Name,

@@ -1,5 +1,5 @@
-// Requests that only the network itself needs (protocol §4): for addresses, vouchers and delays. All others are rows of
-// codec/request-kinds.ts.
+// Request protocols internal to the network layer (protocol §4): peer exchange, delegations and latency probes. All
+// others are defined in codec/request-kinds.ts.
 import {
   decodeDelegation,
   type NodeDelegation,
@@ -15,9 +15,9 @@ import type { RequestProtocol, Requests } from './requests.ts'
 export interface ProtocolsOptions {
   readonly genesis: Pick<Genesis, 'deltaMs'>
   readonly requests: Requests
-  /** Called with a peer's voucher. Returns whether its signature holds, as far as this node can tell. */
+  /** Called with a peer's delegation. Returns whether its signature is valid, as far as this node can tell. */
   readonly onDelegation: (peer: PeerId, delegation: NodeDelegation) => boolean
-  /** Peers to tell a peer that asks for others. */
+  /** The peers to return in a peer exchange response. */
   readonly knownPeers: (asker: PeerId) => readonly KnownPeer[]
 }
 
@@ -48,33 +48,33 @@ export class Protocols {
       name: 'echo',
       requestMaxBytes: smallFrameMaxBytes,
       recordMaxBytes: 0,
-      // Longer than the delay that it measures, so that a late answer is measured too.
+      // Longer than the delay bound, so that a late response is measured too.
       timeoutMs: Math.max(5_000, 4 * (options.genesis.deltaMs ?? 0)),
       inboundPerPeer: 2,
       inboundMax: 512,
     }
   }
 
-  /** Answers these requests from now on. */
+  /** Registers the handlers for these protocols. */
   async serve(): Promise<void> {
     const { requests, knownPeers, genesis } = this.#options
     await requests.serve(peersProtocol, (_, from) => [encodePeerList(knownPeers(from))])
     await requests.serve(delegationProtocol, (bytes, from) => this.#answerDelegation(bytes, from))
-    // Only the synchronous model needs to know delays.
+    // Only the synchronous model needs to measure delays.
     if (genesis.deltaMs !== undefined) await requests.serve(this.#echo, () => answerEcho())
   }
 
-  /** Resolves when a peer has taken in a small frame of this size and said so. @throws NetworkError */
+  /** Resolves when a peer has acknowledged a small frame of this size. @throws NetworkError */
   async requestEcho(peer: PeerId, sizeBytes: number): Promise<void> {
     await this.#askOnce(this.#echo, peer, new Uint8Array(sizeBytes))
   }
 
-  /** Shows a peer this node's voucher. Nodes of earlier releases do not know the protocol. @throws NetworkError */
+  /** Sends this node's delegation to a peer. Older releases do not support the protocol. @throws NetworkError */
   async sendDelegation(peer: PeerId, delegation: Uint8Array): Promise<void> {
     await this.#askOnce(delegationProtocol, peer, delegation)
   }
 
-  /** Returns peers that a peer knows. These are claims of a stranger. @throws NetworkError */
+  /** Fetches a peer's list of known peers, which is untrusted. @throws NetworkError */
   async requestPeers(peer: PeerId): Promise<KnownPeer[]> {
     const decoded = decodePeerList(await this.#askOnce(peersProtocol, peer, new Uint8Array(0)))
     if (!decoded.ok) throw this.#options.requests.badReply(peersProtocol, peer, decoded.reason)
@@ -100,7 +100,7 @@ export class Protocols {
   }
 }
 
-/** Answers after a turn of the event loop, in which the node takes in what came before. */
+/** Responds after one event loop turn, in which the node processes earlier input. */
 async function* answerEcho(): AsyncGenerator<Uint8Array> {
   await new Promise<void>((resolve) => setImmediate(resolve))
   yield new Uint8Array(0)

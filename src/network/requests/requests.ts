@@ -1,5 +1,5 @@
-// Requests and responses (protocol §4): one stream for each request, with a record for the request and records for the
-// reply. This file has streams, limits and time-outs; asking.ts and protocols.ts have the content.
+// Request/response transport (protocol §4): one stream per request, with one request record and any number of reply
+// records. This file handles streams, limits and timeouts; asking.ts and protocols.ts define the content.
 import type { Connection, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { RequestLimits } from '../../codec/index.ts'
@@ -48,8 +48,8 @@ export class Requests {
     this.#options = options
   }
 
-  /** Answers requests of a protocol. `answer` returns undefined for an invalid request, for which the asker is
-   *  blamed. */
+  /** Registers a protocol's handler. `answer` returns undefined for an invalid request, and the requester is
+   *  penalized. */
   async serve(protocol: RequestProtocol, answer: Answer): Promise<void> {
     const limits = { maxInboundStreams: protocol.inboundPerPeer, maxOutboundStreams: 64 }
     await this.#options.node.handle(
@@ -59,8 +59,8 @@ export class Requests {
     )
   }
 
-  /** Sends a request to a connected peer and yields the records of its reply as they arrive. Leaving the loop early
-   *  ends the stream. @throws NetworkError */
+  /** Sends a request to a connected peer and yields the reply's records as they arrive. Breaking out of the loop aborts
+   *  the stream. @throws NetworkError */
   async *ask(protocol: RequestProtocol, peer: PeerId, request: Uint8Array): AsyncGenerator<Uint8Array> {
     const { requestMaxBytes, recordMaxBytes, timeoutMs, name } = protocol
     if (request.length > requestMaxBytes)
@@ -89,12 +89,13 @@ export class Requests {
     const connection = connections.find(({ status }) => status === 'open')
     if (connection === undefined) throw new NetworkError({ code: 'not-connected', peer })
     const signal = AbortSignal.timeout(protocol.slowLinkMaxMs ?? protocol.timeoutMs)
-    // Saves a round trip if the library can: the request goes out with the name of its protocol.
+    // Saves a round trip where the library supports it, by sending the request together with the protocol id.
     return connection.newStream(this.#idOf(protocol), { signal, negotiateFully: false })
   }
 
-  /** Progress is measured on the whole connection: the muxer delivers a frame only when it is complete, and other streams may be
-   *  ahead in the queue. @param sentBytes of this node's request. Their progress cannot be seen, so they earn a fixed time. */
+  /** Progress is measured on the whole connection: the muxer delivers only complete frames, and other streams may be
+   *  ahead in the queue. @param sentBytes size of this node's request. Upload progress is not observable, so the size
+   *  extends the timeout instead. */
   #deadlineOf({ timeoutMs, slowLinkMaxMs }: RequestProtocol, peer: PeerId, sentBytes = 0): Deadline {
     if (slowLinkMaxMs === undefined) return { timeoutMs }
     return {
@@ -151,7 +152,7 @@ export class Requests {
     }
   }
 
-  /** Reads a request to its end. Until then it holds no slot, so a slow sender keeps nobody else out. */
+  /** Reads a whole request before it gets a slot, so that a slow sender cannot block others. */
   async #receive(protocol: RequestProtocol, stream: Stream, from: PeerId): Promise<Uint8Array> {
     const { requestMaxBytes: maxBytes } = protocol
     const deadline = this.#deadlineOf(protocol, from)
@@ -178,7 +179,7 @@ export class Requests {
     readonly stream: Stream
     readonly from: PeerId
   }): Promise<void> {
-    // Only the asker sees a slow reply's progress. It resets the stream when it gives up.
+    // Only the requester can see a slow reply's progress. It resets the stream when it gives up.
     const timeoutMs = protocol.slowLinkMaxMs ?? protocol.timeoutMs
     if (replies === undefined) {
       this.#blame(protocol, from, { reason: 'malformed', points: 1 })
@@ -187,13 +188,14 @@ export class Requests {
     for await (const record of replies) {
       sendRecord(stream, record)
       this.#options.counters.add('reply_bytes_out', record.length)
-      // The next record is made only when this one was sent, so an asker that does not read costs one record.
+      // Backpressure: produce the next record only after this one is sent, so a requester that stops reading costs one
+      // record.
       await untilSent(stream, { timeoutMs })
     }
     await stream.close({ signal: AbortSignal.timeout(timeoutMs) })
   }
 
-  /** Counts a request that no honest peer sends. */
+  /** Penalizes the peer for an invalid request. */
   #blame(
     { name }: RequestProtocol,
     from: PeerId,
@@ -203,7 +205,7 @@ export class Requests {
     this.#options.peerScores.punish(from, `a request for ${name}: ${reason}`, points)
   }
 
-  /** Counts a reply that no honest peer sends, and returns the error for the caller. */
+  /** Penalizes the peer for an invalid reply, and returns the error for the caller. */
   badReply({ name }: RequestProtocol, peer: PeerId, reason: string, points = 1): NetworkError {
     this.#options.counters.add(`replies_invalid_${name}`)
     this.#options.peerScores.punish(peer, `a reply to ${name}: ${reason}`, points)

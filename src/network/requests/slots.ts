@@ -1,24 +1,24 @@
-// Decides which requests of peers are answered at once (protocol §4). A request takes a slot only when it is complete.
-// Validators do not compete for slots. Untrusted peers share `inboundMax` of each kind, and each has one slot of its own
-// besides, so that others cannot lock it out.
+// Concurrency limits for inbound requests (protocol §4). A request takes a slot only once it is fully received.
+// Validators do not compete for slots. Untrusted peers share `inboundMax` slots per kind, and each also has one
+// reserved slot, so that others cannot lock it out.
 import type { RequestLimits } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
 
 type SlotLimits = Pick<RequestLimits, 'inboundPerPeer' | 'inboundMax'> & { readonly name: string }
 
-/** Most bytes of an untrusted peer's incomplete requests. The largest request fits. */
+/** Maximum bytes of partially received requests per untrusted peer. Enough for the largest request. */
 const incompleteMaxBytes = 5 * 1024 * 1024
 
 export class RequestSlots {
   readonly #isValidator: (peer: PeerId) => boolean
-  /** Amounts in use, without zeros. */
+  /** Current usage; zero entries are removed. */
   readonly #used = new Map<string, number>()
 
   constructor(isValidator: (peer: PeerId) => boolean) {
     this.#isValidator = isValidator
   }
 
-  /** Takes a slot for a complete request, and returns the function that frees it; undefined if there is none. */
+  /** Acquires a slot for a complete request and returns a function that releases it; undefined if none is free. */
   take({ name, inboundPerPeer, inboundMax }: SlotLimits, from: PeerId): (() => void) | undefined {
     const ofPeer = `${name}/${from}`
     if (this.#usedOf(ofPeer) >= inboundPerPeer) return undefined
@@ -28,7 +28,7 @@ export class RequestSlots {
     return this.#usedOf(own) === 0 ? this.#use([ofPeer, own], 1) : undefined
   }
 
-  /** Counts the bytes of a request while it arrives. `add` returns false if the peer has too many; call `end` in any case. */
+  /** Counts a request's bytes as they arrive. `add` returns false if the peer is over its limit; always call `end`. */
   receive(from: PeerId): { add(sizeBytes: number): boolean; end(): void } {
     const key = `incomplete/${from}`
     let receivedBytes = 0

@@ -8,17 +8,17 @@ type WatchedConnection = Pick<MultiaddrConnection, 'addEventListener' | 'abort' 
 
 interface Watched {
   receivedBytes: number
-  /** Times are counted in ticks, so that a pause of this process is not held against its peers. */
+  /** Durations are counted in ticks, so that a pause of this process does not count against its peers. */
   silentMs: number
   blockedMs: number
 }
 
 const tickMs = 1_000
-/** Added to the ping interval. A process that is delayed for some seconds is still alive. */
+/** Added to the ping interval, to tolerate a process that stalls for a few seconds. */
 const silenceGraceMs = 15_000
-/** Nodes exchange their status at an interval, so a running peer is not silent for three of them, or for this long. */
+/** Nodes exchange their status periodically, so a live peer is never silent for both three intervals and this long. */
 const responsiveMinMs = 6_000
-/** Longest time for which a peer may leave the socket's send buffer full. */
+/** How long a peer may leave the socket's send buffer full. */
 const blockedMaxMs = 60_000
 
 export class Activity {
@@ -72,7 +72,7 @@ export class Activity {
     return this.#of(peer).reduce((sum, { receivedBytes }) => sum + receivedBytes, 0)
   }
 
-  /** Whether the peer is probably frozen or cut off, although its connections are not closed yet. */
+  /** Whether the peer is probably frozen or partitioned, although its connections are still open. */
   isSilent(peer: PeerId): boolean {
     return this.#of(peer).every(({ silentMs }) => silentMs > this.#responsiveMs)
   }

@@ -1,5 +1,5 @@
-// libp2p's type declarations need five types of the browser's library, which a Node program does not load. Only these
-// are declared here, so that libraries stay type-checked (skipLibCheck is off).
+// libp2p's type declarations need five DOM types, which a Node program does not load. Declaring just these keeps the
+// libraries type-checked (skipLibCheck is off).
 
 interface EventInit {
   bubbles?: boolean

@@ -32,11 +32,11 @@ export interface NodeOptions {
   /** 32-byte Ed25519 seed of the peer id. */
   readonly identitySeed: Uint8Array
   readonly listen: readonly string[]
-  /** Addresses told to others instead of those listened on, unless empty. */
+  /** If not empty, advertised instead of the listen addresses. */
   readonly announce: readonly string[]
-  /** The node tells peers no address of its own. */
+  /** The node advertises no addresses. */
   readonly isHidden?: boolean
-  /** Its user agent says so. */
+  /** Advertised in the node's user agent. */
   readonly isPermissioned?: boolean
   /** Peers that are forwarded all gossip. */
   readonly listed?: ReadonlySet<string>
@@ -47,25 +47,25 @@ export interface NodeOptions {
   readonly gossip: Partial<GossipsubOpts>
   readonly gater: ConnectionGater
   readonly metrics?: Libp2pMetrics
-  /** Called for each packet that leaves, on whatever connection. */
+  /** Called for each outgoing packet, on any connection. */
   readonly onPacket?: () => void
   /** Called when a connection was closed for too many tiny pieces. */
   readonly onTinyPieces?: () => void
 }
 
 const MiB = 1024 * 1024
-/** The dialler (dialler.ts) ends its dials sooner. */
+/** dialler.ts applies shorter timeouts of its own. */
 const dialTimeoutMs = 20_000
 const pingTimeoutMinMs = 10_000
 const pingTimeoutMaxMs = 20_000
-/** New connections a second from one address, which a whole network may share. */
+/** New connections per second from one address, which a whole network may share. */
 const inboundPerHostPerSecond = 50
 
 const muxer = quietYamux({
   maxInboundStreams: 256,
   maxOutboundStreams: 256,
   streamOptions: {
-    // Data that a paused reader may still receive has to fit its buffer, or the stream is reset (streams.ts).
+    // Data still in flight to a paused reader must fit in its buffer, or the stream is reset (streams.ts).
     maxStreamWindowSize: 4 * MiB,
     maxReadBufferLength: 8 * MiB,
   },
@@ -73,7 +73,8 @@ const muxer = quietYamux({
 
 const permissionedAgent = 'diseq/1 permissioned'
 
-/** Whether a peer's user agent says that it is permissioned. This proves nothing; it finds the operator who forgot. */
+/** Whether a peer's user agent claims that it is permissioned. This proves nothing; it only detects
+ *  misconfiguration. */
 export function isPermissionedAgent(agent = ''): boolean {
   return agent.split(' ').includes('permissioned')
 }
@@ -84,8 +85,8 @@ export function remoteHostOf(connection: Connection): string {
   return maConn?.socket?.remoteAddress ?? connection.remoteAddr.getComponents()[0]?.value ?? ''
 }
 
-/** Makes a node that neither listens nor dials before its `start()`. @throws if the seed does not have 32 bytes or an
- *  address is not a multiaddr. */
+/** Creates a node that neither listens nor dials until `start()`. @throws if the seed is not 32 bytes or an address is
+ *  not a multiaddr. */
 export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
   const { listen, announce, maxConnections, pingIntervalMs, gossip, gater, metrics } = options
   const { listening = new Listening() } = options
@@ -103,7 +104,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     addresses: {
       listen: [...listen],
       announce: [...announce],
-      // The library omits public addresses that nobody confirmed (listening.ts).
+      // The library omits unconfirmed public addresses (listening.ts).
       announceFilter: (confirmed) => {
         if (options.isHidden) return []
         return announce.length > 0
@@ -130,12 +131,12 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       maxConnections,
       dialTimeout: dialTimeoutMs,
       addressDialTimeout: dialTimeoutMs,
-      // The address book bounds the dials. One that waited here would run out of time before it began.
+      // The address book limits concurrent dials. A dial queued here would time out before it started.
       maxParallelDials: dialsMax,
       inboundConnectionThreshold: inboundPerHostPerSecond,
-      // Never reached: the library would refuse validators too, so the gate makes room (handshakes.ts).
+      // Never reached: the library would reject validators too, so the gater evicts handshakes first (handshakes.ts).
       maxIncomingPendingConnections: 4 * pendingHandshakesMax,
-      // dialler.ts dials again, because libp2p gives up (measured).
+      // dialler.ts handles reconnects, because libp2p gives up (measured).
       reconnectRetries: 0,
     },
     connectionMonitor: {

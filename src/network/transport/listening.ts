@@ -1,6 +1,6 @@
-// Tracks the node's listeners: its addresses for others, and the reason if one failed. libp2p tells nobody a public
-// address until an outside service confirms it, which no node here offers. It also ignores a taken IPv6 port if IPv4
-// works. So this file records the listeners of the TCP transport and asks them.
+// Tracks the node's TCP listeners: the addresses to advertise, and why a listener failed. libp2p does not advertise a
+// public address until an external service confirms it, which no DISEQ node offers. It also ignores an IPv6 port in
+// use if IPv4 works. So this file queries the transport's listeners directly.
 import { networkInterfaces } from 'node:os'
 import type { Listener } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
@@ -17,7 +17,7 @@ export class Listening {
   readonly #failures = new Map<string, unknown>()
   #hasListened = false
 
-  /** TCP in the form that `createLibp2p` takes. */
+  /** The TCP transport factory for `createLibp2p`. */
   transport(): CreateTcp {
     const create = tcp()
     return (components) => {
@@ -34,8 +34,8 @@ export class Listening {
     return [...new Map(all.map((address) => [address.toString(), address])).values()]
   }
 
-  /** Reason why the node does not listen on all configured addresses; undefined if it does. A missing IPv6 is no
-   *  failure if IPv4 works, because published configs name both. */
+  /** Why the node is not listening on all configured addresses; undefined if it is. Missing IPv6 support is not a
+   *  failure if IPv4 works, because published configs list both. */
   failure(): NetworkError | undefined {
     const all = [...this.#failures]
     const serious = all.filter(([address, error]) => !isWithoutIpv6(address, error))

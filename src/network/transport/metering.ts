@@ -1,15 +1,15 @@
-// Measures the main-thread time that the data of a connection takes, from decryption to the last handler, and stops reading the
-// socket until the peer has paid for it (peers/time-budget.ts). TCP then holds the sender back.
+// Measures the main-thread time spent on a connection's data, from decryption to the last handler, and pauses the
+// socket until the peer's budget covers it (peers/time-budget.ts). TCP backpressure then slows the sender.
 import type { MultiaddrConnection } from '@libp2p/interface'
 import type { PeerId } from '../../types/index.ts'
 import type { TimeBudget } from '../peers/time-budget.ts'
 
 type Connection = Pick<MultiaddrConnection, 'pause' | 'resume' | 'addEventListener'>
 
-/** Members of the library's TCP connection that are not part of its interface. */
+/** Private members of the library's TCP connection. */
 interface Receiving {
   readonly readStatus: 'readable' | 'paused' | 'closing' | 'closed'
-  /** Takes data from the socket. */
+  /** Receives data from the socket. */
   onData(data: Uint8Array): void
 }
 
@@ -20,8 +20,8 @@ export function setReading(connection: Connection, isReading: boolean): void {
   if (!isReading && readStatus === 'readable') connection.pause()
 }
 
-/** Meters a connection from now on, whenever its peer is untrusted.
- *  @param onPaused called each time that the peer has to wait. */
+/** Meters a connection whenever its peer is untrusted.
+ *  @param onPaused called each time the peer is throttled. */
 export function meter(
   connection: Connection,
   {
@@ -38,7 +38,7 @@ export function meter(
     if (turn === undefined) return
     onPaused()
     setReading(connection, false)
-    // In a task of its own, so that the pieces of several peers are not measured together.
+    // In a separate task, so that chunks from several peers are not measured together.
     void turn.then(() => setImmediate(() => setReading(connection, true)))
   }
   let isMeasuring = false
@@ -53,11 +53,12 @@ export function meter(
     }
     onData(data)
   }
-  // While the budget is deep in debt, a new peer does not get its first piece for nothing.
+  // While the budget is deep in debt, a new peer does not get its first chunk for free.
   pay(0)
 }
 
-/** Most handlers of a piece run in promise continuations. Node empties their queue before it runs a tick queued by one. */
+/** Most handlers of a chunk run in promise continuations. Node drains the microtask queue before it runs a tick queued
+ *  from it. */
 function afterMicrotasks(action: () => void): void {
   queueMicrotask(() => process.nextTick(action))
 }

@@ -6,14 +6,14 @@ import { pipe } from 'it-pipe'
 
 type Chunk = StreamMessageEvent['data']
 
-/** Most bytes that a sender may leave in a stream's buffer before it waits. */
+/** A sender waits while a stream's buffer holds more than this. */
 const unsentMaxBytes = 1024 * 1024
-/** Less is no progress, but a peer that drips its data: 32 kbit/s. */
+/** Minimum rate that counts as progress (32 kbit/s). Anything slower is treated as a peer trickling data. */
 export const progressMinBytesPerMs = 4
-/** First size of the buffer for a record that arrives in pieces. */
+/** Initial buffer size for a record that arrives in chunks. */
 const bufferMinBytes = 1024
 
-/** Thrown when a stream took too long. The other side sees a reset. */
+/** Thrown when a stream times out. The other side sees a reset. */
 export class StreamTimeout extends Error {
   override readonly name = 'StreamTimeout'
   readonly timeoutMs: number
@@ -26,21 +26,21 @@ export class StreamTimeout extends Error {
 
 export interface Deadline {
   readonly timeoutMs: number
-  /** Lets slow links succeed: the time-out starts again while `movedBytes` grows fast enough, for `maxMs` at most. */
+  /** For slow links: the timeout restarts while `movedBytes` grows fast enough, up to `maxMs` in total. */
   readonly progress?: { readonly movedBytes: () => number; readonly maxMs: number }
 }
 
 interface ReadLimits {
   readonly maxBytes: number
   readonly deadline?: Deadline
-  /** Called with the size of each piece that has arrived. An exception ends the reading. */
+  /** Called with the size of each received chunk. Throwing aborts the read. */
   readonly onBytes?: (sizeBytes: number) => void
 }
 
-/** Yields the records of a stream until the other side closes it. The stream is paused while the caller works on a
- *  record, and the sender stops when its window is used up.
- *  Throws the error that broke the stream, an error for a record over `maxBytes`, or `StreamTimeout` if `deadline` is
- *  given and passes between two records. If the caller leaves the loop early, it has to close the stream. */
+/** Yields a stream's records until the other side closes it. The stream is paused while the caller processes a record,
+ *  and the sender stops when its window is exhausted.
+ *  Throws the error that broke the stream, an error for a record over `maxBytes`, or `StreamTimeout` if `deadline`
+ *  expires between two records. A caller that breaks out of the loop must close the stream. */
 export async function* readRecords(stream: Stream, limits: ReadLimits): AsyncGenerator<Uint8Array> {
   const { deadline } = limits
   const records = pipe(readChunks(stream), (source) => recordsOf(source, limits))
@@ -74,13 +74,13 @@ function buffersOf(chunk: Chunk): Iterable<Uint8Array> {
   return chunk instanceof Uint8Array ? [chunk] : chunk
 }
 
-/** Sends a record now. It waits in the stream's buffer if the other side is slow. Throws if the stream is closed. */
+/** Sends a record without waiting; it is buffered if the other side is slow. Throws if the stream is closed. */
 export function sendRecord(stream: Stream, record: Uint8Array): void {
-  // Without its own limit the library refuses more than 4 MiB. The reader decides what is too large.
+  // By default the library rejects more than 4 MiB. The reader enforces the size limit instead.
   stream.send(encode.single(record, { maxDataLength: Number.MAX_SAFE_INTEGER }))
 }
 
-/** As `sendRecord`, for several records in one piece. */
+/** Like `sendRecord`, for several records in one write. */
 export function sendRecords(stream: Stream, records: readonly Uint8Array[]): void {
   const [first] = records
   if (first !== undefined && records.length === 1) {
@@ -96,7 +96,7 @@ function encodeRecords(records: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts))
 }
 
-/** A varint: seven bits a byte, the lowest first. */
+/** A varint: seven bits per byte, least significant first. */
 function lengthPrefix(length: number): Uint8Array {
   const digits: number[] = []
   let rest = length
@@ -108,8 +108,7 @@ function lengthPrefix(length: number): Uint8Array {
   return Uint8Array.from(digits)
 }
 
-/** Resolves when the other side has taken most of the sent bytes. Throws the error that broke the stream, or
- *  `StreamTimeout`. */
+/** Resolves when the send buffer has mostly drained. Throws the error that broke the stream, or `StreamTimeout`. */
 export async function untilSent(stream: Stream, deadline: Deadline): Promise<void> {
   if (stream.writeBufferLength <= unsentMaxBytes) return
   const timer = abortAfter(stream, deadline)
@@ -120,9 +119,9 @@ export async function untilSent(stream: Stream, deadline: Deadline): Promise<voi
   }
 }
 
-/** Passes on each record of a stream when its last byte arrives, in the same turn of the event loop, for urgent data.
- *  There is no backpressure, so `onRecord` must be quick. At most one unfinished record is kept. `onEnd` is called
- *  once, with the error if there was one. */
+/** For latency-sensitive data: delivers each record in the event loop turn in which its last byte arrives. There is no
+ *  backpressure, so `onRecord` must be quick. At most one partial record is buffered. `onEnd` is called once, with the
+ *  error if there was one. */
 export function onRecords(
   stream: Stream,
   handlers: {
@@ -148,8 +147,8 @@ export function onRecords(
   stream.addEventListener('close', ({ error }) => end(error))
 }
 
-/** Splits bytes into length-prefixed records (varint, as `it-length-prefixed` writes them). An unfinished record is
- *  copied into one buffer, because a sender could cut it into pieces that take a hundred times their bytes. */
+/** Splits bytes into length-prefixed records (varint, as `it-length-prefixed` writes them). A partial record is copied
+ *  into one buffer, because a sender could split it into chunks that use a hundred times their size in memory. */
 export class RecordParser {
   readonly #maxBytes: number
   #length: number | undefined
@@ -168,18 +167,18 @@ export class RecordParser {
     return this.#isTooLong
   }
 
-  /** Whether a record has arrived in part. */
+  /** Whether a record has been partially received. */
   get isUnfinished(): boolean {
     return this.#length !== undefined || this.#prefix.digits > 0
   }
 
-  /** Memory of the unfinished record: at most twice its received bytes, or 1 KiB. */
+  /** Memory held for the partial record: at most twice the bytes received, or 1 KiB. */
   get heldBytes(): number {
     return this.#buffer.length
   }
 
-  /** Adds bytes and returns the records that end in them. A record that lies completely in these bytes is a view of
-   *  them. */
+  /** Consumes bytes and returns the records that they complete. A record contained entirely in these bytes is returned
+   *  as a view. */
   feed(bytes: Uint8Array): Uint8Array[] {
     const records: Uint8Array[] = []
     for (let at = 0; at < bytes.length && !this.#isTooLong; ) {
@@ -204,7 +203,7 @@ export class RecordParser {
   #lengthAfter(byte: number): number | undefined {
     const value = this.#prefix.value + (byte & 0x7f) * this.#prefix.factor
     const factor = this.#prefix.factor * 0x80
-    // Zero bytes could continue without end.
+    // Bound the prefix length too: zero digits could continue forever.
     if (value > this.#maxBytes || factor > 0x80 ** 5) {
       this.#isTooLong = true
       return undefined
@@ -247,7 +246,7 @@ export function isRecordTooLong(error: unknown): boolean {
 
 /** Reads the received data chunk by chunk. */
 async function* readChunks(stream: Stream): AsyncGenerator<Chunk> {
-  // At most one chunk, and data that was on its way when the stream was paused.
+  // At most one chunk, plus data that was in flight when the stream was paused.
   const waiting: Chunk[] = []
   let wake = () => {}
   let isClosed = false
