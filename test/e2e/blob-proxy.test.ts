@@ -192,6 +192,13 @@ test('blobs go to another node after a refusal, but never after a node may have 
   assert.deepEqual(counts(), [2, 0])
 })
 
+test('an internal error of a node of release 0.1.0 is not a reason to submit elsewhere', async (t) => {
+  const { first, second, client } = await aProxy(t)
+  first.refusals.set('blob.Submit', 'the node failed to answer; its log says why')
+  await assert.rejects(client.call('blob.Submit', [blobOf(rollup, 'a')], null), /failed to answer/)
+  assert.equal(second.chain.submissions.length, 1, 'only that of the setup')
+})
+
 test("one connection's blobs keep their order", async (t) => {
   const { first, url } = await aProxy(t)
   const texts = ['a', 'b', 'c']

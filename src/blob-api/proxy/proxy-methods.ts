@@ -29,7 +29,7 @@ const keptHeadersMax = 256
 const warningIntervalMs = 10_000
 /** Errors after which submitted blobs may still become final. The last is the internal error text of earlier
  *  releases. */
-const inDoubtErrors = [timedOut, nodeFailed, "internal error; see the node's log"]
+const inDoubtErrors = [timedOut, nodeFailed, 'the node failed to answer; its log says why']
 const noneUp = 'no upstream node is available'
 
 export class ProxyMethods implements CallHandler {

@@ -6,7 +6,6 @@ import { checkDatabase } from '../../../src/check/check.ts'
 import { networkOf } from '../../../src/check/check-chain.ts'
 import {
   EraJoin,
-  type EraJoinOptions,
   loadChain,
   openStateTrie,
   ValidatorSets,
@@ -50,7 +49,7 @@ type RepliesTo = Record<'sets' | 'ids' | 'blocks', (peer: PeerId, request: never
 /** Joins from the chain's store. @param bend changes what the peer sends. */
 async function joined(
   chain: ChainBuilder,
-  bend: (all: RepliesTo) => Partial<RepliesTo & EraJoinOptions['transport']> = () => ({}),
+  bend: (all: RepliesTo) => object = () => ({}),
 ) {
   const { genesis } = chain
   const faults: string[] = []

@@ -4,7 +4,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { openStateTrie, type TrieSettings } from '../../../src/replica/blocks/open-trie.ts'
+import { openStateTrie } from '../../../src/replica/blocks/open-trie.ts'
 import { loadChain } from '../../../src/replica/restart.ts'
 import { ChainStore, PageFiles } from '../../../src/storage/index.ts'
 import {
@@ -13,7 +13,7 @@ import {
   type TrieThreadOptions,
   wantsTrieThread,
 } from '../../../src/threads/trie-thread.ts'
-import { LocalStateTrie } from '../../../src/trie/index.ts'
+import { LocalStateTrie, type TrieSettings } from '../../../src/trie/index.ts'
 import { grow, stateTrieContract } from '../../contract/state-trie.ts'
 import { ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
