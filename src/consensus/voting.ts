@@ -70,8 +70,8 @@ export function signFinalize(
   return true
 }
 
-/** V3, V4: votes to nullify the current view if it expired without N, its leader abandoned it, or at least one honest
- *  validator has nullified it. Never after voting to finalize. */
+/** V3, V4: votes to nullify the current view if it timed out without a notarization, its leader abandoned it, or at
+ *  least one honest validator has nullified it. Never after voting to finalize. */
 export function nullify(state: CoreState, outputs: Output[]): boolean {
   const view = state.views.get(state.view)
   return view !== undefined && isGivenUp(state, view) && signNullify(state, view, outputs)

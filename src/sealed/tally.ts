@@ -1,4 +1,4 @@
-// Decides one sealed message from the answers that follow it in the chain (docs/protocol.md, Z7).
+// Opens a sealed message, or finds it invalid, from the validators' answers in later blocks (docs/protocol.md, Z7).
 import type { SealedAnswer } from '../codec/index.ts'
 import type { ValidatorIndex } from '../types/index.ts'
 import {
@@ -41,7 +41,7 @@ export class Tally {
     return set.validators.flatMap(({ name, power }, index) => (power === 0 || hasAnswered(index) ? [] : name))
   }
 
-  /** Takes an answer that names this message, whoever sent it. */
+  /** Counts an answer for this message. Anyone may have submitted it, so its shares or signature are verified. */
   add(answer: SealedAnswer): void {
     const { members, faultyMax, lyingMax } = this.#committee
     const member = members[answer.validator]

@@ -46,7 +46,7 @@ export class Failover<Node extends object> {
   }
 
   /** Resolves when the request may proceed: immediately for the active node, or if the result is already known.
-   *  @param isOpen whether the record has neither signed nor refused it yet.
+   *  @param isOpen whether the request is undecided: the signing record has neither signed nor refused it.
    *  @returns false if the node disconnected while waiting. Its request is then not signed, because no other node may
    *  have the data. */
   async turnOf(node: Node, isOpen: () => boolean): Promise<boolean> {

@@ -1,4 +1,4 @@
-// Peer selection on real connections (protocol P1 to P6): permissioned nodes, sentries, full nodes, DNS and IPv6.
+// Peer selection on real connections (protocol C1 to C6): permissioned nodes, sentries, full nodes, DNS and IPv6.
 import assert from 'node:assert/strict'
 import dns from 'node:dns/promises'
 import { networkInterfaces } from 'node:os'

@@ -1,5 +1,5 @@
 // Peer access control: which peers this node may connect to, and which are exempt from its resource limits (protocol
-// §4, P1 to P3).
+// §4, C1 to C3).
 import type { Height, PeerId, TimeMs } from '../../types/index.ts'
 import type { NetworkSets, PeerPolicy } from '../ports.ts'
 import { parseAddress } from './address.ts'

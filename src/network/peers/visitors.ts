@@ -1,4 +1,4 @@
-// Enforces `maxPeers` without locking anyone out of the network (protocol §4, P5). A node at its limit still accepts a
+// Enforces `maxPeers` without locking anyone out of the network (protocol §4, C5). A node at its limit still accepts a
 // peer as a visitor, which fetches the addresses of other peers and is then disconnected.
 import type { Connection } from '@libp2p/interface'
 

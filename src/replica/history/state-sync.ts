@@ -61,7 +61,7 @@ export class StateSync {
       if (this.#pauses.isStopped) return
     }
     replica.stopSync()
-    // All peers may have pruned a damaged database's era. If only eras are kept, the newest one will do instead.
+    // Peers may have pruned the era that a repair needs, so a pruning node alternates between it and the newest era.
     for (let isOldWanted = true; ; isOldWanted = !isOldWanted || !isWanted) {
       const height = await this.#collect(isOldWanted ? this.#oldBase : undefined)
       if (this.#pauses.isStopped) return

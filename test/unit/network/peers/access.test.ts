@@ -1,4 +1,4 @@
-// Whom a permissioned node allows while the validators change (protocol P2).
+// Whom a permissioned node allows while the validators change (protocol C2).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeSet, setOfGenesis } from '../../../../src/codec/index.ts'
