@@ -195,7 +195,7 @@ test('blobs go to another node after a refusal, but never after a node may have 
 test('an internal error of a node of release 0.1.0 is not a reason to submit elsewhere', async (t) => {
   const { first, second, client } = await aProxy(t)
   first.refusals.set('blob.Submit', 'the node failed to answer; its log says why')
-  await assert.rejects(client.call('blob.Submit', [blobOf(rollup, 'a')], null), /failed to answer/)
+  await assert.rejects(client.call('blob.Submit', [blobOf(rollup, 'a')], null), /timed out waiting for tx/)
   assert.equal(second.chain.submissions.length, 1, 'only that of the setup')
 })
 

@@ -59,7 +59,7 @@ const attested = {
 const signedList = objectOf({
   height: integer,
   list: { ...base64, description: 'The list, in the format that contracts expect.' },
-  cards: { ...listOf(objectOf(card)), description: 'The cards that make up the list.' },
+  cards: { ...listOf(objectOf(card)), description: 'The address bindings that make up the list.' },
   attestations: listOf(objectOf({ ...card, signature })),
 })
 const refusals = problems(['invalid-parameter', 'not-found', 'pruned', 'busy', 'no-validator'])
@@ -152,7 +152,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     },
     cards: {
       ...listOf(objectOf(card)),
-      description: 'All known cards. Two cards from one validator cancel each other.',
+      description: 'All known address bindings. Two from one validator cancel each other.',
     },
     changes: { ...listOf(signedList), description: 'Stored lists, oldest first.' },
     hasMore: { type: 'boolean', description: 'Whether there are more lists after the last one.' },
@@ -167,7 +167,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     ),
     response: {
       ...problems(['invalid-parameter', 'no-validator']),
-      200: json('Cards and signatures, verified by the node.', objectOf(fields, { optional: ['newest'] })),
+      200: json('Address bindings and signatures, verified by the node.', objectOf(fields, { optional: ['newest'] })),
     },
   }
   scope.get<{ Querystring: { after?: string } }>('/v1/attesters', { schema }, async ({ query }, reply) => {

@@ -47,10 +47,7 @@ async function aChain(height: number, store = new MemoryStore()): Promise<ChainB
 type RepliesTo = Record<'sets' | 'ids' | 'blocks', (peer: PeerId, request: never) => never>
 
 /** Joins from the chain's store. @param bend changes what the peer sends. */
-async function joined(
-  chain: ChainBuilder,
-  bend: (all: RepliesTo) => object = () => ({}),
-) {
+async function joined(chain: ChainBuilder, bend: (all: RepliesTo) => object = () => ({})) {
   const { genesis } = chain
   const faults: string[] = []
   const transport = withDisk(chain.store, { onFault: (fault) => faults.push(fault) })
