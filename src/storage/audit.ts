@@ -4,7 +4,7 @@
 import { decodeEvidence, type FrameContext } from '../codec/index.ts'
 import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/index.ts'
 import { checked } from './checked-store.ts'
-import { checksumFault, unseal } from './checksummed.ts'
+import { checksumFault, stripChecksum } from './checksummed.ts'
 import { isDamage, unlessDamaged } from './errors.ts'
 import { type HeightFrame, openFrame, positionOf } from './frames.ts'
 import { describeKey, kindOf } from './key-names.ts'
@@ -185,11 +185,11 @@ class Audit {
     }
   }
 
-  #faultOfSealed(kind: KeyKind, key: Uint8Array, sealed: Uint8Array): string | undefined {
-    const fault = checksumFault(key, sealed)
+  #faultOfSealed(kind: KeyKind, key: Uint8Array, checksummed: Uint8Array): string | undefined {
+    const fault = checksumFault(key, checksummed)
     if (fault !== undefined) return fault
     try {
-      return this.#faultOfValue(kind, key, sealed)
+      return this.#faultOfValue(kind, key, checksummed)
     } catch (error) {
       if (isDamage(error)) return error.message
       throw error
@@ -197,9 +197,9 @@ class Audit {
   }
 
   /** Validates a value whose checksum is correct. */
-  #faultOfValue(kind: KeyKind, key: Uint8Array, sealed: Uint8Array): string | undefined {
+  #faultOfValue(kind: KeyKind, key: Uint8Array, checksummed: Uint8Array): string | undefined {
     const { context, signatures } = this.#options
-    const value = unseal(kind, key, sealed)
+    const value = stripChecksum(kind, key, checksummed)
     switch (kind) {
       case 'poolBatch': {
         const batch = readStoredBatch(decodePoolBatch(value).batch, context)
@@ -207,7 +207,7 @@ class Audit {
         return faultOfKey(key, poolBatchKey(batch.value.id)) ?? signatures.faultOfBatch(batch.value)
       }
       case 'frame': {
-        const frame = openFrame(key, sealed, context)
+        const frame = openFrame(key, checksummed, context)
         return faultOfKey(key, frameKey(positionOf(frame))) ?? signatures.faultOfFrame(frame)
       }
       case 'evidence': {

@@ -38,7 +38,7 @@ import {
   type StoredBlock,
 } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
-import { unseal } from './checksummed.ts'
+import { stripChecksum } from './checksummed.ts'
 import { corrupted, isDamage } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
@@ -285,7 +285,7 @@ export class ChainReader {
       const [key, inPool] = [keys[at], pooled[at]]
       return key === undefined || inPool === undefined
         ? this.#batchOfChain(id)
-        : this.openBatch(decodePoolBatch(unseal('pool batch', key, inPool)).batch)
+        : this.openBatch(decodePoolBatch(stripChecksum('pool batch', key, inPool)).batch)
     })
     return Promise.all(read)
   }
@@ -353,8 +353,10 @@ export class ChainReader {
 
   /** The checkpoint from which a `StoredTrie` resumes; undefined before the first. */
   readTrieCheckpoint(): Uint8Array | undefined {
-    const sealed = this.store.get(metaKeys.trieCheckpoint)
-    return sealed === undefined ? undefined : unseal('trie checkpoint', metaKeys.trieCheckpoint, sealed)
+    const checksummed = this.store.get(metaKeys.trieCheckpoint)
+    return checksummed === undefined
+      ? undefined
+      : stripChecksum('trie checkpoint', metaKeys.trieCheckpoint, checksummed)
   }
 
   /** Convicted validators, with the height of the block that contains the evidence. */

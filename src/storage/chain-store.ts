@@ -20,7 +20,7 @@ import type {
 import { encodeStoredBatch, putBlock, putConvictions, type SequencedBlock } from './block-records.ts'
 import { ChainReader } from './chain-reader.ts'
 import { checked, heightOfBlockKey, putFormat } from './checked-store.ts'
-import { putSealed, unseal } from './checksummed.ts'
+import { putChecksummed, stripChecksum } from './checksummed.ts'
 import { corrupted, isDamage, type StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { begin, checkFormat, checkGenesis, readFormat } from './format.ts'
@@ -159,7 +159,7 @@ export class ChainStore extends ChainReader {
     const operations: WriteOperation[] = []
     for (const { batch, receivedAt, pinned } of step.batches ?? []) {
       const value = encodePoolBatch({ receivedAt, pinned }, encodeStoredBatch(batch))
-      operations.push(putSealed(poolBatchKey(batch.id), value))
+      operations.push(putChecksummed(poolBatchKey(batch.id), value))
     }
     for (const id of step.removedPoolBatches ?? []) operations.push({ type: 'del', key: poolBatchKey(id) })
     const frames = (step.frames ?? []).map(putFrame)
@@ -181,7 +181,7 @@ export class ChainStore extends ChainReader {
   async noteSigningNumber(number: number): Promise<void> {
     if (number <= this.#signingNumber) return
     this.#signingNumber = number
-    await this.store.write([putSealed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })
+    await this.store.write([putChecksummed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })
   }
 
   /** Appends a block in one fsynced write. The block must extend the tip. */
@@ -322,7 +322,7 @@ export class ChainStore extends ChainReader {
   async loadPool(): Promise<PoolBatch[]> {
     const pool: PoolBatch[] = []
     for await (const [key, value] of this.store.iterate(allOf('poolBatch'))) {
-      const { receivedAt, pinned, batch } = decodePoolBatch(unseal('pool batch', key, value))
+      const { receivedAt, pinned, batch } = decodePoolBatch(stripChecksum('pool batch', key, value))
       pool.push({ batch: this.openBatch(batch), receivedAt, pinned })
     }
     const heights = await this.batchHeights(pool.map(({ batch }) => batch.id))
@@ -367,13 +367,13 @@ export class ChainStore extends ChainReader {
 }
 
 function checkpointOperations(checkpoint: NewCheckpoint | undefined): WriteOperation[] {
-  return checkpoint === undefined ? [] : [putSealed(metaKeys.trieCheckpoint, checkpoint.bytes)]
+  return checkpoint === undefined ? [] : [putChecksummed(metaKeys.trieCheckpoint, checkpoint.bytes)]
 }
 
 /** The highest signing number that anything in the store depends on; 0 if none.
  *  @throws StorageError `corrupted`. */
 export function readSigningNumber(store: Pick<KeyValueStore, 'get'>): number {
-  const sealed = store.get(metaKeys.signingNumber)
-  if (sealed === undefined) return 0
-  return decodeNumber(unseal('signing number', metaKeys.signingNumber, sealed), 'signing number')
+  const checksummed = store.get(metaKeys.signingNumber)
+  if (checksummed === undefined) return 0
+  return decodeNumber(stripChecksum('signing number', metaKeys.signingNumber, checksummed), 'signing number')
 }

@@ -5,7 +5,14 @@
 import { decodeAnySet } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height } from '../types/index.ts'
-import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, seal } from './checksummed.ts'
+import {
+  appendChecksum,
+  type Checksum,
+  checksumBytes,
+  checksumFault,
+  checksumOf,
+  putChecksummed,
+} from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
@@ -95,7 +102,7 @@ export class CheckedStore implements KeyValueStore {
   }
 
   write(operations: Iterable<WriteOperation>, options: { readonly sync: boolean }): Promise<void> {
-    return this.raw.write(this.#sealed(operations), options)
+    return this.raw.write(this.#checksummed(operations), options)
   }
 
   async compact(range: Pick<KeyRange, 'gte' | 'lt'>): Promise<void> {
@@ -136,7 +143,7 @@ export class CheckedStore implements KeyValueStore {
     }
   }
 
-  *#sealed(operations: Iterable<WriteOperation>): Generator<WriteOperation, void> {
+  *#checksummed(operations: Iterable<WriteOperation>): Generator<WriteOperation, void> {
     let isFirst = this.#checkedFrom() === Number.POSITIVE_INFINITY
     for (const operation of operations) {
       if (operation.type === 'del' || oldFormOf(operation.key) === undefined) {
@@ -146,7 +153,7 @@ export class CheckedStore implements KeyValueStore {
       if (isFirst) yield* this.#beginChecksums()
       isFirst = false
       const { key, value } = operation
-      yield { type: 'put', key, value: seal(key, value, checksum) }
+      yield { type: 'put', key, value: appendChecksum(key, value, checksum) }
     }
   }
 
@@ -156,18 +163,18 @@ export class CheckedStore implements KeyValueStore {
     const from = tip === undefined ? 0 : heightOfKey(Uint8Array.of(0, ...tip)) + 1
     const value = new Uint8Array(8)
     new DataView(value.buffer).setBigUint64(0, BigInt(from))
-    yield putSealed(metaKeys.checkedFrom, value)
+    yield putChecksummed(metaKeys.checkedFrom, value)
     if (this.raw.get(metaKeys.format) !== undefined) yield* putFormat(formatVersion)
     this.#from = from
   }
 
   #checkedFrom(): Height {
     if (this.#from !== undefined) return this.#from
-    const sealed = this.raw.get(metaKeys.checkedFrom)
+    const checksummed = this.raw.get(metaKeys.checkedFrom)
     // If the marker is corrupt, any block may have the legacy form. The next write restores the marker.
-    if (sealed === undefined || checksumFault(metaKeys.checkedFrom, sealed) !== undefined)
+    if (checksummed === undefined || checksumFault(metaKeys.checkedFrom, checksummed) !== undefined)
       return Number.POSITIVE_INFINITY
-    this.#from = heightOfKey(Uint8Array.of(0, ...sealed))
+    this.#from = heightOfKey(Uint8Array.of(0, ...checksummed))
     return this.#from
   }
 }
@@ -175,7 +182,7 @@ export class CheckedStore implements KeyValueStore {
 /** Writes the format version twice: older releases read only the first copy, which has no checksum. */
 export function putFormat(version: number): WriteOperation[] {
   const value = encodeVersion(version)
-  return [{ type: 'put', key: metaKeys.format, value }, putSealed(metaKeys.formatAgain, value)]
+  return [{ type: 'put', key: metaKeys.format, value }, putChecksummed(metaKeys.formatAgain, value)]
 }
 
 /** Height of the block that an entry belongs to; undefined for other entries. */

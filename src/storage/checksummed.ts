@@ -13,42 +13,48 @@ export type Checksum = (key: Uint8Array, value: Uint8Array) => number
 
 /** Appends a CRC-32 of value and key (u32, big-endian), so a value under the wrong key is detected too. This guards
  *  only against accidents: an attacker with disk access can recompute it. */
-export function seal(key: Uint8Array, value: Uint8Array, checksum: Checksum = checksumOf): Uint8Array {
-  const sealed = new Uint8Array(value.length + checksumBytes)
-  sealed.set(value)
+export function appendChecksum(
+  key: Uint8Array,
+  value: Uint8Array,
+  checksum: Checksum = checksumOf,
+): Uint8Array {
+  const checksummed = new Uint8Array(value.length + checksumBytes)
+  checksummed.set(value)
   const sum = checksum(key, value)
   // Creating a DataView would double the cost.
-  for (let at = 0; at < checksumBytes; at += 1) sealed[value.length + at] = sum >>> (24 - 8 * at)
-  return sealed
+  for (let at = 0; at < checksumBytes; at += 1) checksummed[value.length + at] = sum >>> (24 - 8 * at)
+  return checksummed
 }
 
 /** The value without its checksum, as a view. @throws StorageError `corrupted` if the checksum is wrong. */
-export function unseal(
+export function stripChecksum(
   what: string,
   key: Uint8Array,
-  sealed: Uint8Array,
+  checksummed: Uint8Array,
   checksum: Checksum = checksumOf,
 ): Uint8Array {
-  const fault = checksumFault(key, sealed, checksum)
+  const fault = checksumFault(key, checksummed, checksum)
   if (fault !== undefined) throw corrupted(what, fault)
-  return sealed.subarray(0, sealed.length - checksumBytes)
+  return checksummed.subarray(0, checksummed.length - checksumBytes)
 }
 
-/** The error that `unseal` would throw; undefined for a valid value. */
+/** The error that `stripChecksum` would throw; undefined for a valid value. */
 export function checksumFault(
   key: Uint8Array,
-  sealed: Uint8Array,
+  checksummed: Uint8Array,
   checksum: Checksum = checksumOf,
 ): string | undefined {
-  const end = sealed.length - checksumBytes
+  const end = checksummed.length - checksumBytes
   if (end < 0) return 'truncated'
-  const stored = new DataView(sealed.buffer, sealed.byteOffset, sealed.byteLength).getUint32(end)
-  return stored === checksum(key, sealed.subarray(0, end)) ? undefined : 'checksum mismatch'
+  const stored = new DataView(checksummed.buffer, checksummed.byteOffset, checksummed.byteLength).getUint32(
+    end,
+  )
+  return stored === checksum(key, checksummed.subarray(0, end)) ? undefined : 'checksum mismatch'
 }
 
 /** A put operation that stores the value with its checksum. */
-export function putSealed(key: Uint8Array, value: Uint8Array): WriteOperation {
-  return { type: 'put', key, value: seal(key, value) }
+export function putChecksummed(key: Uint8Array, value: Uint8Array): WriteOperation {
+  return { type: 'put', key, value: appendChecksum(key, value) }
 }
 
 /** The CRC-32 of the value and then the key. */

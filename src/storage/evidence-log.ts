@@ -2,7 +2,7 @@
 // amount. An in-memory index tracks known evidence; the content is read only at startup.
 import { decodeEvidence, encodeEvidence } from '../codec/index.ts'
 import type { Evidence, Height, ValidatorIndex } from '../types/index.ts'
-import { putSealed, unseal } from './checksummed.ts'
+import { putChecksummed, stripChecksum } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, evidenceKey } from './keys.ts'
@@ -28,8 +28,8 @@ export class EvidenceLog {
   /** All saved evidence, sorted by validator and height. @throws StorageError `corrupted`. */
   async load(): Promise<Evidence[]> {
     const evidence: Evidence[] = []
-    for await (const [key, sealed] of this.#store.iterate(allOf('evidence'))) {
-      const decoded = decodeEvidence(unseal('evidence', key, sealed))
+    for await (const [key, checksummed] of this.#store.iterate(allOf('evidence'))) {
+      const decoded = decodeEvidence(stripChecksum('evidence', key, checksummed))
       if (!decoded.ok) throw corrupted('evidence', decoded.reason)
       evidence.push(decoded.value)
     }
@@ -49,7 +49,7 @@ export class EvidenceLog {
 
   /** Operations that save the result of `fresh`. Call `added` when they are on disk. */
   operationsFor(fresh: readonly Evidence[]): WriteOperation[] {
-    return fresh.map((one) => putSealed(evidenceKey(one.validator, one.height), encodeEvidence(one)))
+    return fresh.map((one) => putChecksummed(evidenceKey(one.validator, one.height), encodeEvidence(one)))
   }
 
   added(fresh: readonly Evidence[]): void {

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { decodeFrame, encodeFrame, type Frame, type FrameContext } from '../codec/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
-import { putSealed, unseal } from './checksummed.ts'
+import { putChecksummed, stripChecksum } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
 import { type FramePosition, frameKey, heightOfKey } from './keys.ts'
@@ -71,12 +71,12 @@ export function keyOfBlock(height: Height, id: BlockId): Uint8Array {
 
 /** The operation that stores a frame. */
 export function putFrame(frame: HeightFrame): WriteOperation {
-  return putSealed(keyOfFrame(frame), encodeFrame(frame))
+  return putChecksummed(keyOfFrame(frame), encodeFrame(frame))
 }
 
 /** Decodes the frame of a stored value. @throws StorageError `corrupted`. */
-export function openFrame(key: Uint8Array, sealed: Uint8Array, context: FrameContext): HeightFrame {
-  const decoded = decodeFrame(unseal('frame', key, sealed), context)
+export function openFrame(key: Uint8Array, checksummed: Uint8Array, context: FrameContext): HeightFrame {
+  const decoded = decodeFrame(stripChecksum('frame', key, checksummed), context)
   if (!decoded.ok) throw corrupted('frame', decoded.reason)
   const frame = decoded.value
   if (frame.kind === 'batch' || frame.kind === 'evidence')

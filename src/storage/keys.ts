@@ -9,7 +9,7 @@ export const formatVersion = 8
  *  validator set change. */
 export const oldestFormat = 5
 
-// Values marked "sealed" end in a checksum (checksummed.ts). All others are derived from the blocks and get their
+// Values marked "checksummed" end in a checksum (checksummed.ts). All others are derived from the blocks and get their
 // checksum from checked-store.ts.
 export const kinds = {
   /** name (ASCII) → see `metaKeys`. */
@@ -38,7 +38,7 @@ export const kinds = {
   conviction: 0x1b,
   /** Before format 8: part u32 · message id → height u64 · index u32, repeated for each earlier position. */
   messagePlace: 0x1c,
-  /** Before format 8: part u32 → its Bloom filter, once it is full; sealed. */
+  /** Before format 8: part u32 → its Bloom filter, once it is full; checksummed. */
   messageFilter: 0x1d,
 
   /** height u64 → the validator set that takes effect there (`ValidatorSet.bytes`); none for the genesis set. */
@@ -50,20 +50,20 @@ export const kinds = {
   // 0x20 to 0x22 were used before format 3.
 
   // The current height's consensus state, and the mempool.
-  /** batch id → receivedAt u64 · pinned u8 · the batch as in blockBatch; sealed. */
+  /** batch id → receivedAt u64 · pinned u8 · the batch as in blockBatch; checksummed. */
   poolBatch: 0x30,
-  /** height u64 · kind u8 · view u32 · validator u16 · subject 32 → encoded frame, sealed. Deleted when the height is
+  /** height u64 · kind u8 · view u32 · validator u16 · subject 32 → encoded frame, checksummed. Deleted when the height is
    *  final. */
   frame: 0x31,
-  /** validator u16 · height u64 → encoded evidence; sealed. */
+  /** validator u16 · height u64 → encoded evidence; checksummed. */
   evidence: 0x32,
   /** message id → number u64 · state u8 · height u64 · reason (UTF-8), for a message that can never be in the chain;
-   *  sealed. */
+   *  checksummed. */
   refusal: 0x40,
-  /** number u64 → message id, in the order of the refusals, so that the oldest can be deleted; sealed. */
+  /** number u64 → message id, in the order of the refusals, so that the oldest can be deleted; checksummed. */
   refusalOrder: 0x41,
 
-  // The namespace index (namespaces/records.ts). All sealed.
+  // The namespace index (namespaces/records.ts). All checksummed.
   /** The heights that it covers. */
   namespaceCoverage: 0x50,
   /** namespace (UTF-8) → its newest positions. */
@@ -83,9 +83,9 @@ type HeightKind = 'blockHead' | 'header' | 'spans' | 'skipped' | 'blockIds' | 'v
 export const metaKeys = {
   /** u32: the database's `formatVersion`. */
   format: metaKey('format'),
-  /** A sealed copy of the format version, since format 7. */
+  /** A checksummed copy of the format version, since format 7. */
   formatAgain: metaKey('format-again'),
-  /** u64: the first height from which all block entries have checksums; sealed. */
+  /** u64: the first height from which all block entries have checksums; checksummed. */
   checkedFrom: metaKey('checked-from'),
   /** Genesis hash, 32 bytes. */
   genesis: metaKey('genesis'),
@@ -97,11 +97,11 @@ export const metaKeys = {
   firstPart: metaKey('first-part'),
   /** The segments of the message index (message-index/manifest.ts); absent while it is empty. */
   indexManifest: metaKey('index-manifest'),
-  /** u64: the highest signing number that anything in the database depends on; sealed. */
+  /** u64: the highest signing number that anything in the database depends on; checksummed. */
   signingNumber: metaKey('signing-number'),
-  /** The trie's last complete checkpoint (src/trie/checkpoint.ts); absent before the first; sealed. */
+  /** The trie's last complete checkpoint (src/trie/checkpoint.ts); absent before the first; checksummed. */
   trieCheckpoint: metaKey('trie-checkpoint'),
-  /** Legacy JSON list of peers' last known addresses, sealed. Superseded by a file (peers.ts). */
+  /** Legacy JSON list of peers' last known addresses, checksummed. Superseded by a file (peers.ts). */
   peers: metaKey('peers'),
 }
 

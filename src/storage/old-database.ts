@@ -9,7 +9,7 @@ import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import type { Evidence, Genesis, Height } from '../types/index.ts'
 import { ChainReader } from './chain-reader.ts'
 import { type ChainStore, type PoolBatch, readSigningNumber } from './chain-store.ts'
-import { unseal } from './checksummed.ts'
+import { stripChecksum } from './checksummed.ts'
 import { likelyCause, StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { openFrame } from './frames.ts'
@@ -113,7 +113,7 @@ export class OldDatabase extends ChainReader {
     await unlessUnreadable(async () => {
       for await (const [key, value] of this.store.iterate(allOf('poolBatch'))) {
         const pooled = await unlessUnreadable(async () => {
-          const { receivedAt, pinned, batch } = decodePoolBatch(unseal('pool batch', key, value))
+          const { receivedAt, pinned, batch } = decodePoolBatch(stripChecksum('pool batch', key, value))
           return { batch: this.openBatch(batch), receivedAt, pinned }
         })
         if (pooled !== undefined) batches.push(pooled)

@@ -2,7 +2,7 @@
 // because a failed LevelDB write is fatal (write-guard.ts) and losing the peer list is no reason to stop a node.
 import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
-import { unseal } from './checksummed.ts'
+import { stripChecksum } from './checksummed.ts'
 import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { metaKeys } from './keys.ts'
@@ -54,9 +54,9 @@ export class PeerFile {
 /** The legacy list that format 5 kept in the database; undefined if there is none.
  *  @throws StorageError `corrupted`. */
 export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
-  const sealed = store.get(metaKeys.peers)
-  if (sealed === undefined) return undefined
-  const peers = decodePeers(unseal('peers list', metaKeys.peers, sealed))
+  const checksummed = store.get(metaKeys.peers)
+  if (checksummed === undefined) return undefined
+  const peers = decodePeers(stripChecksum('peers list', metaKeys.peers, checksummed))
   if (peers === undefined) throw corrupted('peers list', 'not a peer list')
   return peers
 }

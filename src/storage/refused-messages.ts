@@ -1,7 +1,7 @@
 // Bounded log of why messages can never be included in the chain, for `GET /v1/messages/{id}`. The oldest entries are
 // evicted, because anyone can cause refusals.
 import type { MessageId } from '../types/index.ts'
-import { putSealed, unseal } from './checksummed.ts'
+import { putChecksummed, stripChecksum } from './checksummed.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, numberOfRefusalOrderKey, refusalKey, refusalOrderKey } from './keys.ts'
 import {
@@ -54,8 +54,8 @@ export class RefusalLog {
     for (const [at, refusal] of kept.entries()) {
       const number = this.#next + at
       const { messageId } = refusal
-      operations.push(putSealed(refusalOrderKey(number), encodeHash(messageId)))
-      operations.push(putSealed(refusalKey(messageId), encodeRefusal(refusal, number)))
+      operations.push(putChecksummed(refusalOrderKey(number), encodeHash(messageId)))
+      operations.push(putChecksummed(refusalKey(messageId), encodeRefusal(refusal, number)))
     }
     return operations
   }
@@ -84,16 +84,16 @@ export class RefusalLog {
 /** Message id of refusal `number`; undefined if it is not retained. @throws StorageError `corrupted`. */
 export function readRefusalOrder(store: KeyValueStore, number: number): MessageId | undefined {
   const key = refusalOrderKey(number)
-  const sealed = store.get(key)
-  if (sealed === undefined) return undefined
-  return decodeHash<MessageId>(unseal('refusal order', key, sealed), 'refusal order')
+  const checksummed = store.get(key)
+  if (checksummed === undefined) return undefined
+  return decodeHash<MessageId>(stripChecksum('refusal order', key, checksummed), 'refusal order')
 }
 
 /** A message's latest refusal and its number; undefined if it is not retained. @throws StorageError `corrupted`. */
 export function readRefusal(store: KeyValueStore, id: MessageId): NumberedRefusal | undefined {
   const key = refusalKey(id)
-  const sealed = store.get(key)
-  return sealed === undefined ? undefined : decodeRefusal(id, unseal('refusal', key, sealed))
+  const checksummed = store.get(key)
+  return checksummed === undefined ? undefined : decodeRefusal(id, stripChecksum('refusal', key, checksummed))
 }
 
 async function numberAtEnd(store: KeyValueStore, reverse: boolean): Promise<number | undefined> {

@@ -2,11 +2,11 @@
 // keyed by the name alone, so a namespace with few messages has one key. Older segments are immutable.
 import { ByteWriter, decodeAll } from '../../codec/index.ts'
 import type { Height, SequencedMessage } from '../../types/index.ts'
+import { putChecksummed, stripChecksum } from '../checksummed.ts'
 import { corrupted } from '../errors.ts'
 import type { KeyValueEntry, KeyValueStore, WriteOperation } from '../key-value.ts'
 import { allOf, kinds } from '../keys.ts'
 import type { MessagePosition } from '../records.ts'
-import { putSealed, unseal } from '../checksummed.ts'
 
 /** Consecutive messages of one block and namespace. */
 export interface Run extends MessagePosition {
@@ -87,12 +87,12 @@ export function* putHead(namespace: string, head: Segment): Generator<WriteOpera
 function putSegment(key: Uint8Array, { firstHeight, countBefore, runs }: Segment): WriteOperation {
   const writer = new ByteWriter(16 + 16 * runs.length).u64(firstHeight).u64(countBefore)
   for (const { height, index, count } of runs) writer.u64(height).u32(index).u32(count)
-  return putSealed(key, writer.finish())
+  return putChecksummed(key, writer.finish())
 }
 
 /** @throws StorageError `corrupted`. */
-export function openSegment([key, sealed]: KeyValueEntry): Segment {
-  const bytes = unseal(what, key, sealed)
+export function openSegment([key, checksummed]: KeyValueEntry): Segment {
+  const bytes = stripChecksum(what, key, checksummed)
   const decoded = decodeAll(bytes, (reader) => {
     const segment = { firstHeight: reader.u64(), countBefore: reader.u64(), runs: [] as Run[] }
     do segment.runs.push({ height: reader.u64(), index: reader.u32(), count: reader.u32() })
@@ -123,14 +123,14 @@ export function namespaceOfKey(key: Uint8Array): string {
 }
 
 export function putCoverage({ from, to }: Coverage): WriteOperation {
-  return putSealed(coverageKey, new ByteWriter(16).u64(from).u64(to).finish())
+  return putChecksummed(coverageKey, new ByteWriter(16).u64(from).u64(to).finish())
 }
 
 /** Undefined if there is no index. @throws StorageError `corrupted`. */
 export function readCoverage(store: Pick<KeyValueStore, 'get'>): Coverage | undefined {
-  const sealed = store.get(coverageKey)
-  if (sealed === undefined) return undefined
-  const bytes = unseal(what, coverageKey, sealed)
+  const checksummed = store.get(coverageKey)
+  if (checksummed === undefined) return undefined
+  const bytes = stripChecksum(what, coverageKey, checksummed)
   const decoded = decodeAll(bytes, (reader) => ({ from: reader.u64(), to: reader.u64() }))
   if (!decoded.ok) throw corrupted(what, decoded.reason)
   return decoded.value

@@ -1,6 +1,13 @@
 // The database's metadata for values stored in files (value-files.ts): a reference under the value's own key, and a
 // key list per append, used to determine whether a file is still referenced.
-import { type Checksum, checksumBytes, checksumFault, checksumOf, putSealed, seal } from '../checksummed.ts'
+import {
+  appendChecksum,
+  type Checksum,
+  checksumBytes,
+  checksumFault,
+  checksumOf,
+  putChecksummed,
+} from '../checksummed.ts'
 import type { WriteOperation } from '../key-value.ts'
 import { kinds } from '../keys.ts'
 
@@ -38,7 +45,7 @@ const referenceChecksum: Checksum = (key, value) => ~checksumOf(key, value) >>> 
 export function encodeReference(key: Uint8Array, { file, offset, length }: Reference): Uint8Array {
   const bytes = Buffer.alloc(12)
   for (const [at, field] of [file, offset, length].entries()) bytes.writeUInt32BE(field, 4 * at)
-  return seal(key, bytes, referenceChecksum)
+  return appendChecksum(key, bytes, referenceChecksum)
 }
 
 /** Undefined if the stored bytes are an inline value. A corrupt reference is treated as a value and fails its
@@ -63,7 +70,7 @@ export function listKey(file: number, offset: number): Uint8Array {
 
 /** Each key is preceded by its length, u8. */
 export function putList(key: Uint8Array, keys: readonly Uint8Array[]): WriteOperation {
-  return putSealed(key, Buffer.concat(keys.flatMap((each) => [Uint8Array.of(each.length), each])))
+  return putChecksummed(key, Buffer.concat(keys.flatMap((each) => [Uint8Array.of(each.length), each])))
 }
 
 /** Undefined if the list is corrupt. */

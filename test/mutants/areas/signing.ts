@@ -68,13 +68,13 @@ export default [
     patch: [
       {
         file: 'storage/chain-store.ts',
-        from: 'await this.store.write([putSealed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })',
+        from: 'await this.store.write([putChecksummed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })',
         to: 'await Promise.resolve()',
       },
       {
         file: 'storage/chain-store.ts',
         from: '    operations.push(...frames)\n',
-        to: '    operations.push(...frames)\n    if (operations.length > 0) operations.push(putSealed(metaKeys.signingNumber, encodeNumber(this.#signingNumber)))\n',
+        to: '    operations.push(...frames)\n    if (operations.length > 0) operations.push(putChecksummed(metaKeys.signingNumber, encodeNumber(this.#signingNumber)))\n',
       },
     ],
     killedBy: 'notes the signing number and never takes it back',

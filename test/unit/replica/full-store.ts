@@ -1,6 +1,6 @@
 // A node's store with every kind of key, and helpers for tests of `diseq check`.
 
-import { putSealed } from '../../../src/storage/checksummed.ts'
+import { putChecksummed } from '../../../src/storage/checksummed.ts'
 import {
   type HeightFrame,
   type KeyValueStore,
@@ -45,7 +45,7 @@ export async function aFullStore(store: KeyValueStore, heightMax = 67): Promise<
   })
   // Builds of format 5 kept them in this form.
   const peers = encodePeers([{ peerId: 'p' as PeerId, addresses: ['/ip4/127.0.0.1/tcp/9080'] }])
-  await store.write([putSealed(metaKeys.peers, peers)], { sync: true })
+  await store.write([putChecksummed(metaKeys.peers, peers)], { sync: true })
   return chain
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { seal, unseal } from '../../../src/storage/checksummed.ts'
+import { appendChecksum, stripChecksum } from '../../../src/storage/checksummed.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
 import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
 import type { MessageId } from '../../../src/types/index.ts'
@@ -11,18 +11,18 @@ const short = new MemoryStore()
 const { genesis } = await aFullStore(short, 3)
 const corrupted = { name: 'StorageError', code: 'corrupted' }
 
-describe('seal', () => {
+describe('appendChecksum', () => {
   it('gives the value back under its own key only, and no changed one', () => {
     const [key, value] = [Uint8Array.of(1, 2), Uint8Array.of(3, 4, 5)]
-    const sealed = seal(key, value)
+    const checksummed = appendChecksum(key, value)
 
-    assert.deepEqual(unseal('thing', key, sealed), value)
-    assert.deepEqual(unseal('thing', key, seal(key, new Uint8Array())), new Uint8Array())
-    assert.throws(() => unseal('thing', Uint8Array.of(1, 3), sealed), corrupted)
-    for (const [at, byte] of sealed.entries())
-      assert.throws(() => unseal('thing', key, sealed.with(at, byte ^ 4)), corrupted)
-    for (let size = 0; size < sealed.length; size += 1)
-      assert.throws(() => unseal('thing', key, sealed.subarray(0, size)), {
+    assert.deepEqual(stripChecksum('thing', key, checksummed), value)
+    assert.deepEqual(stripChecksum('thing', key, appendChecksum(key, new Uint8Array())), new Uint8Array())
+    assert.throws(() => stripChecksum('thing', Uint8Array.of(1, 3), checksummed), corrupted)
+    for (const [at, byte] of checksummed.entries())
+      assert.throws(() => stripChecksum('thing', key, checksummed.with(at, byte ^ 4)), corrupted)
+    for (let size = 0; size < checksummed.length; size += 1)
+      assert.throws(() => stripChecksum('thing', key, checksummed.subarray(0, size)), {
         ...corrupted,
         message: /corrupted thing/,
       })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { FinalBlock } from '../../../src/codec/index.ts'
-import { putSealed } from '../../../src/storage/checksummed.ts'
+import { putChecksummed } from '../../../src/storage/checksummed.ts'
 import { ChainStore, StorageError } from '../../../src/storage/index.ts'
 import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
 import { kinds, metaKeys } from '../../../src/storage/keys.ts'
@@ -39,7 +39,7 @@ async function everyKind(disk: MemoryStore): Promise<ChainBuilder> {
   })
   await chain.store.noteSigningNumber(3)
   const peers = encodePeers([{ peerId: 'p' as PeerId, addresses: [] }])
-  await disk.write([putSealed(metaKeys.peers, peers)])
+  await disk.write([putChecksummed(metaKeys.peers, peers)])
   return chain
 }
 

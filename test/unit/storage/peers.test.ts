@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { putSealed } from '../../../src/storage/checksummed.ts'
+import { putChecksummed } from '../../../src/storage/checksummed.ts'
 import { findPeers, movePeers, PeerFile } from '../../../src/storage/index.ts'
 import { metaKeys } from '../../../src/storage/keys.ts'
 import { encodePeers } from '../../../src/storage/peers.ts'
@@ -15,7 +15,7 @@ const listOf = (name: string) => [{ peerId: name as PeerId, addresses: ['/ip4/12
 
 async function anOldStore(name: string): Promise<MemoryStore> {
   const store = new MemoryStore()
-  await store.write([putSealed(metaKeys.peers, encodePeers(listOf(name)))])
+  await store.write([putChecksummed(metaKeys.peers, encodePeers(listOf(name)))])
   return store
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checked } from '../../../../src/storage/checked-store.ts'
-import { putSealed } from '../../../../src/storage/checksummed.ts'
+import { putChecksummed } from '../../../../src/storage/checksummed.ts'
 import { readFormat } from '../../../../src/storage/format.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { kindOf } from '../../../../src/storage/key-names.ts'
@@ -29,7 +29,7 @@ async function anOldStore(messages: readonly (readonly Entry[])[]): Promise<Frai
     const { id, height } = places[0] ?? assert.fail()
     return { type: 'put', key: messagePositionKey(height, id), value: oldValue(places) } as const
   })
-  const filter = putSealed(Uint8Array.of(kinds.messageFilter, 0, 0, 0, 1), new Uint8Array(64))
+  const filter = putChecksummed(Uint8Array.of(kinds.messageFilter, 0, 0, 0, 1), new Uint8Array(64))
   await checked(store).write([...puts, filter, ...formatOperations(7)], { sync: true })
   return store
 }
