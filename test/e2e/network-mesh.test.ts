@@ -232,7 +232,7 @@ test('the operator reads once why a bootstrap address leads nowhere', async () =
   const refused = `/ip4/127.0.0.1/tcp/1/p2p/${someone}`
   const unresolved = '/dns4/nowhere.invalid/tcp/9080'
   const late = aNode(chain, 4, { bootstrap: [wrongId, refused, unresolved] })
-  const lines = () => late.handler.lines.filter((line) => line.startsWith('warn bootstrap'))
+  const lines = () => late.handler.lines.filter((line) => line.startsWith('warn cannot connect to bootstrap'))
   await late.network.start()
   try {
     await waitFor('all three are told', () => lines().length >= 3)

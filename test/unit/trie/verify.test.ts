@@ -266,7 +266,7 @@ describe('one root hash', () => {
 })
 
 describe('the verifier for browsers', () => {
-  it('imports nothing of Node, and of other rooms only the portable hash', () => {
+  it('imports nothing of Node, and of other modules only utilities and the portable hash', () => {
     const seen = new Set<string>()
     const waiting = [new URL('../../../src/trie/verify.ts', import.meta.url)]
     for (let file = waiting.pop(); file !== undefined; file = waiting.pop()) {
@@ -281,10 +281,10 @@ describe('the verifier for browsers', () => {
         if (from.startsWith('.')) waiting.push(new URL(from, file))
       }
     }
-    const rooms = [...seen].map((href) => href.split('/src/')[1] ?? '')
-    assert.ok(rooms.every((path) => path.startsWith('trie/') || path.startsWith('crypto/portable/')))
+    const modules = [...seen].map((href) => href.split('/src/')[1] ?? '')
+    assert.ok(modules.every((path) => /^(trie|util|crypto\/portable)\//.test(path)))
     for (const name of ['insert', 'pages', 'page', 'prove', 'past', 'stored-trie', 'root', 'errors']) {
-      assert.ok(!rooms.includes(`trie/${name}.ts`), name)
+      assert.ok(!modules.includes(`trie/${name}.ts`), name)
     }
   })
 })
