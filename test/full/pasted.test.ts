@@ -16,7 +16,9 @@ const shells = {
   bash: ['--norc'],
   zsh: ['-f', '-i', '--no-monitor', '--no-zle', '--no-prompt-sp', '--no-prompt-cr'],
 }
+// docs/ethereum.md has the reader set WALLET.
 const prelude = `PATH=/nowhere
+WALLET=(--account relayer)
 note() { local line; printf -v line '<%s>' "$@"; printf '%s\\n' "$line" >> "$HOME/calls"; }
 command_not_found_handle() { note "$@"; }
 command_not_found_handler() { note "$@"; }
