@@ -80,8 +80,13 @@ parameters = { "query.waitMs" = "50" }
 include-path-regex = "^/v1/messages/[^s]"
 parameters = { "path.id" = "${id}" }
 
+# No schema can say that a range does not end before it begins.
 [[operations]]
-include-path-regex = "^/v1/namespaces/"
+include-path = "/v1/trie/{key}/range-proof"
+checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
+
+[[operations]]
+include-path-regex = "^/v1/namespaces/.*/blocks"
 parameters = { "path.namespace" = "found", "path.height" = "${height}" }
 
 [[operations]]
@@ -92,6 +97,8 @@ parameters = { "query.namespace" = "found", "path.height" = "${height}" }
 [[operations]]
 include-path-regex = "^/v1/(namespace-messages|namespaces/[^/]+/messages)$"
 parameters = { "query.namespace" = "found", "path.namespace" = "found", "query.since" = "0" }
+# A position beyond the tip means that the node is behind.
+checks.not_a_server_error.expected-statuses = ["2xx", "4xx", "503"]
 
 # No schema can say that a namespace is counted in bytes, or that a range does not end before it begins.
 [[operations]]
