@@ -167,7 +167,10 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     ),
     response: {
       ...problems(['invalid-parameter', 'no-validator']),
-      200: json('Address bindings and signatures, verified by the node.', objectOf(fields, { optional: ['newest'] })),
+      200: json(
+        'Address bindings and signatures, verified by the node.',
+        objectOf(fields, { optional: ['newest'] }),
+      ),
     },
   }
   scope.get<{ Querystring: { after?: string } }>('/v1/attesters', { schema }, async ({ query }, reply) => {
