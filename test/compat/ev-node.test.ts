@@ -11,7 +11,7 @@ import { commandFile } from '../support/command.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { tempDir } from '../support/scope.ts'
-import { runProgram, spawn } from '../support/spawn.ts'
+import { childEnvironment, runProgram, spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
 const skip = spawnSync('testapp', ['--help']).status === 0 ? false : "ev-node's testapp is missing"
@@ -47,7 +47,13 @@ async function startRollup(t: TestContext, blobApi: string): Promise<() => Promi
   const heights = /(?<="da_(start_height|epoch_forced_inclusion)": )\d+/g
   writeFileSync(genesis, readFileSync(genesis, 'utf8').replace(heights, '1'))
   const endpoint = `127.0.0.1:${port + 2}`
-  spawn(t, 'testapp', ['start', '--home', home, '--evnode.node.block_time=20ms', '--kv-endpoint', endpoint])
+  // npm sets NODE, which makes ev-node ignore the `node` section of its config file. Set it here too, so that the test
+  // does not depend on how it was started.
+  const env = { ...childEnvironment, NODE: process.execPath }
+  const flags = ['aggregator', 'based_sequencer', 'block_time=20ms'].map((flag) => `--evnode.node.${flag}`)
+  const rollup = spawn(t, 'testapp', ['start', '--home', home, ...flags, '--kv-endpoint', endpoint], { env })
+  const [, role] = await rollup.waitForOutput(/Starting (\w+) node/)
+  assert.equal(role, 'aggregator')
   return async () => {
     const store = (await (await fetch(`http://${endpoint}/store`)).json()) as Record<string, string>
     return Object.entries(store)
