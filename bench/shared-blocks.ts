@@ -1,6 +1,6 @@
-// Measures whether one namespace's flood delays another: `node bench/shared-blocks.ts [messages a second …]`. One namespace
-// sends that many messages of 8 kB, and another four small ones a second, on a simulated network of four. Times are the
-// simulation's, so the load of the machine changes nothing. Blocks take some 400 messages a second here.
+// Measures whether one namespace's flood delays another: `node bench/shared-blocks.ts [messages a second …]`. One
+// namespace sends that many messages of 8 kB, and another four small ones a second, on a simulated network of four.
+// Times are the simulation's, so the load of the machine changes nothing. Blocks take some 400 messages a second here.
 import assert from 'node:assert/strict'
 import { defaultLimits } from '../src/codec/index.ts'
 import { run, type Scenario } from '../src/simulation/index.ts'
@@ -48,9 +48,9 @@ function generateScenario(busyPerSecond: number): Scenario {
     distance: { kind: 'uniform', minMs: 1, maxMs: 5 },
     clockOffsetsMs: [0, 0, 0, 0],
     observers: 0,
-    newcomers: 0,
-    setWishes: [],
-    liars: [],
+    incoming: 0,
+    plannedChanges: [],
+    byzantine: [],
     faults: [],
     submissions,
     healMs: floodMs,

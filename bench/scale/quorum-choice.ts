@@ -30,8 +30,11 @@ export function quorumChoice(options: { validators: number; gapMs: number; pairs
   let [chanced, chosen] = [0, 0]
   for (let pair = 0; pair < pairs; pair++) {
     // Each pair has its own network, with its validators in other regions.
-    const weather = new NetworkConditions({ seed: random.between(0, 2 ** 32 - 1), distance: { kind: 'wan' } })
-    const commitments = commitmentsOf({ validators, gapMs, random, weather })
+    const conditions = new NetworkConditions({
+      seed: random.between(0, 2 ** 32 - 1),
+      distance: { kind: 'wan' },
+    })
+    const commitments = commitmentsOf({ validators, gapMs, random, conditions })
     const isFirst = (without: ReadonlySet<number>) => {
       const attached = commitments.filter(({ validator }) => !without.has(validator))
       return orderBatches({ commitments: attached, powers, thresholds, beacon, sha256 })[0]?.batchId === x
@@ -52,12 +55,12 @@ function commitmentsOf(options: {
   validators: number
   gapMs: number
   random: Random
-  weather: NetworkConditions
+  conditions: NetworkConditions
 }): PoolCommitment[] {
-  const { validators, gapMs, random, weather } = options
+  const { validators, gapMs, random, conditions } = options
   const [first, second] = [random.between(0, validators - 1), random.between(0, validators - 1)]
   const arrival = (from: number, to: number) =>
-    from === to ? 0 : (weather.fateOf(from, to, 'batch')[0] ?? 0)
+    from === to ? 0 : (conditions.drawDelays(from, to, 'batch')[0] ?? 0)
   return Array.from({ length: validators }, (_, validator) => ({
     height: 1,
     time: 100_000,

@@ -47,7 +47,7 @@ export interface Behaviour {
   /** Extra delay before a response. */
   answerDelayMs?(): number
   /** Whether the node stops signing when another process uses its key, as an honest node does. */
-  readonly heedsItsKey?: boolean
+  readonly detectsDoppelganger?: boolean
   /** Called every 100 ms. */
   onTick?(): void
 }

@@ -12,13 +12,13 @@ export class Behaviours {
     this.#all = all
   }
 
-  get areNone(): boolean {
+  get isEmpty(): boolean {
     return this.#all.length === 0
   }
 
   /** Whether the node stops when another process signs with its key. A malicious validator would not. */
-  get heedsItsKey(): boolean {
-    return this.#all.every((behaviour) => behaviour.heedsItsKey === true)
+  get detectsDoppelganger(): boolean {
+    return this.#all.every((behaviour) => behaviour.detectsDoppelganger === true)
   }
 
   /** The frames that one recipient gets instead of the replica's frame. */
@@ -30,7 +30,7 @@ export class Behaviours {
   }
 
   /** Whether the node's own replica sees a verified frame. */
-  takes(frame: Frame, from: number): boolean {
+  accepts(frame: Frame, from: number): boolean {
     return this.#all.every((behaviour) => behaviour.onReceive?.(frame, from) ?? true)
   }
 
@@ -43,18 +43,19 @@ export class Behaviours {
   answersOf(answers: Replica['answers']): Answers {
     return {
       ...answers,
-      status: () => this.#bend(answers.status(), (behaviour, told) => behaviour.answerStatus?.(told) ?? told),
+      status: () =>
+        this.#transform(answers.status(), (behaviour, reply) => behaviour.answerStatus?.(reply) ?? reply),
       view: (request, from) =>
-        this.#bend<readonly Uint8Array[]>(answers.view(request, from), (behaviour, frames) =>
+        this.#transform<readonly Uint8Array[]>(answers.view(request, from), (behaviour, frames) =>
           behaviour.answerView === undefined ? frames : behaviour.answerView(frames),
         ),
       batches: async (request) =>
-        this.#bend<readonly Uint8Array[]>(await answers.batches(request), (behaviour, frames) =>
+        this.#transform<readonly Uint8Array[]>(await answers.batches(request), (behaviour, frames) =>
           behaviour.answerBatches === undefined ? frames : behaviour.answerBatches(frames),
         ),
       blocks: async (request) => {
         const blocks = await listOf(answers.blocks(request))
-        return this.#bend<readonly Uint8Array[]>(blocks, (behaviour, sent) =>
+        return this.#transform<readonly Uint8Array[]>(blocks, (behaviour, sent) =>
           behaviour.answerBlocks === undefined ? sent : behaviour.answerBlocks(sent),
         )
       },
@@ -72,13 +73,13 @@ export class Behaviours {
   }
 
   /** @throws Error if a behavior drops the value, in which case the requester gets no response. */
-  #bend<T>(value: T, by: (behaviour: Behaviour, value: T) => T | undefined): T {
-    let bent = value
+  #transform<T>(value: T, by: (behaviour: Behaviour, value: T) => T | undefined): T {
+    let result = value
     for (const behaviour of this.#all) {
-      const next = by(behaviour, bent)
-      if (next === undefined) throw new Error('it keeps its answer to itself')
-      bent = next
+      const next = by(behaviour, result)
+      if (next === undefined) throw new Error('the response is withheld')
+      result = next
     }
-    return bent
+    return result
   }
 }

@@ -1,10 +1,10 @@
 // Generates a run's fault schedule, from a few faults to many. All end before the network heals, except that some
 // nodes stay down permanently. faults.ts injects them.
-import type { FrailNodes } from './frail-nodes.ts'
+import type { FaultBudget } from './fault-budget.ts'
 import type { Fault } from './scenario.ts'
 import type { Random } from './world/random.ts'
 
-/** The fault groups to which a run can be restricted. `validators`: validator set changes. `seams`: feature
+/** The fault groups to which a run can be restricted. `validators`: validator set changes. `scenarios`: feature
  *  interactions (combined-scenarios/). */
 export const faultGroups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams'] as const
 export type FaultGroup = (typeof faultGroups)[number]
@@ -15,7 +15,7 @@ interface FaultRules {
   readonly nodes: number
   readonly healMs: number
   readonly longer: number
-  readonly frail: FrailNodes
+  readonly budget: FaultBudget
 }
 
 /** Faults in chronological order. */
@@ -23,7 +23,7 @@ export function drawFaults(rules: FaultRules): Fault[] {
   const { random, groups, healMs, longer } = rules
   const makers = groups.flatMap((group) => faultMakers[group])
   if (makers.length === 0) return []
-  // From quiet to rough runs.
+  // From no faults to many.
   const count = random.pick([0, 3, 8, 20]) * longer
   const faults: Fault[] = []
   for (let made = 0; made < count; made++) {
@@ -65,8 +65,8 @@ const blackout: MakeFault = ({ random, nodes, atMs, forMs }) =>
 const disk = (
   make: (base: { atMs: number; forMs: number; node: number; random: Random }) => Fault,
 ): MakeFault => {
-  return ({ random, frail, atMs, forMs }) => {
-    const node = frail.take({ lies: false })
+  return ({ random, budget, atMs, forMs }) => {
+    const node = budget.take({ isByzantine: false })
     return node === undefined ? undefined : make({ atMs, forMs, node, random })
   }
 }
@@ -129,8 +129,8 @@ const faultMakers: Readonly<Record<FaultGroup, readonly MakeFault[]>> = {
       agoMs: random.pick([20, 100, 500, 3_000]),
     })),
     disk(({ atMs, node }) => ({ kind: 'gone', atMs, node })),
-    ({ random, frail, atMs, forMs }) => {
-      const node = frail.take({ lies: true })
+    ({ random, budget, atMs, forMs }) => {
+      const node = budget.take({ isByzantine: true })
       if (node === undefined) return undefined
       return {
         kind: 'stale-database',

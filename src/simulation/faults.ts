@@ -2,7 +2,7 @@
 // damage.
 import { allOf, metaKeys } from '../storage/index.ts'
 import type { Checkpoint } from '../types/index.ts'
-import type { Report } from './checks/judge.ts'
+import type { Report } from './checks/context.ts'
 import { flipAndRead } from './flipped-bit.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Fault, FaultKind } from './scenario.ts'
@@ -37,9 +37,9 @@ export class FaultInjector {
   readonly #gone = new Set<SimulatedNode>()
   /** Nodes whose signing record and database were both rolled back to old copies. They count as Byzantine. */
   readonly #tainted = new Set<SimulatedNode>()
-  readonly #putBack = new Set<SimulatedNode>()
+  readonly #rolledBack = new Set<SimulatedNode>()
   readonly #counts: Partial<Record<FaultKind, number>> = {}
-  readonly #ends = new Set<() => void>()
+  readonly #activeFaults = new Set<() => void>()
   #isHealed = false
 
   constructor(options: FaultOptions) {
@@ -52,7 +52,7 @@ export class FaultInjector {
 
   /** Whether a fault is active. */
   get isActive(): boolean {
-    return this.#ends.size > 0 || this.#gone.size > 0
+    return this.#activeFaults.size > 0 || this.#gone.size > 0
   }
 
   /** Whether any validator counts as Byzantine because its signing record was rolled back. */
@@ -69,13 +69,13 @@ export class FaultInjector {
   }
 
   /** Whether the node's database was replaced by an old copy. Queried when the node starts; returns true only once. */
-  wasPutBack(node: SimulatedNode): boolean {
-    return this.#putBack.delete(node)
+  wasRolledBack(node: SimulatedNode): boolean {
+    return this.#rolledBack.delete(node)
   }
 
   /** Permanently shuts down a node that the network no longer needs. Messages that it accepted must still become
    *  final. */
-  switchOff(node: SimulatedNode): void {
+  shutDown(node: SimulatedNode): void {
     this.#gone.add(node)
     node.crash({ losesPower: false })
   }
@@ -97,7 +97,7 @@ export class FaultInjector {
   /** Ends all active faults, and starts every node that is not permanently down. */
   heal(): void {
     this.#isHealed = true
-    for (const end of [...this.#ends]) end()
+    for (const end of [...this.#activeFaults]) end()
     for (const node of this.#options.nodes) {
       node.crashAtWrite = undefined
       if (!this.#gone.has(node)) node.start()
@@ -112,22 +112,22 @@ export class FaultInjector {
       case 'partition': {
         const groupOf = new Map(fault.groups.flatMap((group, at) => group.map((node) => [node, at] as const)))
         const cuts = (from: number, to: number) => (groupOf.get(from) ?? 0) !== (groupOf.get(to) ?? 0)
-        this.#lasting(fault.forMs, conditions.disturb({ cuts }))
+        this.#endAfter(fault.forMs, conditions.disturb({ cuts }))
         return
       }
       case 'one-way-cut': {
         const [from, to] = [new Set(fault.from), new Set(fault.to)]
-        this.#lasting(fault.forMs, conditions.disturb({ cuts: (a, b) => from.has(a) && to.has(b) }))
+        this.#endAfter(fault.forMs, conditions.disturb({ cuts: (a, b) => from.has(a) && to.has(b) }))
         return
       }
       case 'loss':
-        this.#lasting(fault.forMs, conditions.disturb({ loss: fault.rate }))
+        this.#endAfter(fault.forMs, conditions.disturb({ loss: fault.rate }))
         return
       case 'duplication':
-        this.#lasting(fault.forMs, conditions.disturb({ duplication: fault.rate }))
+        this.#endAfter(fault.forMs, conditions.disturb({ duplication: fault.rate }))
         return
       case 'reordering':
-        this.#lasting(fault.forMs, conditions.disturb({ delay: { rate: fault.rate, maxMs: fault.maxMs } }))
+        this.#endAfter(fault.forMs, conditions.disturb({ delay: { rate: fault.rate, maxMs: fault.maxMs } }))
         return
       default: {
         const node = this.#nodeOf(fault)
@@ -144,7 +144,7 @@ export class FaultInjector {
         return
       case 'slow-node':
         node.lagMs = fault.lagMs
-        this.#lasting(fault.forMs, () => {
+        this.#endAfter(fault.forMs, () => {
           node.lagMs = 0
         })
         return
@@ -154,7 +154,7 @@ export class FaultInjector {
       case 'disk-full':
         node.disk.isFull = true
         node.record.isFull = true
-        this.#lasting(fault.forMs, () => {
+        this.#endAfter(fault.forMs, () => {
           node.disk.isFull = false
           node.record.isFull = false
           if (!this.#gone.has(node)) node.start()
@@ -162,11 +162,11 @@ export class FaultInjector {
         return
       case 'flipped-byte':
         node.disk.isDamaged = true
-        this.#lasting(fault.forMs, () => this.#replaceDisk(node, emptyImage))
+        this.#endAfter(fault.forMs, () => this.#replaceDisk(node, emptyImage))
         return
       case 'damaged-database':
         node.disk.isDamaged = true
-        this.#lasting(fault.forMs, () => this.#repair(node, fault.lost))
+        this.#endAfter(fault.forMs, () => this.#repair(node, fault.lost))
         return
       case 'flipped-record-byte':
         this.#flipRecord(node, fault.forMs)
@@ -185,7 +185,7 @@ export class FaultInjector {
         return
       case 'signer-cut':
         node.isCutFromSigner = true
-        this.#lasting(fault.forMs, () => {
+        this.#endAfter(fault.forMs, () => {
           node.isCutFromSigner = false
         })
         return
@@ -207,18 +207,18 @@ export class FaultInjector {
 
   /** With a remote signer, its nodes keep running in the meantime. */
   #loseRecord(node: SimulatedNode, fault: Extract<Fault, { kind: 'lost-record' }>): void {
-    const keeper = node.signer ?? node
+    const recordOwner = node.signer ?? node
     node.signer?.stop()
-    if (keeper === node || fault.withDatabase) node.crash({ losesPower: false })
-    keeper.record.restore(undefined)
+    if (recordOwner === node || fault.withDatabase) node.crash({ losesPower: false })
+    recordOwner.record.restore(undefined)
     this.#options.onRecordLost(node)
     if (fault.withDatabase) this.loseDisk(node)
-    this.#startAfter(node, fault.forMs, () => keeper.resume(fault))
+    this.#startAfter(node, fault.forMs, () => recordOwner.resume(fault))
   }
 
   /** After a delay, the operator runs a command and starts the node. */
   #startAfter(node: SimulatedNode, forMs: number, command: () => Promise<void>): void {
-    this.#lasting(forMs, () => {
+    this.#endAfter(forMs, () => {
       command().then(() => node.start(), this.#options.onFailed)
     })
   }
@@ -227,7 +227,7 @@ export class FaultInjector {
     const { moment, skip, losesPower, forMs } = fault
     if (moment === 'now') node.crash({ losesPower })
     else node.crashAtWrite = { moment: moment === 'before-write' ? 'before' : 'after', skip, losesPower }
-    this.#lasting(forMs, () => {
+    this.#endAfter(forMs, () => {
       node.crashAtWrite = undefined
       if (!this.#gone.has(node)) node.start()
     })
@@ -249,14 +249,14 @@ export class FaultInjector {
       // may have lost its note of later signatures (protocol D3). That is equivalent to rolling back both, which makes
       // the node Byzantine, so the fault is skipped.
       if (fault.kind === 'stale-record' && node.disk.hasLost(metaKeys.signingNumber)) {
-        this.#lasting(fault.forMs, () => node.start())
+        this.#endAfter(fault.forMs, () => node.start())
         return
       }
       this.#count(fault)
       this.#options.trace(`fault: ${JSON.stringify(fault)}`)
       if (fault.kind === 'stale-record') {
         node.record.restore(image.record)
-        this.#lasting(fault.forMs, () => node.start())
+        this.#endAfter(fault.forMs, () => node.start())
         return
       }
       if (fault.withRecord) {
@@ -272,7 +272,7 @@ export class FaultInjector {
     node.crash({ losesPower: false })
     this.loseDisk(node, image)
     if (forMs === 0) node.start()
-    else this.#lasting(forMs, () => node.start())
+    else this.#endAfter(forMs, () => node.start())
   }
 
   /** Starts the node on a new database, rebuilt from the corrupted one as `diseq start` does.
@@ -286,15 +286,15 @@ export class FaultInjector {
     const readable = [...values].filter(([key]) => !isBlock(key) || !random.chance(lost))
     node.disk.restore(emptyImage)
     node.history.repair({ values: new Map(readable), pages })
-    this.#putBack.add(node)
+    this.#rolledBack.add(node)
     node.start()
   }
 
   /** Replaces the database of a node that is down. */
   loseDisk(node: SimulatedNode, image = emptyImage): void {
-    node.history.forget()
+    node.history.reset()
     node.disk.restore(image)
-    this.#putBack.add(node)
+    this.#rolledBack.add(node)
     this.#options.onDiskLost(node)
   }
 
@@ -313,10 +313,10 @@ export class FaultInjector {
     damaged[at] = (damaged[at] ?? 0) ^ (1 << random.between(0, 7))
     node.record.restore(damaged)
     node.start()
-    this.#lasting(forMs, () => {
+    this.#endAfter(forMs, () => {
       // If the flipped byte was in an entry torn by a crash, the record is complete without that entry and may have
       // grown since.
-      if (node.isUp && !node.isMute) return
+      if (node.isUp && !node.refusesToSign) return
       node.crash({ losesPower: false })
       node.record.restore(content)
       if (!this.#gone.has(node)) node.start()
@@ -324,11 +324,11 @@ export class FaultInjector {
   }
 
   /** Runs `end` after a delay, or when the network heals. */
-  #lasting(forMs: number, end: () => void): void {
+  #endAfter(forMs: number, end: () => void): void {
     const once = () => {
-      if (this.#ends.delete(once)) end()
+      if (this.#activeFaults.delete(once)) end()
     }
-    this.#ends.add(once)
+    this.#activeFaults.add(once)
     this.#options.scheduler.after(forMs, once)
   }
 

@@ -2,7 +2,7 @@
 // unchanged.
 import { allOf, type ChainStore, heightOfKey } from '../storage/index.ts'
 import type { Height } from '../types/index.ts'
-import type { Report } from './checks/judge.ts'
+import type { Report } from './checks/context.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Random } from './world/random.ts'
 
@@ -23,7 +23,7 @@ export async function flipAndRead(
   if ((await read(store, height)) === before) return
   violate(
     'reading',
-    `node ${number} serves other messages of block ${height} after a bit flipped in its entry "${kind}"`,
+    `node ${number} serves different messages for block ${height} after a bit flipped in its entry "${kind}"`,
   )
 }
 

@@ -1,22 +1,22 @@
 // Generates a scenario from a seed: the network's size and settings, its Byzantine validators, and the submitted
-// messages. fault-schedule.ts chooses the faults, and frail-nodes.ts the nodes that may be faulty.
+// messages. fault-schedule.ts chooses the faults, and fault-budget.ts the nodes that may be faulty.
 import { defaultLimits } from '../codec/index.ts'
 import { takesRequests } from '../replica/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
 import {
-  completerLie,
-  copiedHomeLie,
-  falseWitnessLie,
-  lieNames,
-  plotterLie,
-  twinLie,
+  voteCompleterBehaviour,
+  copiedHomeBehaviour,
+  falseReporterBehaviour,
+  behaviourNames,
+  colluderBehaviour,
+  twinBehaviour,
 } from './byzantine/index.ts'
 import { type FaultGroup, faultGroups, drawFaults } from './fault-schedule.ts'
-import { FrailNodes } from './frail-nodes.ts'
+import { FaultBudget } from './fault-budget.ts'
 import { newestProtocol } from './node.ts'
 import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
 import { withCombinedScenarios } from './combined-scenarios/index.ts'
-import { drawSetWishes } from './set-wishes.ts'
+import { drawPlannedChanges } from './planned-changes.ts'
 import { drawSynchronousRun } from './synchronous-runs.ts'
 import { Random } from './world/random.ts'
 
@@ -54,48 +54,48 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const powers = powersOf(random, options.validators ?? random.pick([1, 3, 4, 4, 4, 4, 5, 7]))
   const faultModel = options.faultModel ?? (random.chance(0.15) ? 'crash' : 'byzantine')
   const isSynchronous = faultModel === 'synchronous'
-  const limits = isSynchronous ? { ...limitsOf(random), ...roomyLimits } : limitsOf(random)
+  const limits = isSynchronous ? { ...limitsOf(random), ...largeBlockLimits } : limitsOf(random)
   const healMs = random.between(3_000, 15_000) * longer
-  const frail = new FrailNodes(powers, faultModel, random)
-  const liars =
+  const budget = new FaultBudget(powers, faultModel, random)
+  const byzantine =
     groups.includes('liars') && (random.chance(0.6) || options.lies !== undefined)
       ? drawByzantine({
           random,
-          company: Random.stream(seed, 'company'),
+          companions: Random.stream(seed, 'company'),
           copies: Random.stream(seed, 'copied home'),
-          frail,
+          budget,
           chosen: options.lies,
         })
       : []
-  const plots = Random.stream(seed, 'plot')
-  const isPlotted = isSynchronous && options.lies === undefined && plots.chance(0.6)
+  const collusion = Random.stream(seed, 'plot')
+  const hasCollusion = isSynchronous && options.lies === undefined && collusion.chance(0.6)
   const observers = random.chance(0.2) ? 1 : 0
   const nodes = powers.length + observers
   const schedule = Random.stream(seed, 'schedule')
   const { isOverdue = false } = options
   const synchronousRun = isSynchronous
-    ? drawSynchronousRun({ random: schedule, frail, nodes, healMs, isOverdue })
+    ? drawSynchronousRun({ random: schedule, budget, nodes, healMs, isOverdue })
     : undefined
   const faults =
     (isOverdue ? undefined : synchronousRun?.faults) ??
-    drawFaults({ random: schedule, groups, nodes, healMs, longer, frail })
+    drawFaults({ random: schedule, groups, nodes, healMs, longer, budget })
   // A separate random stream, so that it does not perturb the rest of the run.
   const changing = Random.stream(seed, 'validator sets')
   const hasChanges =
     groups.includes('validators') && takesRequests(faultModel) && changing.chance(changesShare)
-  const newcomers = hasChanges ? changing.between(0, 3) : 0
+  const incoming = hasChanges ? changing.between(0, 3) : 0
   // A change request must fit in one message.
   const firstLimits = hasChanges ? { ...limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 } : limits
   const rising = Random.stream(seed, 'limits')
   const upgrade = Random.stream(seed, 'upgrade')
   const genesisRules = genesisRulesOf(Random.stream(seed, 'genesis'), hasChanges)
-  const setWishes = hasChanges
-    ? drawSetWishes({
+  const plannedChanges = hasChanges
+    ? drawPlannedChanges({
         random: changing,
-        nodes: nodes + newcomers,
+        nodes: nodes + incoming,
         healMs,
         faultModel,
-        frail: frail.chosen,
+        budget: budget.chosen,
         limits: { first: firstLimits, random: rising },
         protocol: {
           newest: newestProtocol,
@@ -104,13 +104,13 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
         },
       })
     : []
-  const upgrades = genesisRules === undefined && setWishes.some(({ protocol }) => protocol !== undefined)
-  const lateUpgrades = upgrades ? lateUpgradesOf(upgrade, nodes + newcomers, healMs) : []
+  const upgrades = genesisRules === undefined && plannedChanges.some(({ protocol }) => protocol !== undefined)
+  const lateUpgrades = upgrades ? lateUpgradesOf(upgrade, nodes + incoming, healMs) : []
   const messages = Random.stream(seed, 'messages')
   const submissions = submissionsOf(messages, { nodes, healMs })
   // Delivery can only be checked for messages that an honest node accepted.
-  if (submissions.every(({ node }) => liars.some((liar) => liar.node === node))) {
-    const honest = powers.findIndex((_, node) => liars.every((liar) => liar.node !== node))
+  if (submissions.every(({ node }) => byzantine.some((attacker) => attacker.node === node))) {
+    const honest = powers.findIndex((_, node) => byzantine.every((attacker) => attacker.node !== node))
     submissions.push({ atMs: healMs + 2_000, node: honest, messages: [messageOf(messages, [])] })
   }
   return {
@@ -119,10 +119,10 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     faultModel,
     limits: firstLimits,
     genesisRules,
-    newcomers,
-    setWishes,
+    incoming,
+    plannedChanges,
     lateUpgrades,
-    leaversGo: hasChanges && Random.stream(seed, 'leavers').chance(0.5),
+    stopsOutgoing: hasChanges && Random.stream(seed, 'leavers').chance(0.5),
     settings: drawSettings(random, seed),
     hasRealCrypto: seed % realCryptoEvery === 0,
     distance: random.chance(0.3)
@@ -135,12 +135,15 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
       groups.includes('clock') && random.chance(0.5) ? random.between(-3_000, 3_000) : 0,
     ),
     observers,
-    liars: isPlotted
-      ? liars.map(({ node }) => ({ node, lies: plots.chance(0.6) ? [plotterLie, twinLie] : [plotterLie] }))
-      : liars,
+    byzantine: hasCollusion
+      ? byzantine.map(({ node }) => ({
+          node,
+          lies: collusion.chance(0.6) ? [colluderBehaviour, twinBehaviour] : [colluderBehaviour],
+        }))
+      : byzantine,
     faults,
-    submissions: setWishes.some((wish) => wish.limits !== undefined)
-      ? [...submissions, ...largeOnes(rising, { nodes, healMs })].sort((a, b) => a.atMs - b.atMs)
+    submissions: plannedChanges.some((plan) => plan.limits !== undefined)
+      ? [...submissions, ...oversizedSubmissions(rising, { nodes, healMs })].sort((a, b) => a.atMs - b.atMs)
       : submissions,
     healMs,
     // Scales with the run, because all messages must fit into blocks that may be small.
@@ -204,29 +207,34 @@ function limitsOf(random: Random): ProtocolLimits {
 }
 
 /** In the synchronous model a block can take several D, so small blocks would need hours of virtual time. */
-const roomyLimits = { maxBlockBatches: 100, maxCommitmentEntries: 200 }
+const largeBlockLimits = { maxBlockBatches: 100, maxCommitmentEntries: 200 }
 
 /** Behaviors that are drawn separately. The vote completer is added to others, and a copied home replaces them. */
-const addedLies = [completerLie, copiedHomeLie, plotterLie, falseWitnessLie]
-const drawnLies = lieNames.filter((name) => !addedLies.includes(name))
+const separateBehaviours = [
+  voteCompleterBehaviour,
+  copiedHomeBehaviour,
+  colluderBehaviour,
+  falseReporterBehaviour,
+]
+const randomBehaviours = behaviourNames.filter((name) => !separateBehaviours.includes(name))
 
 function drawByzantine(options: {
   random: Random
-  company: Random
+  companions: Random
   copies: Random
-  frail: FrailNodes
+  budget: FaultBudget
   chosen: readonly string[] | undefined
 }): ByzantineValidator[] {
-  const { random, company, copies, frail, chosen } = options
-  const liars: ByzantineValidator[] = []
+  const { random, companions, copies, budget, chosen } = options
+  const byzantine: ByzantineValidator[] = []
   do {
-    const node = frail.take({ lies: true })
+    const node = budget.take({ isByzantine: true })
     if (node === undefined) break
-    const lies = random.shuffle(drawnLies).slice(0, random.pick([1, 1, 2, 3]))
-    if (lies.includes(twinLie) && company.chance(0.5)) lies.push(completerLie)
-    liars.push({ node, lies: chosen ?? (copies.chance(0.1) ? [copiedHomeLie] : lies) })
+    const lies = random.shuffle(randomBehaviours).slice(0, random.pick([1, 1, 2, 3]))
+    if (lies.includes(twinBehaviour) && companions.chance(0.5)) lies.push(voteCompleterBehaviour)
+    byzantine.push({ node, lies: chosen ?? (copies.chance(0.1) ? [copiedHomeBehaviour] : lies) })
   } while (random.chance(0.6))
-  return liars
+  return byzantine
 }
 
 function submissionsOf(random: Random, { nodes, healMs }: { nodes: number; healMs: number }): Submission[] {
@@ -243,7 +251,10 @@ function submissionsOf(random: Random, { nodes, healMs }: { nodes: number; healM
 }
 
 /** Messages that exceed the genesis limits. */
-function largeOnes(random: Random, { nodes, healMs }: { nodes: number; healMs: number }): Submission[] {
+function oversizedSubmissions(
+  random: Random,
+  { nodes, healMs }: { nodes: number; healMs: number },
+): Submission[] {
   return Array.from({ length: 10 }, (_, timestamp) => ({
     atMs: random.between(50, healMs + 2_000),
     node: random.between(0, nodes - 1),

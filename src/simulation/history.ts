@@ -38,7 +38,7 @@ export class SimulatedHistory {
   }
 
   /** Drops the auxiliary databases, because the operator is replacing the main one. */
-  forget(): void {
+  reset(): void {
     this.#joined = undefined
     this.#damaged = undefined
   }

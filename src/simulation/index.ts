@@ -1,11 +1,11 @@
 // The deterministic simulator: real replicas on a simulated network, disk and clock, with seeded fault injection.
-export { lieNames } from './byzantine/index.ts'
+export { behaviourNames } from './byzantine/index.ts'
 export { type FaultGroup, faultGroups } from './fault-schedule.ts'
 export { type GenerateOptions, generateScenario } from './generate.ts'
 export type { RunReport } from './report.ts'
 export { type RunOptions, run } from './run.ts'
 export type { Fault, ByzantineValidator, Scenario, Submission } from './scenario.ts'
 export { type CombinedScenarioName, withCombinedScenario } from './combined-scenarios/index.ts'
-export { type SigningCase, signingCases, withSigningCase } from './combined-scenarios/signing-again.ts'
+export { type SigningCase, signingCases, withSigningCase } from './combined-scenarios/signing-recovery.ts'
 export { type Shrunk, shrink } from './shrink.ts'
 export { Tally } from './tally.ts'

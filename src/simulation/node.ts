@@ -8,7 +8,7 @@ import { type ChainStore, readSigningNumber, SigningRecord, StorageError } from 
 import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
 import { Behaviours } from './behaviours.ts'
 import { SimulatedHistory } from './history.ts'
-import { nodeOfPeerId } from './network-of.ts'
+import { nodeOfPeerId } from './genesis.ts'
 import { type Common, type Machine, type ProcessEvents, SimulatedProcess } from './process.ts'
 import type { Identity } from './schemes.ts'
 import { SimulatedDisk } from './world/disk.ts'
@@ -62,7 +62,7 @@ export class SimulatedNode implements Machine {
   /** A crash armed for one of the next writes. */
   crashAtWrite: { moment: 'before' | 'after'; skip: number; losesPower: boolean } | undefined
   /** The node refuses to sign, because its record is older than its database. */
-  isMute = false
+  refusesToSign = false
   isCutFromSigner = false
   readonly #options: NodeOptions
   #process: SimulatedProcess | undefined
@@ -96,11 +96,11 @@ export class SimulatedNode implements Machine {
   }
 
   get isByzantine(): boolean {
-    return !this.behaviours.areNone
+    return !this.behaviours.isEmpty
   }
 
-  get heedsItsKey(): boolean {
-    return this.behaviours.heedsItsKey
+  get detectsDoppelganger(): boolean {
+    return this.behaviours.detectsDoppelganger
   }
 
   /** The node has stopped signing until an operator decides. */
@@ -137,9 +137,9 @@ export class SimulatedNode implements Machine {
       ...this.#options,
       machine: this,
       sign: (kind, bytes) => this.signAnything(kind, bytes),
-      takes: (frame, from) => !this.isByzantine || this.behaviours.takes(frame, nodeOfPeerId(from)),
-      onRecordRead: (isMute) => {
-        this.isMute = isMute
+      accepts: (frame, from) => !this.isByzantine || this.behaviours.accepts(frame, nodeOfPeerId(from)),
+      onRecordRead: (refusesToSign) => {
+        this.refusesToSign = refusesToSign
       },
       onJoined: () => {
         this.crash({ losesPower: false })
@@ -154,7 +154,7 @@ export class SimulatedNode implements Machine {
   async resume({ isDecided }: { readonly isDecided: boolean }): Promise<void> {
     const record = await this.#openRecord()
     await record.startRecovery(this.#databaseNumber, { isDecided })
-    this.isMute = false
+    this.refusesToSign = false
   }
 
   /** `diseq signing export`, and `import` into a home without a record. The node must be down. */

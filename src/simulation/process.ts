@@ -39,9 +39,9 @@ export interface Common {
   readonly settings: ReplicaSettings
   readonly schemes: SimulatedSchemes
   readonly scheduler: Scheduler
-  readonly hasPromptTries: boolean
+  readonly hasImmediateTries: boolean
   /** Standby nodes, each with its validator. */
-  readonly vouched: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
+  readonly delegations: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
 }
 
 /** Events that a process reports to its run. */
@@ -73,7 +73,7 @@ export interface Machine {
   /** Extra delay added to everything that the process waits for. */
   readonly lagMs: number
   /** Whether the process stops when another one signs with its key. */
-  readonly heedsItsKey: boolean
+  readonly detectsDoppelganger: boolean
   /** The latest protocol version that the installed release supports. */
   readonly knownProtocol: number
   /** The remote signer that holds the validator's record; undefined if the record is local. */
@@ -93,9 +93,10 @@ interface ProcessOptions {
   /** Signs with the voting key. */
   readonly sign: (kind: SignedKind, bytes: Uint8Array) => Uint8Array
   /** Whether the replica gets an admitted frame. A Byzantine behavior may hide it. */
-  readonly takes: (frame: Frame, from: PeerId) => boolean
-  /** Called when the signing record was read. `isMute`: it is older than the database, and the node signs nothing. */
-  readonly onRecordRead: (isMute: boolean) => void
+  readonly accepts: (frame: Frame, from: PeerId) => boolean
+  /** Called when the signing record was read. `refusesToSign`: it is older than the database, and the node signs
+   *  nothing. */
+  readonly onRecordRead: (refusesToSign: boolean) => void
   /** Called when state sync is complete. The process must restart. */
   readonly onJoined: () => void
   /** Called when the replica cannot continue. */
@@ -111,7 +112,7 @@ const trieSettings = {
 }
 
 /** A Byzantine validator's signing, which continues even if another process uses its key. */
-class HeedlessSigning extends Signing {
+class ByzantineSigning extends Signing {
   override notice(): void {}
   override noticeFinal(): void {}
 }
@@ -172,7 +173,7 @@ export class SimulatedProcess {
     if (hasJoined) events.onJoined(store.tip.height)
     const { checkpoint, forks } = machine.history
     const sets = await ValidatorSets.of(genesis, store, checkpoint, machine.knownProtocol)
-    for (const { peer, validator } of common.vouched)
+    for (const { peer, validator } of common.delegations)
       sets.vouch(peer, { validator, until: Number.MAX_SAFE_INTEGER })
     const verifier = createVerifier({ genesis, sets, schemes, good })
     const old = await machine.history.openDamaged(store, genesis)
@@ -193,7 +194,7 @@ export class SimulatedProcess {
       settings,
       store,
       trieSettings,
-      ...(!this.#options.common.hasPromptTries && this.#options.trieRandom.chance(0.5)
+      ...(!this.#options.common.hasImmediateTries && this.#options.trieRandom.chance(0.5)
         ? { openTrie: this.#openLateTrie }
         : {}),
       keys: this.#keys(),
@@ -275,15 +276,15 @@ export class SimulatedProcess {
   ): Promise<AnySigning> {
     const { identity, common, machine } = this.#options
     const { votingKey } = identity
-    const line = signer.connect({
+    const link = signer.connect({
       databaseNumber: () => store.signingNumber,
       isCut: () => machine.isCutFromSigner,
     })
-    this.#leaveSigner = () => line.close()
-    if (!this.#isAlive) line.close()
-    const entries = await line.met
+    this.#leaveSigner = () => link.close()
+    if (!this.#isAlive) link.close()
+    const entries = await link.connected
     const { entriesMax } = decodingLimits(common.genesis)
-    return new SharedSigning({ signer: line, votingKey, sets, entriesMax, entries, log })
+    return new SharedSigning({ signer: link, votingKey, sets, entriesMax, entries, log })
   }
 
   async #openSigning(store: ChainStore, sets: ValidatorSets, log: Log): Promise<AnySigning | undefined> {
@@ -297,7 +298,7 @@ export class SimulatedProcess {
     const problem = checkAgainstDatabase({ recordNumber: record.number, databaseNumber: store.signingNumber })
     onRecordRead(problem !== undefined)
     if (problem !== undefined) return undefined
-    return new (machine.heedsItsKey ? Signing : HeedlessSigning)({ record, votingKey, sets, log })
+    return new (machine.detectsDoppelganger ? Signing : ByzantineSigning)({ record, votingKey, sets, log })
   }
 
   #reportDiscards(signing: AnySigning): void {
@@ -332,9 +333,9 @@ export class SimulatedProcess {
     store: ChainStore
     log: Log
   }): Inbound {
-    const { events, common, takes } = this.#options
+    const { events, common, accepts } = this.#options
     const onFrame = (frame: VerifiedFrame, peerId: PeerId) => {
-      if (!this.#isAlive || !takes(frame, peerId)) return
+      if (!this.#isAlive || !accepts(frame, peerId)) return
       try {
         this.#replica?.onFrame(frame, { peerId, validator: parts.sets.members.get(peerId) ?? null })
       } catch (error) {

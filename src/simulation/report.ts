@@ -1,6 +1,6 @@
 // The result of a run.
 import type { Mark } from '../util/marks.ts'
-import type { Violation } from './checks/judge.ts'
+import type { Violation } from './checks/context.ts'
 import type { FaultKind } from './scenario.ts'
 
 export interface RunReport {

@@ -5,22 +5,22 @@ import { listenToMarks, type Mark } from '../util/marks.ts'
 import type { FinalEvent } from '../replica/index.ts'
 import type { MessageId, PeerId } from '../types/index.ts'
 import { Behaviours } from './behaviours.ts'
-import { copiedHomeLie, lies, twinLie } from './byzantine/index.ts'
+import { copiedHomeBehaviour, behaviourFactories, twinBehaviour } from './byzantine/index.ts'
 import { Checks } from './checks/index.ts'
-import type { Violation } from './checks/judge.ts'
+import type { Violation } from './checks/context.ts'
 import { sentMessagesOf } from './checks/requests.ts'
 import { FaultInjector } from './faults.ts'
-import { InsistentClient } from './insistent-client.ts'
-import { Leavers } from './leavers.ts'
+import { DedupProbe } from './dedup-probe.ts'
+import { OutgoingValidators } from './outgoing-validators.ts'
 import { createByzantineTools } from './byzantine-tools.ts'
-import { genesisOf, peerIdOfNode } from './network-of.ts'
+import { genesisOf, peerIdOfNode } from './genesis.ts'
 import { SimulatedNode } from './node.ts'
 import { ForkChoice } from './operators/fork-choice.ts'
 import { Resuming } from './operators/resuming.ts'
 import type { Common } from './process.ts'
 import type { RunReport } from './report.ts'
 import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
-import { identityOf, realSchemes, standbyOf, standInSchemes } from './schemes.ts'
+import { identityOf, realSchemes, standbyOf, fakeSchemes } from './schemes.ts'
 import { SetChanges } from './set-changes.ts'
 import { Settling } from './settling.ts'
 import { StandbySigners } from './standby-signers.ts'
@@ -76,8 +76,8 @@ class Run {
   readonly #checks: Checks
   readonly #faults: FaultInjector
   readonly #changes: SetChanges
-  readonly #leavers: Leavers | undefined
-  readonly #client: InsistentClient
+  readonly #outgoing: OutgoingValidators | undefined
+  readonly #client: DedupProbe
   readonly #resuming: Resuming | undefined
   readonly #fork: ForkChoice | undefined
   #violation: Violation | undefined
@@ -87,15 +87,15 @@ class Run {
     this.#scenario = scenario
     this.#options = options
     const genesis = genesisOf(scenario)
-    const schemes = scenario.hasRealCrypto ? realSchemes : standInSchemes
-    const vouched = standbys.map(({ node, validator }) => ({ peer: peerIdOfNode(node), validator }))
+    const schemes = scenario.hasRealCrypto ? realSchemes : fakeSchemes
+    const delegations = standbys.map(({ node, validator }) => ({ peer: peerIdOfNode(node), validator }))
     this.#common = {
       genesis,
       settings,
       schemes,
-      vouched,
+      delegations,
       good: goodSignatures(),
-      hasPromptTries: scenario.hasPromptTries === true,
+      hasImmediateTries: scenario.hasImmediateTries === true,
       scheduler: this.#scheduler,
     }
     this.#signers = new StandbySigners({ common: this.#common, seed, standbys, signers })
@@ -120,34 +120,34 @@ class Run {
       },
       scenario.checksWaits === true ? scenario.healMs : undefined,
     )
-    const { powers, observers, newcomers } = scenario
-    for (let number = 0; number < powers.length + observers + newcomers; number++)
+    const { powers, observers, incoming } = scenario
+    for (let number = 0; number < powers.length + observers + incoming; number++)
       this.#addNode(number, number)
     const nodes = [...this.#nodes]
     this.#changes = new SetChanges({
       common: this.#common,
-      wishes: scenario.setWishes,
+      plans: scenario.plannedChanges,
       nodes,
       isGone: (node) => this.#faults.isGone(node),
       trace,
     })
-    if (scenario.leaversGo === true)
-      this.#leavers = new Leavers({
+    if (scenario.stopsOutgoing === true)
+      this.#outgoing = new OutgoingValidators({
         nodes,
         isWanted: (node) => this.#changes.isWanted(node.number),
-        switchOff: (node) => {
-          this.#trace(`node ${node.number} has left, and is shut down`)
-          this.#faults.switchOff(node)
+        shutDown: (node) => {
+          this.#trace(`node ${node.number} has left the validator set and is shut down`)
+          this.#faults.shutDown(node)
         },
       })
-    this.#client = new InsistentClient({
+    this.#client = new DedupProbe({
       common: this.#common,
       links: this.#links,
       nodes,
       submit: (node, message) => void this.#submit({ node: node.number, messages: [message] }),
       violate: (check, text) => this.#violate(check, text),
     })
-    for (const liar of scenario.liars) this.#createByzantine(liar)
+    for (const attacker of scenario.byzantine) this.#createByzantine(attacker)
     this.#faults = new FaultInjector({
       scheduler: this.#scheduler,
       conditions,
@@ -166,7 +166,7 @@ class Run {
       scenario,
       trace,
       nodes: () => nodes.filter((node) => !node.isByzantine && !this.#faults.isGone(node)),
-      putAside: (node: SimulatedNode) => this.#faults.loseDisk(node),
+      moveAside: (node: SimulatedNode) => this.#faults.loseDisk(node),
       sendLast: ({ number }: SimulatedNode) => this.#submit({ node: number, messages: [lastMessage] }),
       violate: (check: string, text: string) => this.#violate(check, text),
     }
@@ -205,10 +205,10 @@ class Run {
         isViolated,
       }).run()
     if (this.#fork !== undefined && this.#checks.agreement.isForked)
-      this.#violate('agreement', 'the chain forked again after the operators chose a side')
+      this.#violate('agreement', 'the chain forked again after the operators chose a branch')
     if (scheduler.eventCount > most) this.#violate('bounds', `more than ${most} events: probable livelock`)
-    for (const { node, lies: names } of scenario.liars)
-      if (names.includes(copiedHomeLie)) this.#checkCopiedHome(node)
+    for (const { node, lies: names } of scenario.byzantine)
+      if (names.includes(copiedHomeBehaviour)) this.#checkCopiedHome(node)
     if (this.#violation === undefined && scenario.isOverdue !== true)
       this.#checks.onEnd((text) => this.#violate('vacuous', text))
     for (const node of this.#nodes) node.crash({ losesPower: false })
@@ -263,16 +263,20 @@ class Run {
         reportedHeight: () => this.#checks.agreement.height,
         onFinal: (event) => {
           this.#trace(
-            `node ${number} finalises ${event.height} (${event.messageIds.length} messages, view ${event.final.finalization.view})`,
+            `node ${number} finalizes ${event.height} (${event.messageIds.length} messages, view ${event.final.finalization.view})`,
           )
           this.#options.onFinal?.(node.number, this.#scheduler.nowMs, event)
           if (!node.isByzantine) this.#checkFinal(node, event)
         },
         onStarted: () => {
           const { height, blockId } = node.replica?.head.state ?? { height: 0, blockId: undefined }
-          this.#trace(`node ${number} is up at height ${height}${node.isMute ? ', not signing' : ''}`)
+          this.#trace(`node ${number} is up at height ${height}${node.refusesToSign ? ', not signing' : ''}`)
           if (!node.isByzantine && blockId !== undefined)
-            this.#checks.onStarted(number, { height, blockId, wasPutBack: this.#faults.wasPutBack(node) })
+            this.#checks.onStarted(number, {
+              height,
+              blockId,
+              wasRolledBack: this.#faults.wasRolledBack(node),
+            })
         },
         onJoined: (height) => this.#checks.onJoined(number, height),
         onDiscarded: (height) => this.#checks.onDiscarded(standby?.validator ?? validator, height),
@@ -306,11 +310,11 @@ class Run {
     else this.#fork.onFinal({ node, height: event.height, id: event.final.block.id, check })
   }
 
-  #createByzantine(liar: ByzantineValidator): void {
-    const node = this.#nodes[liar.node]
+  #createByzantine(attacker: ByzantineValidator): void {
+    const node = this.#nodes[attacker.node]
     if (node === undefined) return
     const sides = [node]
-    if (liar.lies.includes(twinLie) || liar.lies.includes(copiedHomeLie))
+    if (attacker.lies.includes(twinBehaviour) || attacker.lies.includes(copiedHomeBehaviour))
       sides.push(this.#addNode(this.#nodes.length, node.validator))
     for (const [side, each] of sides.entries()) {
       const tools = createByzantineTools(each, side, {
@@ -318,8 +322,8 @@ class Run {
         common: this.#common,
         links: this.#links,
       })
-      const all = liar.lies.map((name) => {
-        const make = lies[name]
+      const all = attacker.lies.map((name) => {
+        const make = behaviourFactories[name]
         if (make === undefined) throw new RangeError(`unknown Byzantine behavior ${name}`)
         return make(tools)
       })
@@ -332,16 +336,19 @@ class Run {
     const peerId = this.#nodes[number]?.peerId
     const pair = this.#nodes.filter((node) => node.peerId === peerId)
     if (!pair.some((node) => node.isHalted))
-      this.#violate('copied home', `nodes ${pair.map((node) => node.number).join(' and ')} sign with one key`)
+      this.#violate(
+        'copied home',
+        `nodes ${pair.map((node) => node.number).join(' and ')} are signing with the same key`,
+      )
   }
 
   #onBlamed(node: SimulatedNode, peer: PeerId, reason: string): void {
     const sender = this.#nodes.find(({ peerId }) => peerId === peer)
-    this.#trace(`node ${node.number} blames node ${sender?.number}: ${reason}`)
+    this.#trace(`node ${node.number} penalizes node ${sender?.number}: ${reason}`)
     // Blocks from the other branch of a fork legitimately fail verification.
     if (this.#fork?.awaited !== undefined) return
     if (sender?.isByzantine !== false || this.#faults.isTainted(sender)) return
-    this.#violate('verification', `node ${node.number} blames honest node ${sender.number}: ${reason}`)
+    this.#violate('verification', `node ${node.number} penalizes honest node ${sender.number}: ${reason}`)
   }
 
   async #submit({ node: number, messages, isGroup, withinBlocks }: Omit<Submission, 'atMs'>): Promise<void> {
@@ -357,11 +364,11 @@ class Run {
     try {
       submission = await node.submit(messages, { isGroup })
     } catch (error) {
-      this.#trace(`node ${number} fails to take messages: ${String(error)}`)
+      this.#trace(`node ${number} fails to accept messages: ${String(error)}`)
       return
     }
     if (submission.kind === 'refused') {
-      this.#trace(`node ${number} refuses messages: ${submission.code}`)
+      this.#trace(`node ${number} rejects messages: ${submission.code}`)
       return
     }
     if (node.isByzantine || this.#faults.isTainted(node)) return
@@ -371,7 +378,7 @@ class Run {
 
   #everyTick(): void {
     this.#scheduler.after(tickMs, () => {
-      this.#leavers?.onTick()
+      this.#outgoing?.onTick()
       if (this.#scheduler.nowMs > this.#scenario.healMs) {
         this.#fork?.onTick()
         if (this.#fork?.awaited === undefined) void this.#resuming?.onTick()
@@ -396,9 +403,9 @@ class Run {
   #moment() {
     return {
       atMs: this.#scheduler.nowMs,
-      hasFaults: this.#faults.isActive || this.#scenario.liars.length > 0,
+      hasFaults: this.#faults.isActive || this.#scenario.byzantine.length > 0,
       isHealed: this.#scheduler.nowMs > this.#scenario.healMs,
-      hasByzantine: this.#scenario.liars.length > 0 || this.#faults.hasTainted,
+      hasByzantine: this.#scenario.byzantine.length > 0 || this.#faults.hasTainted,
     }
   }
 
@@ -418,7 +425,7 @@ class Run {
       isForked: this.#checks.agreement.isForked,
       ...this.#checks.summary(),
       faults: this.#faults.counts,
-      lies: this.#scenario.liars.flatMap(({ lies: names }) => names),
+      lies: this.#scenario.byzantine.flatMap(({ lies: names }) => names),
       events: this.#scheduler.eventCount,
       virtualMs: this.#scheduler.nowMs,
     }

@@ -4,7 +4,7 @@ import type { FaultModel, Genesis, Message, ProtocolLimits } from '../types/inde
 import type { Distance } from './world/network-conditions.ts'
 
 /** The name of a Byzantine behavior; each is a file in byzantine/. */
-type LieName = string
+type BehaviourName = string
 
 export type Fault =
   /** Milliseconds since the start of the run. */
@@ -93,11 +93,11 @@ export interface Submission {
 
 export interface ByzantineValidator {
   readonly node: number
-  readonly lies: readonly LieName[]
+  readonly lies: readonly BehaviourName[]
 }
 
 /** A planned change of validators and limits, which the operators request from `atMs` on. */
-export interface SetWish {
+export interface PlannedChange {
   readonly atMs: number
   /** By node; 0 for non-validators. */
   readonly powers: readonly number[]
@@ -132,19 +132,19 @@ export interface Scenario {
   readonly hasRealCrypto: boolean
   /** Every trie responds immediately. Otherwise, half of the processes get one that responds late, like a worker
    *  thread. */
-  readonly hasPromptTries?: boolean
+  readonly hasImmediateTries?: boolean
   readonly distance: Distance
   /** Each node's initial clock skew: wall-clock time minus true time. */
   readonly clockOffsetsMs: readonly number[]
   /** Number of nodes that are not validators. */
   readonly observers: number
   /** Number of additional nodes that start as non-validators. */
-  readonly newcomers: number
+  readonly incoming: number
   /** In chronological order. Each waits for the previous one. */
-  readonly setWishes: readonly SetWish[]
+  readonly plannedChanges: readonly PlannedChange[]
   readonly lateUpgrades?: readonly LateUpgrade[]
   /** Whether validators that have left permanently are shut down as soon as it is safe. */
-  readonly leaversGo?: boolean
+  readonly stopsOutgoing?: boolean
   /** Observers that act as a validator's standby. Both nodes use the same remote signer. */
   readonly standbys?: readonly { readonly node: number; readonly validator: number }[]
   /** Validators with one node and a remote signer. */
@@ -160,11 +160,11 @@ export interface Scenario {
   readonly links?: readonly (readonly number[])[]
   /** After `healMs`, only load delays a message, so every wait is bounded (checks/waits.ts). */
   readonly checksWaits?: boolean
-  readonly liars: readonly ByzantineValidator[]
+  readonly byzantine: readonly ByzantineValidator[]
   /** In chronological order. All temporary faults end before `healMs`. */
   readonly faults: readonly Fault[]
   readonly submissions: readonly Submission[]
-  /** From this time on, the network is timely and every node that is not permanently down is up. */
+  /** From this time on, the network is synchronous and every node that is not permanently down is up. */
   readonly healMs: number
   /** The time after healing within which all accepted messages must become final. */
   readonly settleMs: number

@@ -64,26 +64,26 @@ export const realSchemes: SimulatedSchemes = {
 
 const proofBytes = 80
 
-export const standInSchemes: SimulatedSchemes = {
+export const fakeSchemes: SimulatedSchemes = {
   verifySignature: ({ publicKey, message, signature }) =>
-    Buffer.compare(signature, standInSignature(publicKey, message)) === 0,
+    Buffer.compare(signature, fakeSignature(publicKey, message)) === 0,
   verifyVrf: ({ publicKey, alpha, proof }) =>
-    Buffer.compare(proof, standInProof(publicKey, alpha)) === 0 ? outputOf(proof) : undefined,
+    Buffer.compare(proof, fakeProof(publicKey, alpha)) === 0 ? outputOf(proof) : undefined,
   vrfOutputOf: outputOf,
   secretsOf: (identity, key) => {
     const publicKey = key === 'voting' ? identity.votingKey : identity.nodeKey
     return {
-      sign: (message) => standInSignature(publicKey, message),
-      prove: (alpha) => standInProof(identity.vrfKey, alpha),
+      sign: (message) => fakeSignature(publicKey, message),
+      prove: (alpha) => fakeProof(identity.vrfKey, alpha),
     }
   },
 }
 
-function standInSignature(publicKey: PublicKey, message: Uint8Array): Uint8Array {
+function fakeSignature(publicKey: PublicKey, message: Uint8Array): Uint8Array {
   return doubled(keyedHash(publicKey, message), 64)
 }
 
-function standInProof(publicKey: VrfPublicKey, alpha: Uint8Array): Uint8Array {
+function fakeProof(publicKey: VrfPublicKey, alpha: Uint8Array): Uint8Array {
   return doubled(keyedHash(`vrf ${publicKey}`, alpha), proofBytes)
 }
 

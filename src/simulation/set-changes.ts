@@ -4,15 +4,15 @@ import { encodeReadyBody, encodeSetRequest } from '../codec/index.ts'
 import { sha256Hex, signingInput } from '../crypto/native/index.ts'
 import { eraStart, messageOfSetChange } from '../sequencing/index.ts'
 import type { Hash, Message, SetChange, SetRequest, SetSignatureKind, ValidatorSet } from '../types/index.ts'
-import { peerIdOfNode } from './network-of.ts'
+import { peerIdOfNode } from './genesis.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'
-import type { SetWish } from './scenario.ts'
+import type { PlannedChange } from './scenario.ts'
 import { identityOf } from './schemes.ts'
 
 interface SetChangesOptions {
   readonly common: Common
-  readonly wishes: readonly SetWish[]
+  readonly plans: readonly PlannedChange[]
   /** Excludes twins. */
   readonly nodes: readonly SimulatedNode[]
   readonly isGone: (node: SimulatedNode) => boolean
@@ -40,7 +40,7 @@ export class SetChanges {
   }
 
   get isDone(): boolean {
-    return this.#doneCount === this.#options.wishes.length
+    return this.#doneCount === this.#options.plans.length
   }
 
   get doneCount(): number {
@@ -49,19 +49,19 @@ export class SetChanges {
 
   /** Whether a node is in the current or a planned validator set. A lagging node may not know that it has rejoined. */
   isWanted(node: number): boolean {
-    return this.#options.wishes
+    return this.#options.plans
       .slice(Math.max(0, this.#doneCount - 1))
       .some(({ powers }) => (powers[node] ?? 0) > 0)
   }
 
   start(): void {
-    const { common, wishes } = this.#options
-    const wish = wishes[this.#doneCount]
-    if (wish === undefined) return
+    const { common, plans } = this.#options
+    const plan = plans[this.#doneCount]
+    if (plan === undefined) return
     const { scheduler } = common
-    const leftMs = Math.max(0, wish.atMs - scheduler.nowMs)
-    if (wish.blocksBeforeEra === undefined || leftMs === 0) scheduler.after(leftMs, () => this.#try(wish))
-    else if (this.#isEraWithin(wish.blocksBeforeEra)) this.#try(wish)
+    const leftMs = Math.max(0, plan.atMs - scheduler.nowMs)
+    if (plan.blocksBeforeEra === undefined || leftMs === 0) scheduler.after(leftMs, () => this.#try(plan))
+    else if (this.#isEraWithin(plan.blocksBeforeEra)) this.#try(plan)
     else scheduler.after(pollIntervalMs, () => this.start())
   }
 
@@ -71,23 +71,23 @@ export class SetChanges {
     return best !== undefined && (eraStart(best.set, best.height + blocks) ?? 0) > best.height
   }
 
-  #try(wish: SetWish): void {
+  #try(plan: PlannedChange): void {
     const { common, nodes, trace } = this.#options
     const [best] = nodes
       .filter((node) => !node.isByzantine && node.replica !== undefined)
       .sort((a, b) => heightOf(b) - heightOf(a))
     const set = best?.replica?.head.state.nextSet
     if (best !== undefined && set !== undefined) {
-      this.#request ??= this.#requestOf(set, wish)
+      this.#request ??= this.#requestOf(set, plan)
       const isTaken = set.number >= this.#request.number
       // The last change must also take effect, even though no messages are pending by then.
-      const isLast = this.#doneCount === this.#options.wishes.length - 1
+      const isLast = this.#doneCount === this.#options.plans.length - 1
       if (isTaken && isLast && (best.replica?.head.state.set.number ?? 0) < this.#request.number) {
-        common.scheduler.after(retryMs, () => this.#try(wish))
+        common.scheduler.after(retryMs, () => this.#try(plan))
         return
       }
-      if (isTaken || this.#isHopeless(wish, set)) {
-        trace(`validator set ${this.#request.number} was ${isTaken ? 'taken' : 'given up'}`)
+      if (isTaken || this.#isUnreachable(plan, set)) {
+        trace(`validator set ${this.#request.number} was ${isTaken ? 'accepted' : 'abandoned'}`)
         this.#request = undefined
         this.#doneCount += 1
         this.#tries = 0
@@ -97,20 +97,20 @@ export class SetChanges {
       this.#tries += 1
       if (this.#tries <= eagerTries || this.#tries % 10 === 0) this.#send(this.#request, { to: best, set })
     }
-    common.scheduler.after(retryMs, () => this.#try(wish))
+    common.scheduler.after(retryMs, () => this.#try(plan))
   }
 
   #send(request: SetRequest, { to, set }: { readonly to: SimulatedNode; readonly set: ValidatorSet }): void {
     const change = this.#changeOf(request, set)
     this.#attempts += 1
     if (isReady(change, set)) this.#submit(to, messageOfSetChange(change, this.#attempts))
-    const rash = this.#rashChange(set)
-    if (rash !== undefined) this.#submit(to, messageOfSetChange(rash, this.#attempts))
+    const halting = this.#haltingChange(set)
+    if (halting !== undefined) this.#submit(to, messageOfSetChange(halting, this.#attempts))
   }
 
   /** A request that would halt the chain permanently by giving dead nodes half of the voting power. All validators
    *  approve it, but no block may accept it. Undefined while all nodes are alive. */
-  #rashChange(set: ValidatorSet): SetChange | undefined {
+  #haltingChange(set: ValidatorSet): SetChange | undefined {
     const { nodes, isGone } = this.#options
     if (!nodes.some(isGone)) return undefined
     const living = nodes.map((node, index) => (isGone(node) ? 0 : (set.validators[index]?.power ?? 0)))
@@ -120,7 +120,7 @@ export class SetChanges {
   }
 
   /** An incoming validator that is permanently down can never confirm readiness. */
-  #isHopeless({ powers }: SetWish, set: ValidatorSet): boolean {
+  #isUnreachable({ powers }: PlannedChange, set: ValidatorSet): boolean {
     const { nodes, isGone } = this.#options
     return nodes.some(
       (node, index) => (powers[index] ?? 0) > 0 && (set.validators[index]?.power ?? 0) === 0 && isGone(node),
@@ -130,16 +130,16 @@ export class SetChanges {
   #submit(node: SimulatedNode, message: Message): void {
     const { trace } = this.#options
     node.submit([message]).then(
-      (said) => {
-        if (said.kind === 'refused') trace(`node ${node.number} refuses a request: ${said.reason}`)
+      (result) => {
+        if (result.kind === 'refused') trace(`node ${node.number} rejects a change request: ${result.reason}`)
       },
-      () => trace(`node ${node.number} goes down with a request`),
+      () => trace(`node ${node.number} goes down while handling a change request`),
     )
   }
 
   #requestOf(
     set: ValidatorSet,
-    { powers, limits = set.limits, protocol = set.protocol, eraBlocks = set.eraBlocks }: SetWish,
+    { powers, limits = set.limits, protocol = set.protocol, eraBlocks = set.eraBlocks }: PlannedChange,
   ): SetRequest {
     const { number } = set
     const validators = powers.map((power, index) => {
@@ -167,9 +167,9 @@ export class SetChanges {
       const state = node.replica?.head.state
       const isMember = (request.validators[validator]?.power ?? 0) > 0 && knows(validator)
       if (!isMember || state === undefined || state.height === 0) return []
-      const word = { time: node.nowMs(), height: state.height, blockId: state.blockId }
-      const signature = this.#sign(validator, 'set-ready', encodeReadyBody(requestHash, word))
-      return [{ validator, ...word, signature }]
+      const confirmation = { time: node.nowMs(), height: state.height, blockId: state.blockId }
+      const signature = this.#sign(validator, 'set-ready', encodeReadyBody(requestHash, confirmation))
+      return [{ validator, ...confirmation, signature }]
     })
     return { request, requestBytes, approvals, ready }
   }

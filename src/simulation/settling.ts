@@ -3,11 +3,11 @@
 // happen.
 
 import type { Height } from '../types/index.ts'
-import { busyLie } from './byzantine/index.ts'
+import { queueFlooderBehaviour } from './byzantine/index.ts'
 import type { Checks } from './checks/index.ts'
-import type { Violation } from './checks/judge.ts'
+import type { Violation } from './checks/context.ts'
 import type { FaultInjector } from './faults.ts'
-import type { InsistentClient } from './insistent-client.ts'
+import type { DedupProbe } from './dedup-probe.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Scenario } from './scenario.ts'
 import type { SetChanges } from './set-changes.ts'
@@ -20,7 +20,7 @@ interface SettlingOptions {
   readonly faults: FaultInjector
   readonly checks: Checks
   readonly changes: Pick<SetChanges, 'isDone'>
-  readonly client: Pick<InsistentClient, 'isDone'>
+  readonly client: Pick<DedupProbe, 'isDone'>
   /** Describes what the operators are still waiting for. */
   readonly awaited: () => string | undefined
   readonly violate: (check: Violation['check'], text: string) => void
@@ -29,7 +29,7 @@ interface SettlingOptions {
 }
 
 /** How long the network has to quiesce once everything is final, and how long it must then stay idle. */
-const calmingMs = 5_000
+const quiesceMs = 5_000
 const idleMs = 20_000
 const joiningMs = 60_000
 /** The maximum number of empty blocks in an idle network, plus an allowance per block of messages that a Byzantine
@@ -58,10 +58,13 @@ export class Settling {
     const { height } = checks.agreement
     // While the chain advances, nodes are never at the same height: when a distant node gets here, the others have
     // moved on.
-    if (this.#isMoving)
-      await scheduler.runUntil(scheduler.nowMs + this.#levelMs, () => isViolated() || this.#isLevelAt(height))
+    if (this.#isAdvancing)
+      await scheduler.runUntil(
+        scheduler.nowMs + this.#catchUpMs,
+        () => isViolated() || this.#haveAllReached(height),
+      )
     if (!this.#options.changes.isDone && !isViolated())
-      this.#options.violate('liveness', 'a valid request for another validator set was never taken')
+      this.#options.violate('liveness', 'a valid change request was never accepted')
     const awaited = this.#options.awaited()
     if (awaited !== undefined && !isViolated()) this.#options.violate('liveness', awaited)
     if (!isViolated()) checks.onSettled(this.#heights(), height)
@@ -71,29 +74,32 @@ export class Settling {
    *  messages. */
   async #stayIdle(): Promise<void> {
     const { scheduler, checks, violate, isViolated } = this.#options
-    await scheduler.runUntil(scheduler.nowMs + calmingMs, isViolated)
+    await scheduler.runUntil(scheduler.nowMs + quiesceMs, isViolated)
     const { height } = checks.agreement
     await scheduler.runUntil(scheduler.nowMs + idleMs, isViolated)
     if (isViolated()) return
     const blocks = checks.agreement.blocks.slice(height)
     const emptyCount = blocks.filter(({ messageIds }) => messageIds.length === 0).length
     const mostEmpty = emptyMax + emptyPerLateMax * (blocks.length - emptyCount)
-    if (emptyCount > mostEmpty && !this.#isMoving)
-      violate('idle', `${emptyCount} empty blocks were made within ${idleMs} ms of idleness`)
+    if (emptyCount > mostEmpty && !this.#isAdvancing)
+      violate('idle', `${emptyCount} empty blocks were produced during ${idleMs} ms of idle time`)
     // A message that a Byzantine validator withheld may have just become final.
-    await this.#settleUntil(scheduler.nowMs + calmingMs)
+    await this.#settleUntil(scheduler.nowMs + quiesceMs)
   }
 
   /** Whether the network produces blocks even without client submissions. */
-  get #isMoving(): boolean {
-    const { settings, liars } = this.#options.scenario
-    return settings.emptyBlockIntervalMs > 0 || liars.some((liar) => liar.lies.includes(busyLie))
+  get #isAdvancing(): boolean {
+    const { settings, byzantine } = this.#options.scenario
+    return (
+      settings.emptyBlockIntervalMs > 0 ||
+      byzantine.some((attacker) => attacker.lies.includes(queueFlooderBehaviour))
+    )
   }
 
   /** How long nodes get to reach a height while the chain advances. State sync may first try Byzantine peers that never
    *  respond. */
-  get #levelMs(): number {
-    return this.#options.scenario.eraNodes === undefined ? calmingMs : joiningMs
+  get #catchUpMs(): number {
+    return this.#options.scenario.eraNodes === undefined ? quiesceMs : joiningMs
   }
 
   #isSettled(): boolean {
@@ -102,10 +108,10 @@ export class Settling {
     const lastMs = scenario.submissions.at(-1)?.atMs ?? 0
     if (scheduler.nowMs < lastMs + 1_000 || checks.promises.open().next().done !== true) return false
     if (this.#options.awaited() !== undefined) return false
-    return this.#isMoving || this.#isLevelAt(checks.agreement.height)
+    return this.#isAdvancing || this.#haveAllReached(checks.agreement.height)
   }
 
-  #isLevelAt(height: Height): boolean {
+  #haveAllReached(height: Height): boolean {
     return this.#heights().every((node) => node.height !== undefined && node.height >= height)
   }
 

@@ -39,10 +39,12 @@ class Shrinker {
   async shrink(scenario: Scenario): Promise<Shrunk> {
     let best = scenario
     best = await this.#without(best, best.faults, (faults) => ({ ...best, faults }))
-    const liars = best.liars.flatMap(({ node, lies }) => lies.map((lie) => ({ node, lie })))
-    best = await this.#without(best, liars, (kept) => ({ ...best, liars: drawByzantine(kept) }))
+    const byzantine = best.byzantine.flatMap(({ node, lies }) =>
+      lies.map((behaviour) => ({ node, behaviour })),
+    )
+    best = await this.#without(best, byzantine, (kept) => ({ ...best, byzantine: groupByNode(kept) }))
     best = await this.#without(best, best.submissions, (submissions) => ({ ...best, submissions }))
-    best = await this.#without(best, best.setWishes, (setWishes) => ({ ...best, setWishes }))
+    best = await this.#without(best, best.plannedChanges, (plannedChanges) => ({ ...best, plannedChanges }))
     return { scenario: best, report: this.#report, runs: this.#runs }
   }
 
@@ -76,18 +78,18 @@ class Shrinker {
     const report = await run(scenario)
     const isSame = report.violation !== undefined && report.violation.check === this.#check
     if (isSame) this.#report = report
-    const { faults, liars, submissions } = scenario
+    const { faults, byzantine, submissions } = scenario
     this.#onStep?.(
-      `${faults.length} faults, ${liars.length} Byzantine validators, ${submissions.length} submissions: ${isSame ? 'still fails' : 'passes'}`,
+      `${faults.length} faults, ${byzantine.length} Byzantine validators, ${submissions.length} submissions: ${isSame ? 'still fails' : 'passes'}`,
     )
     return isSame
   }
 }
 
-function drawByzantine(kept: readonly { node: number; lie: string }[]): Scenario['liars'] {
+function groupByNode(kept: readonly { node: number; behaviour: string }[]): Scenario['byzantine'] {
   const nodes = [...new Set(kept.map(({ node }) => node))]
   return nodes.map((node) => ({
     node,
-    lies: kept.filter((each) => each.node === node).map(({ lie }) => lie),
+    lies: kept.filter((each) => each.node === node).map(({ behaviour }) => behaviour),
   }))
 }

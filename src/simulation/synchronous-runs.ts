@@ -1,16 +1,16 @@
 // Generates scenarios for the synchronous fault model: either a network that respects its delay bound, with Byzantine
 // and crashing validators totaling less than half of the voting power, or one that violates the bound.
-import type { FrailNodes } from './frail-nodes.ts'
+import type { FaultBudget } from './fault-budget.ts'
 import type { Fault, Scenario } from './scenario.ts'
 import type { Random } from './world/random.ts'
 import type { Distance } from './world/network-conditions.ts'
 
 /** A frame's maximum latency, as a fraction of D. Another D/20 is reserved for the nodes (protocol T1). */
-const longestWay = 0.9
+const maxLatencyShare = 0.9
 
 interface SynchronousRules {
   readonly random: Random
-  readonly frail: FrailNodes
+  readonly budget: FaultBudget
   readonly nodes: number
   readonly healMs: number
   /** Frames take up to three times D. */
@@ -21,13 +21,13 @@ interface SynchronousRules {
  *  faulty (protocol T3). */
 export function drawSynchronousRun({
   random,
-  frail,
+  budget,
   nodes,
   healMs,
   isOverdue,
 }: SynchronousRules): Pick<Scenario, 'distance' | 'faults'> & { readonly deltaMs: number } {
   const deltaMs = random.pick([250, 400, 1_000])
-  const maxMs = longestWay * deltaMs * (isOverdue ? random.pick([1, 2, 3]) : 1)
+  const maxMs = maxLatencyShare * deltaMs * (isOverdue ? random.pick([1, 2, 3]) : 1)
   const distance: Distance = random.chance(0.6)
     ? { kind: 'extreme', maxMs }
     : { kind: 'uniform', minMs: 0.1, maxMs: random.pick([maxMs, maxMs / 10]) }
@@ -42,7 +42,7 @@ export function drawSynchronousRun({
         : { kind: 'slow-node', ...lasting(), node, lagMs: deltaMs / 50 },
     )
   }
-  const weak = random.chance(0.5) ? frail.take({ lies: false }) : undefined
+  const weak = random.chance(0.5) ? budget.take({ isByzantine: false }) : undefined
   if (weak === undefined) return { deltaMs, distance, faults: inOrder(faults) }
   for (let count = random.pick([1, 3, 8]); count > 0; count--) {
     faults.push(

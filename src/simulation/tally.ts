@@ -3,7 +3,7 @@ import { type Mark, marks } from '../util/marks.ts'
 import type { RunReport } from './report.ts'
 import type { FaultKind } from './scenario.ts'
 
-const liePrefix = 'lie: '
+const behaviourPrefix = 'lie: '
 const groupOfKind: Readonly<Record<FaultKind, string>> = {
   crash: 'crash',
   partition: 'network',
@@ -46,7 +46,7 @@ export class Tally {
     this.#messages += report.messages
     if (report.violation !== undefined) this.#violations += 1
     for (const [kind, count] of Object.entries(report.faults)) this.#inject(kind, count)
-    for (const lie of report.lies) this.#inject(`${liePrefix}${lie}`, 1)
+    for (const behaviour of report.lies) this.#inject(`${behaviourPrefix}${behaviour}`, 1)
     for (const mark of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + (report.marks[mark] ?? 0))
   }
 
@@ -100,5 +100,5 @@ export class Tally {
 }
 
 function groupOf(kind: string): string {
-  return kind.startsWith(liePrefix) ? 'lies' : (groupOfKind[kind as FaultKind] ?? kind)
+  return kind.startsWith(behaviourPrefix) ? 'Byzantine' : (groupOfKind[kind as FaultKind] ?? kind)
 }

@@ -16,7 +16,7 @@ function loadOf(everyMs: number, count: number): Script {
   }))
   return {
     settings: { viewTimeoutMs: 1_500, finalizeTimeoutMs: 1_000, batchMaxDelayMs: 5, batchMaxBytes: 262_144 },
-    hasPromptTries: true,
+    hasImmediateTries: true,
     distance: { kind: 'uniform', minMs: wayMs, maxMs: 1.1 * wayMs },
     submissions,
     healMs: startMs + everyMs * count,

@@ -31,21 +31,21 @@ test('a distant validator that was offline for more than 16 blocks leads again (
 test('the only validator stays until its successor, which is cut off, has its last block (S12)', async () => {
   const { setChanges, trace } = await passes({
     powers: [1],
-    newcomers: 1,
-    leaversGo: true,
-    setWishes: [{ atMs: 3_000, powers: [0, 1] }],
+    incoming: 1,
+    stopsOutgoing: true,
+    plannedChanges: [{ atMs: 3_000, powers: [0, 1] }],
     faults: [{ kind: 'partition', groups: [[], [1]], atMs: 2_900, forMs: 4_000 }],
     submissions: [sent(500, 0), sent(7_500, 1)],
     settleMs: 30_000,
   })
   assert.equal(setChanges, 1)
-  assert.match(trace.join('\n'), /node 0 has left, and is shut down/)
+  assert.match(trace.join('\n'), /node 0 has left the validator set and is shut down/)
 })
 
 test('an honest message becomes final while a Byzantine validator lists only its own flood (K2)', () =>
   passes({
     distance: { kind: 'uniform', minMs: 100, maxMs: 120 },
-    liars: [{ node: 3, lies: ['line-filler'] }],
+    byzantine: [{ node: 3, lies: ['line-filler'] }],
     limits: { maxCommitmentEntries: 2, maxBlockBatches: 1 },
     settings: { viewTimeoutMs: 1_500, proposalGraceMs: 200, batchMaxBytes: 512, poolMaxBatches: 200 },
     submissions: [sent(1_900, 0)],

@@ -78,10 +78,12 @@ export function addSimulateCommand(program: Command, context: Context): void {
 }
 
 async function simulate(options: Options, context: Context): Promise<void> {
-  const { lieNames } = await import('../../simulation/index.ts')
-  const unknown = options.lies?.find((lie) => !lieNames.includes(lie))
+  const { behaviourNames } = await import('../../simulation/index.ts')
+  const unknown = options.lies?.find((behaviour) => !behaviourNames.includes(behaviour))
   if (unknown !== undefined)
-    throw new UsageError(`--lies: unknown behavior "${unknown}"; expected one of: ${lieNames.join(', ')}`)
+    throw new UsageError(
+      `--lies: unknown behavior "${unknown}"; expected one of: ${behaviourNames.join(', ')}`,
+    )
   if (options.trace !== undefined && options.count !== 1)
     throw new UsageError('--trace prints a single run: pass --seed without --count')
   if (options.count === 1) await simulateOne(options, context)
@@ -143,9 +145,9 @@ async function simulateMany(options: Options, context: Context): Promise<void> {
     terminal.print(JSON.stringify(tally.summary()))
     return
   }
-  const isWhole =
+  const isUnrestricted =
     options.faults === undefined && options.lies === undefined && options.faultModel === undefined
-  const missed = isWhole && done * options.longer >= seedsForAllMarks ? tally.missedMarks : []
+  const missed = isUnrestricted && done * options.longer >= seedsForAllMarks ? tally.missedMarks : []
   if (missed.length > 0) {
     context.exitCode = exitCodes.failed
     terminal.note(`no run reached: ${missed.join('; ')}`)
@@ -181,10 +183,10 @@ async function explainFailure(report: RunReport, options: Options, context: Cont
     runsMax: shrinkRunsMax,
     onStep: (step) => terminal.progress(`shrinking: ${step}`),
   })
-  const { faults, liars, submissions } = shrunk.scenario
+  const { faults, byzantine, submissions } = shrunk.scenario
   terminal.note(`minimal failing case (${shrunk.runs} runs):`)
   for (const fault of faults) terminal.note(`  ${JSON.stringify(fault)}`)
-  for (const liar of liars) terminal.note(`  ${JSON.stringify(liar)}`)
+  for (const attacker of byzantine) terminal.note(`  ${JSON.stringify(attacker)}`)
   terminal.note(`  ${plural(submissions.length, 'submission')}; resulting trace:`)
   await run(shrunk.scenario, { trace: (line) => terminal.note(line) })
 }

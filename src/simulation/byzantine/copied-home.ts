@@ -2,4 +2,4 @@
 // that sees a signature by its key that it did not make must stop signing.
 import type { MakeBehaviour } from '../behaviour.ts'
 
-export const copiedHome: MakeBehaviour = () => ({ heedsItsKey: true })
+export const copiedHome: MakeBehaviour = () => ({ detectsDoppelganger: true })

@@ -1,17 +1,17 @@
 // Attacks block sync: overstates its height, and responds with corrupted, truncated or forged blocks.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { forgedFinals } from './forged-final.ts'
-import { bent } from './garbage-sender.ts'
+import { corrupted } from './garbage-sender.ts'
 
 export const falseSync: MakeBehaviour = (tools) => {
   const { random } = tools
-  const manner = random.pick(['forged', 'forged', 'bent', 'short', 'reversed', 'silent'] as const)
+  const mode = random.pick(['forged', 'forged', 'bent', 'short', 'reversed', 'silent'] as const)
   return {
     answerStatus: (status) => ({ ...status, finalHeight: status.finalHeight + random.between(1, 50) }),
     answerBlocks: (blocks) => {
-      switch (manner) {
+      switch (mode) {
         case 'bent':
-          return blocks.map((block) => bent(block, random))
+          return blocks.map((block) => corrupted(block, random))
         case 'forged':
           return forgedFinals(tools, blocks)
         case 'short':

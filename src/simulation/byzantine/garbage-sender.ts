@@ -12,15 +12,15 @@ export const garbageSender: MakeBehaviour = ({ random, others, send }) => {
     },
     onTick: () => {
       send(random.pick(others), random.bytes(random.between(0, 300)))
-      if (last.length > 0) send(random.pick(others), bent(last, random))
+      if (last.length > 0) send(random.pick(others), corrupted(last, random))
     },
-    answerView: (frames) => frames.map((frame) => (random.chance(0.5) ? bent(frame, random) : frame)),
-    answerBatches: (frames) => frames.map((frame) => bent(frame, random)),
+    answerView: (frames) => frames.map((frame) => (random.chance(0.5) ? corrupted(frame, random) : frame)),
+    answerBatches: (frames) => frames.map((frame) => corrupted(frame, random)),
   }
 }
 
 /** A copy that is truncated or has one bit flipped. */
-export function bent(bytes: Uint8Array, random: Random): Uint8Array {
+export function corrupted(bytes: Uint8Array, random: Random): Uint8Array {
   if (bytes.length === 0 || random.chance(0.2)) return bytes.slice(0, random.between(0, bytes.length))
   const copy = bytes.slice()
   const at = random.between(0, copy.length - 1)

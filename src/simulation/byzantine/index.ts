@@ -4,12 +4,12 @@ import { batchWithholder } from './batch-withholder.ts'
 import { copiedHome } from './copied-home.ts'
 import { doubleCommitments } from './double-commitments.ts'
 import { equivocatingVoter } from './equivocating-voter.ts'
-import { falseWitness } from './false-witness.ts'
+import { falseReporter } from './false-reporter.ts'
 import { garbageSender } from './garbage-sender.ts'
-import { idleProdder } from './idle-prodder.ts'
-import { lineFiller } from './line-filler.ts'
+import { idleSpammer } from './idle-spammer.ts'
+import { queueFlooder } from './queue-flooder.ts'
 import { phantomSpammer } from './phantom-spammer.ts'
-import { plotter } from './plotter.ts'
+import { colluder } from './colluder.ts'
 import { quorumChooser } from './quorum-chooser.ts'
 import { replayer } from './replayer.ts'
 import { selectiveSender } from './selective-sender.ts'
@@ -18,25 +18,25 @@ import { slowDrip } from './slow-drip.ts'
 import { falseSync } from './false-sync.ts'
 import { falseTime } from './false-time.ts'
 import { twin } from './twin.ts'
-import { usurper } from './usurper.ts'
+import { outOfTurnProposer } from './out-of-turn-proposer.ts'
 import { voteCompleter } from './vote-completer.ts'
 import { voteWithholder } from './vote-withholder.ts'
 
 /** The behavior that needs a second node with the same keys. */
-export const twinLie = 'twin'
+export const twinBehaviour = 'twin'
 /** An operator error, which also needs a second node. */
-export const copiedHomeLie = 'copied-home'
+export const copiedHomeBehaviour = 'copied-home'
 /** The behavior that keeps the network from ever being idle. */
-export const busyLie = 'line-filler'
+export const queueFlooderBehaviour = 'line-filler'
 /** Most effective together with a twin, because it exploits two proposals in one view. */
-export const completerLie = 'vote-completer'
+export const voteCompleterBehaviour = 'vote-completer'
 /** The timing attack on the synchronous model. */
-export const plotterLie = 'plotter'
-/** The behavior that targets a validator with a gap in its signing record. */
-export const falseWitnessLie = 'false-witness'
+export const colluderBehaviour = 'plotter'
+/** The behavior that targets a validator that is recovering its signing record. */
+export const falseReporterBehaviour = 'false-witness'
 
-export const lies: Readonly<Record<string, MakeBehaviour>> = {
-  [twinLie]: twin,
+export const behaviourFactories: Readonly<Record<string, MakeBehaviour>> = {
+  [twinBehaviour]: twin,
   'equivocating-voter': equivocatingVoter,
   'double-commitments': doubleCommitments,
   'silent-leader': silentLeader,
@@ -50,13 +50,13 @@ export const lies: Readonly<Record<string, MakeBehaviour>> = {
   'garbage-sender': garbageSender,
   'sync-liar': falseSync,
   'slow-drip': slowDrip,
-  'idle-prodder': idleProdder,
-  usurper,
-  [busyLie]: lineFiller,
-  [completerLie]: voteCompleter,
-  [copiedHomeLie]: copiedHome,
-  [plotterLie]: plotter,
-  [falseWitnessLie]: falseWitness,
+  'idle-prodder': idleSpammer,
+  usurper: outOfTurnProposer,
+  [queueFlooderBehaviour]: queueFlooder,
+  [voteCompleterBehaviour]: voteCompleter,
+  [copiedHomeBehaviour]: copiedHome,
+  [colluderBehaviour]: colluder,
+  [falseReporterBehaviour]: falseReporter,
 }
 
-export const lieNames: readonly string[] = Object.keys(lies)
+export const behaviourNames: readonly string[] = Object.keys(behaviourFactories)

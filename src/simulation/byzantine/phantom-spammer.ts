@@ -1,4 +1,4 @@
-// Lists nonexistent batches with the earliest possible receive times, so that they come first in every line.
+// Lists nonexistent batches with the earliest possible receive times, so that they come first in every inclusion queue.
 import { rulesOf } from '../../codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith, phantoms } from './forged.ts'
@@ -8,15 +8,15 @@ export const phantomSpammer: MakeBehaviour = (tools) => {
   const { entriesMax } = rulesOf(genesis)
   const keepsReal = random.chance(0.5)
   // Either the same phantom batches for all nodes and heights, or new ones each time.
-  const lasting = phantoms(tools, { count: entriesMax, receivedAt: 1 })
-  const isLasting = random.chance(0.5)
+  const fixedPhantoms = phantoms(tools, { count: entriesMax, receivedAt: 1 })
+  const reusesPhantoms = random.chance(0.5)
   return {
     onSend: (frame) => {
       if (frame.kind !== 'pool-commitment') return [frame]
       const real = keepsReal ? frame.commitment.entries.slice(0, Math.floor(entriesMax / 2)) : []
       const count = entriesMax - real.length
-      const unreal = isLasting ? lasting.slice(0, count) : phantoms(tools, { count, receivedAt: 1 })
-      return [commitmentWith(tools, { ...frame.commitment, entries: [...real, ...unreal] })]
+      const fake = reusesPhantoms ? fixedPhantoms.slice(0, count) : phantoms(tools, { count, receivedAt: 1 })
+      return [commitmentWith(tools, { ...frame.commitment, entries: [...real, ...fake] })]
     },
   }
 }

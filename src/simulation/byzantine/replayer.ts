@@ -6,16 +6,16 @@ import type { MakeBehaviour } from '../behaviour.ts'
 const keptMax = 2_000
 
 export const replayer: MakeBehaviour = ({ random, others, sendFrame }) => {
-  const heard: Frame[] = []
+  const received: Frame[] = []
   return {
     onReceive: (frame) => {
-      if (heard.length < keptMax) heard.push(frame)
-      else heard[random.between(0, keptMax - 1)] = frame
+      if (received.length < keptMax) received.push(frame)
+      else received[random.between(0, keptMax - 1)] = frame
       return true
     },
     onTick: () => {
-      for (let sent = 0; sent < 5 && heard.length > 0; sent++) {
-        const frame = random.pick(heard)
+      for (let sent = 0; sent < 5 && received.length > 0; sent++) {
+        const frame = random.pick(received)
         if (frame.kind !== 'block') sendFrame(random.pick(others), frame)
       }
     },

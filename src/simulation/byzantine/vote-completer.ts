@@ -7,7 +7,7 @@ import { encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { leaderOf } from '../../consensus/index.ts'
 import type { ValidatorIndex, VoteBody } from '../../types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
-import { thresholdsOfModel } from '../checks/judge.ts'
+import { thresholdsOfModel } from '../checks/context.ts'
 
 export const voteCompleter: MakeBehaviour = ({
   self,
@@ -28,7 +28,7 @@ export const voteCompleter: MakeBehaviour = ({
   let deniedHeight = 0
   let process = replica()
 
-  const give = (body: VoteBody, to: readonly number[]): void => {
+  const sendVote = (body: VoteBody, to: readonly number[]): void => {
     const vote = { ...body, validator: self, signature: sign(body.kind, encodeVoteBody(body)) }
     for (const each of to) sendFrame(each, { kind: 'vote', vote })
   }
@@ -63,16 +63,16 @@ export const voteCompleter: MakeBehaviour = ({
   const onVote = (body: VoteBody, known: Set<ValidatorIndex>): void => {
     const { view } = body
     if (body.kind === 'notarize' && isLedBySelf(view) && lacksOwnOnly(known)) {
-      if (!held.has(view)) give({ kind: 'nullify', height, view }, few())
+      if (!held.has(view)) sendVote({ kind: 'nullify', height, view }, few())
       held.set(view, body)
       return
     }
     const waiting = held.get(view)
     if (body.kind === 'nullify' && waiting !== undefined) {
-      if (powerOf(known) <= faulty) give(waiting, others)
+      if (powerOf(known) <= faulty) sendVote(waiting, others)
       return
     }
-    if (lacksOwnOnly(known)) give(body, [...known])
+    if (lacksOwnOnly(known)) sendVote(body, [...known])
   }
 
   return {

@@ -3,7 +3,7 @@
 import { encodeVoteBody } from '../../codec/index.ts'
 import { signingInput } from '../../crypto/native/index.ts'
 import type { BatchId, Block, BlockId, Finalization, Height, MessageId } from '../../types/index.ts'
-import type { CheckContext, FinalEvent } from './judge.ts'
+import type { CheckContext, FinalEvent } from './context.ts'
 
 interface ChainBlock {
   readonly block: Block
@@ -43,17 +43,17 @@ export class AgreementCheck {
   }
 
   /** Call when a node has started. Its tip may regress only if its disk was replaced by an old copy. */
-  onStarted(node: number, details: { height: Height; blockId: BlockId; wasPutBack: boolean }): void {
-    const { height, blockId, wasPutBack } = details
+  onStarted(node: number, details: { height: Height; blockId: BlockId; wasRolledBack: boolean }): void {
+    const { height, blockId, wasRolledBack } = details
     const before = this.#tips.get(node) ?? 0
-    if (height < before && !wasPutBack)
+    if (height < before && !wasRolledBack)
       this.#context.report(
         'durability',
-        `node ${node} had ${before} final blocks and has ${height} after its restart`,
+        `node ${node} had ${before} final blocks and has ${height} after restarting`,
       )
     const known = this.blockAt(height)
     if (known !== undefined && known.block.id !== blockId)
-      this.#context.report('agreement', `node ${node} starts with another block at height ${height}`)
+      this.#context.report('agreement', `node ${node} starts with a different block at height ${height}`)
     this.#tips.set(node, height)
   }
 
@@ -66,11 +66,11 @@ export class AgreementCheck {
     if (height > this.blocks.length + 1) {
       report(
         'agreement',
-        `node ${node} finalises height ${height} where only ${this.blocks.length} blocks are known`,
+        `node ${node} finalizes height ${height} but only ${this.blocks.length} blocks are known`,
       )
       return false
     }
-    if (height !== tip + 1) report('agreement', `node ${node} finalises height ${height} after ${tip}`)
+    if (height !== tip + 1) report('agreement', `node ${node} finalizes height ${height} after ${tip}`)
     this.#tips.set(node, height)
     this.#checkCertificate(node, final.finalization, final.block.id)
     const batchIds = final.batches.map(({ id }) => id)
@@ -78,7 +78,7 @@ export class AgreementCheck {
     if (known === undefined) {
       const previous = this.blockAt(height - 1)?.block.id ?? this.#context.genesis.hash
       if (final.block.header.previousBlockId !== previous)
-        report('agreement', `block ${height} of node ${node} builds on another block`)
+        report('agreement', `block ${height} of node ${node} has the wrong parent`)
       this.blocks.push({ block: final.block, finalization: final.finalization, messageIds, batchIds, atMs })
       return true
     }
@@ -90,12 +90,12 @@ export class AgreementCheck {
     if (known.block.id !== final.block.id)
       report(
         'agreement',
-        `node ${node} finalises ${final.block.id.slice(0, 8)} at height ${height}, others ${known.block.id.slice(0, 8)}`,
+        `node ${node} finalizes ${final.block.id.slice(0, 8)} at height ${height}, others ${known.block.id.slice(0, 8)}`,
       )
     if (known.messageIds.join() !== messageIds.join())
-      report('agreement', `node ${node} has other messages in block ${height}`)
+      report('agreement', `node ${node} has different messages in block ${height}`)
     if (known.batchIds.join() !== batchIds.join())
-      report('agreement', `node ${node} has other batches in block ${height}, or in another order`)
+      report('agreement', `node ${node} has different batches or a different batch order in block ${height}`)
     return false
   }
 
@@ -124,6 +124,9 @@ export class AgreementCheck {
     }
     const power = [...signers].reduce((sum, validator) => sum + (powers[validator] ?? 0), 0)
     if (power < quorum || signers.size !== signatures.length)
-      report('certificate', `node ${node} holds block ${height} final by power ${power} of ${quorum}`)
+      report(
+        'certificate',
+        `node ${node} finalized block ${height} with voting power ${power}; the quorum is ${quorum}`,
+      )
   }
 }

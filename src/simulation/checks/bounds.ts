@@ -1,7 +1,7 @@
 // Checks bounded memory (invariant 8), as far as it is observable: a node's state for the current height stays
 // bounded.
 import type { Replica } from '../../replica/index.ts'
-import type { CheckContext } from './judge.ts'
+import type { CheckContext } from './context.ts'
 
 /** The bounds in consensus/state.ts, deliberately duplicated so that a change there is noticed. */
 const viewsAhead = 8
@@ -33,11 +33,11 @@ export class BoundsCheck {
     for (const kept of core.next.values())
       this.#ensure(node, 'inputs of the next height', kept.length, nextHeightInputsPerValidator)
     this.#ensure(node, 'senders of the next height', core.next.size, validators + 1)
-    this.#ensure(node, 'batches of the pool', mempool.held().size, 4 * limits.poolMaxBatches)
+    this.#ensure(node, 'pool batches', mempool.held().size, 4 * limits.poolMaxBatches)
   }
 
   #ensure(node: number, what: string, count: number, max: number): void {
     if (count > max)
-      this.#context.report('bounds', `node ${node} keeps ${count} ${what}, at most ${max} are allowed`)
+      this.#context.report('bounds', `node ${node} holds ${count} ${what}; the limit is ${max}`)
   }
 }

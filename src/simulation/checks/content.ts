@@ -16,9 +16,9 @@ import type {
   ValidatorIndex,
   View,
 } from '../../types/index.ts'
-import type { CheckContext, FinalEvent } from './judge.ts'
+import type { CheckContext, FinalEvent } from './context.ts'
 
-interface Place {
+interface RankedBatch {
   readonly id: BatchId
   readonly fairTime: number
   readonly tie: string
@@ -78,7 +78,8 @@ export class ContentCheck {
   }
 
   /** A commitment for h+1 that is made along with finalize(B) lists the pool as it would be with B in the chain. If B
-   *  became final in view 0, its sender knew no other block. It lists a batch of B only as an ancestor of a pending one (O3). */
+   *  became final in view 0, its sender knew no other block. It lists a batch of B only as an ancestor of a pending one
+   *  (O3). */
   #checkAhead({ height, validator, entries }: PoolCommitment): void {
     if (this.#finalView !== 0) return
     const isInBlock = (id: BatchId) => this.#batches.get(id) === this.#height
@@ -93,7 +94,7 @@ export class ContentCheck {
     if (again !== undefined)
       this.#context.report(
         'content',
-        `validator ${validator} lists ${again.batchId.slice(0, 8)} for height ${height}, which is in the block before`,
+        `validator ${validator} lists ${again.batchId.slice(0, 8)} for height ${height}, although the previous block includes it`,
       )
   }
 
@@ -129,7 +130,7 @@ export class ContentCheck {
   #order(
     commitments: readonly PoolCommitment[],
     { beacon, height }: { readonly beacon: Hash; readonly height: Height },
-  ): Place[] {
+  ): RankedBatch[] {
     const listings = new Map<BatchId, { time: number; power: number }[]>()
     for (const { validator, entries } of commitments) {
       for (const { batchId, receivedAt } of entries) {
@@ -138,9 +139,9 @@ export class ContentCheck {
         listings.set(batchId, list)
       }
     }
-    const places: Place[] = []
+    const ranked: RankedBatch[] = []
     for (const [id, list] of listings) {
-      if (this.#isAmongLast(this.#batches.get(id), height)) continue
+      if (this.#isInDedupWindow(this.#batches.get(id), height)) continue
       let power = 0
       const decisive = list
         .sort((a, b) => a.time - b.time)
@@ -150,12 +151,12 @@ export class ContentCheck {
         })
       if (decisive === undefined) continue
       const tie = toHex(sha256(Buffer.from(beacon + id, 'hex')))
-      places.push({ id, fairTime: decisive.time, tie })
+      ranked.push({ id, fairTime: decisive.time, tie })
     }
-    return places.sort((a, b) => a.fairTime - b.fairTime || (a.tie < b.tie ? -1 : 1))
+    return ranked.sort((a, b) => a.fairTime - b.fairTime || (a.tie < b.tie ? -1 : 1))
   }
 
-  #checkBatches(final: FinalBlock, order: readonly Place[]): void {
+  #checkBatches(final: FinalBlock, order: readonly RankedBatch[]): void {
     const { report, sets } = this.#context
     const { height } = final.block.header
     let sizeBytes = 0
@@ -164,17 +165,17 @@ export class ContentCheck {
       if (order[at]?.id !== batch.id)
         report(
           'content',
-          `block ${height} has ${batch.id.slice(0, 8)} at ${at}, its commitments say ${order[at]?.id.slice(0, 8)}`,
+          `block ${height} has ${batch.id.slice(0, 8)} at ${at}, but its commitments require ${order[at]?.id.slice(0, 8)}`,
         )
     }
     const { maxBlockBatches, maxBlockBytes, maxBatchBytes } = sets.limitsAt(height)
     if (final.batches.length > maxBlockBatches || (sizeBytes > maxBlockBytes && final.batches.length > 1))
-      report('content', `block ${height} is larger than its limits allow`)
+      report('content', `block ${height} exceeds the block limits`)
     const isFull = final.batches.length === maxBlockBatches || sizeBytes > maxBlockBytes - maxBatchBytes
     if (order.length > final.batches.length && !isFull)
       report(
         'content',
-        `block ${height} leaves out ${order.length - final.batches.length} batches that its commitments demand`,
+        `block ${height} omits ${order.length - final.batches.length} batches that its commitments require`,
       )
   }
 
@@ -186,7 +187,7 @@ export class ContentCheck {
     for (const batch of final.batches) {
       for (const message of batch.messages) {
         const id = sha256Hex(encodeMessage(message)) as MessageId
-        if (taken.has(id) || this.#isAmongLast(this.#messages.get(id), height)) continue
+        if (taken.has(id) || this.#isInDedupWindow(this.#messages.get(id), height)) continue
         if (!this.#isInTime(message, height)) continue
         // The block decides which messages in a reserved namespace are valid; the agreement check covers those.
         if (message.namespace?.startsWith('diseq/') && !inBlock.has(id)) continue
@@ -197,11 +198,11 @@ export class ContentCheck {
     if (due.join() !== messageIds.join())
       report(
         'content',
-        `block ${height} has ${messageIds.length} messages where its batches have ${due.length} that are due`,
+        `block ${height} has ${messageIds.length} messages, but its batches yield ${due.length}`,
       )
     for (const id of messageIds) {
       const before = this.#messages.get(id)
-      if (this.#isAmongLast(before, height))
+      if (this.#isInDedupWindow(before, height))
         report('exactly once', `message ${id.slice(0, 8)} is in blocks ${before} and ${height}`)
       this.#messages.set(id, height)
     }
@@ -220,7 +221,7 @@ export class ContentCheck {
 
   /** Whether something included at height `taken` still counts as a duplicate at `height`. With eras, older blocks do
    *  not count. */
-  #isAmongLast(taken: Height | undefined, height: Height): boolean {
+  #isInDedupWindow(taken: Height | undefined, height: Height): boolean {
     const { eraBlocks, firstEra } = this.#context.sets.erasAt(height)
     return taken !== undefined && (eraBlocks === 0 || height < firstEra || height - taken < eraBlocks)
   }
@@ -240,7 +241,7 @@ export class ContentCheck {
     if (order[header.view % order.length] !== header.leader)
       this.#context.report(
         'leader',
-        `validator ${header.leader} made block ${height} in view ${header.view}, which it does not lead`,
+        `validator ${header.leader} proposed block ${height} in view ${header.view}, which it does not lead`,
       )
   }
 
@@ -250,7 +251,7 @@ export class ContentCheck {
     const sent = this.#sent.get(height)
     // In the synchronous model, this guarantee depends on the delay bound and on all validators having the batches in
     // time (protocol T1).
-    if (sent === undefined || isOverdue || !this.#isBegunInTime(height)) return
+    if (sent === undefined || isOverdue || !this.#startedWithinDelta(height)) return
     const honest = [...this.#powers.keys()].filter(
       (index) => (this.#powers[index] ?? 0) > 0 && isHonest(index),
     )
@@ -265,18 +266,18 @@ export class ContentCheck {
         counts.set(batchId, (counts.get(batchId) ?? 0) + 1)
     }
     for (const [id, count] of counts) {
-      if (count < honest.length || this.#isAmongLast(this.#batches.get(id), height)) continue
+      if (count < honest.length || this.#isInDedupWindow(this.#batches.get(id), height)) continue
       this.#inclusionCount += 1
       if (!inBlock.has(id))
         report(
           'inclusion',
-          `every honest validator listed ${id.slice(0, 8)} for height ${height}, and it is not in the block`,
+          `every honest validator listed ${id.slice(0, 8)} for height ${height}, but the block omits it`,
         )
     }
   }
 
   /** Synchronous model: whether the last honest validator started the height within D of the first. */
-  #isBegunInTime(height: Height): boolean {
+  #startedWithinDelta(height: Height): boolean {
     const { first, last } = this.#sentMs.get(height) ?? { first: 0, last: 0 }
     return last - first < (this.#context.genesis.deltaMs ?? Number.POSITIVE_INFINITY)
   }
@@ -304,7 +305,7 @@ export class ContentCheck {
       if (time !== undefined && earliest < time.first)
         report(
           'order',
-          `in block ${final.block.header.height}, ${id.slice(0, 8)} stands before what all honest validators had sooner`,
+          `in block ${final.block.header.height}, ${id.slice(0, 8)} precedes a batch that all honest validators received earlier`,
         )
       if (time !== undefined && time.power > this.#faulty) earliest = Math.min(earliest, time.last)
     }

@@ -13,7 +13,7 @@ import {
 import type { Certificate, Height, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { SimulatedDisk } from '../world/disk.ts'
 import type { SimulatedRecordFile } from '../world/record-disk.ts'
-import type { CheckContext, Frame } from './judge.ts'
+import type { CheckContext, Frame } from './context.ts'
 
 /** A node's state at the moment it sends a frame. */
 export interface Sender {
@@ -71,17 +71,17 @@ export class DurabilityCheck {
     const lost = seen.find(
       (each) => !isFinal(each.height) && !has({ kind: 'certificate', certificate: each }),
     )
-    if (lost !== undefined) return `and the ${lost.kind} of view ${lost.view} is not on its disk`
+    if (lost !== undefined) return `before persisting the ${lost.kind} of view ${lost.view}`
     if (isFinal(height)) return undefined
     if (statement.kind === 'pool-commitment') {
       const entry = statement.commitment.entries.find(
         ({ batchId }) => !disk.isDurable(poolBatchKey(batchId)) && !disk.isDurable(batchPositionKey(batchId)),
       )
-      return entry && `and batch ${entry.batchId.slice(0, 8)} is not on its disk`
+      return entry && `before persisting batch ${entry.batchId.slice(0, 8)}`
     }
     if (statement.kind !== 'vote' || statement.vote.kind !== 'notarize') return undefined
     const isSaved = disk.isDurable(keyOfBlock(height, statement.vote.blockId))
-    return isSaved ? undefined : 'and the block is not on its disk'
+    return isSaved ? undefined : 'before persisting the block'
   }
 }
 
@@ -90,7 +90,7 @@ function faultOfRecord(signature: Uint8Array, { record, disk, recordNumber }: Se
   const noted = readSigningNumber({ get: (key) => disk.lastWritten(key) })
   // A corrupted database rejects the write of that number, which stops the node.
   if (noted === recordNumber || disk.isDamaged) return undefined
-  return `while its record ends at signature ${recordNumber}, and its database notes ${noted}`
+  return `while its record ends at signature ${recordNumber}, but its database records ${noted}`
 }
 
 function signedOf(statement: Statement): {

@@ -6,10 +6,10 @@ import { AgreementCheck } from './agreement.ts'
 import { BoundsCheck } from './bounds.ts'
 import { ContentCheck } from './content.ts'
 import { DurabilityCheck, type Sender } from './durability.ts'
-import type { CheckContext, FinalEvent, Frame } from './judge.ts'
+import type { CheckContext, FinalEvent, Frame } from './context.ts'
 import { JustificationCheck } from './justification.ts'
 import { OrderCheck } from './order.ts'
-import { PromiseCheck } from './promises.ts'
+import { DeliveryCheck } from './delivery.ts'
 import type { ClientRequest } from './requests.ts'
 import { SetTracker } from './set-tracker.ts'
 import { SignatureCheck } from './signatures.ts'
@@ -25,11 +25,17 @@ interface Moment {
 }
 
 /** Checks that a short run may never exercise. */
-const mayBeIdle: ReadonlySet<string> = new Set(['inclusion', 'justification', 'durability', 'order', 'waits'])
+const optionalChecks: ReadonlySet<string> = new Set([
+  'inclusion',
+  'justification',
+  'durability',
+  'order',
+  'waits',
+])
 
 export class Checks {
   readonly agreement: AgreementCheck
-  readonly promises: PromiseCheck
+  readonly promises: DeliveryCheck
   readonly #order: OrderCheck
   readonly #waits: WaitCheck | undefined
   readonly #signatures: SignatureCheck
@@ -56,7 +62,7 @@ export class Checks {
     this.#durability = new DurabilityCheck(context)
     this.#bounds = new BoundsCheck(context)
     this.#views = new ViewsCheck(context)
-    this.promises = new PromiseCheck(context)
+    this.promises = new DeliveryCheck(context)
     this.#order = new OrderCheck(context)
     this.#waits = waitsFromMs === undefined ? undefined : new WaitCheck(context, waitsFromMs)
   }
@@ -92,14 +98,14 @@ export class Checks {
     this.#waits?.onBlock(event)
     this.#justification.onBlock(event.height, moment)
     this.#views.onBlock(event, moment)
-    this.#signatures.forgetBelow(event.height - 50)
+    this.#signatures.pruneBelow(event.height - 50)
     if (event.messageIds.length === 0) return
     this.#heightsWithMessages += 1
     this.#messages += event.messageIds.length
     if (moment.hasFaults) this.#heightsUnderFaults += 1
   }
 
-  onStarted(node: number, details: { height: Height; blockId: BlockId; wasPutBack: boolean }): void {
+  onStarted(node: number, details: { height: Height; blockId: BlockId; wasRolledBack: boolean }): void {
     this.#checkFaultModel()
     this.agreement.onStarted(node, details)
   }
@@ -135,7 +141,7 @@ export class Checks {
   }
 
   onDiskLost(node: number): void {
-    this.promises.voidPromisesOf(node)
+    this.promises.waiveMessagesOf(node)
     this.#order.onDiskLost(node)
   }
 
@@ -143,7 +149,7 @@ export class Checks {
    *  message that it accepted before the last of them, so it lets such messages expire (protocol E6). */
   onJoined(node: number, height: Height): void {
     const time = this.agreement.blocks[height - 1]?.block.header.time
-    if (time !== undefined) this.promises.voidPromisesOf(node, time)
+    if (time !== undefined) this.promises.waiveMessagesOf(node, time)
   }
 
   onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
@@ -159,7 +165,7 @@ export class Checks {
     const { checks, heightsWithMessages } = this.summary()
     if (heightsWithMessages === 0) reportVacuous('no block with messages became final')
     for (const [name, count] of Object.entries(checks)) {
-      if (count === 0 && !mayBeIdle.has(name)) reportVacuous(`nothing was checked of ${name}`)
+      if (count === 0 && !optionalChecks.has(name)) reportVacuous(`the ${name} check was never evaluated`)
     }
   }
 
@@ -179,7 +185,7 @@ export class Checks {
         inclusion: inclusions,
         justification: this.#justification.checkedCount,
         durability: this.#durability.checkedCount,
-        promises: this.promises.promisedCount,
+        promises: this.promises.acceptedCount,
         order: this.#order.checkedCount,
         waits: this.#waits?.checkedCount ?? 0,
         bounds: this.#bounds.checkedCount,

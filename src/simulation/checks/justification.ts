@@ -2,7 +2,7 @@
 // later view, the justifying certificates must be possible: the honest votes seen, plus any that Byzantine validators
 // could add, must form a quorum. Every certificate must also be forwarded by a node that saw it.
 import type { BlockId, Certificate, Height, ValidatorIndex, View, VoteKind } from '../../types/index.ts'
-import type { CheckContext, Frame } from './judge.ts'
+import type { CheckContext, Frame } from './context.ts'
 
 export class JustificationCheck {
   readonly #context: CheckContext
@@ -55,7 +55,7 @@ export class JustificationCheck {
    *  finalization. With Byzantine validators in the run, the block may have arrived another way. */
   onBlock(height: Height, { hasByzantine }: { hasByzantine: boolean }): void {
     if (!hasByzantine && !this.#forwarded.has(height))
-      this.#context.report('forwarding', `block ${height} is final, and nobody sent its finalization on`)
+      this.#context.report('forwarding', `block ${height} is final, but no node forwarded its finalization`)
     this.#forwarded.delete(height - 8)
   }
 
@@ -87,14 +87,14 @@ export class JustificationCheck {
       if (this.#isPossible(height, `nullify/${below}/`)) continue
       this.#context.report(
         'justification',
-        `an honest validator notarizes ${blockId.slice(0, 8)}, made in view ${madeIn}, in view ${view} of height ${height}, and nothing in view ${below} allows it`,
+        `an honest validator notarizes ${blockId.slice(0, 8)}, made in view ${madeIn}, in view ${view} of height ${height}, without a justifying certificate for view ${below}`,
       )
       return
     }
     if (madeIn < view)
       this.#context.report(
         'justification',
-        `an honest validator notarizes ${blockId.slice(0, 8)} again in view ${view} of height ${height}, which can't have been notarized`,
+        `an honest validator notarizes ${blockId.slice(0, 8)} again in view ${view} of height ${height}, although no earlier view can have notarized it`,
       )
   }
 

@@ -2,11 +2,11 @@
 // acknowledged them, and in request order within a request. The protocol guarantees this only while no validator is
 // Byzantine.
 import type { Height, MessageId } from '../../types/index.ts'
-import type { CheckContext, FinalEvent } from './judge.ts'
+import type { CheckContext, FinalEvent } from './context.ts'
 import type { ClientRequest } from './requests.ts'
 
 /** The acknowledged messages of one node and namespace that are not final yet. */
-type Lane = Map<MessageId, Copy & { readonly answeredAt: number }>
+type Lane = Map<MessageId, Copy & { readonly acknowledgedAt: number }>
 
 /** One occurrence of a message in a request. Times are logical, counting requests and responses, because many share a
  *  millisecond. */
@@ -52,11 +52,11 @@ export class OrderCheck {
       return { id, copy }
     })
     return () => {
-      const answeredAt = this.#time++
+      const acknowledgedAt = this.#time++
       for (const { id, copy } of copies) {
         if (this.#final.has(id) || copy.lane.has(id)) continue
         if (copy.lane.size > 0) this.#checkedCount += 1
-        copy.lane.set(id, { ...copy, answeredAt })
+        copy.lane.set(id, { ...copy, acknowledgedAt })
       }
     }
   }
@@ -99,5 +99,5 @@ export class OrderCheck {
 function follows({ lane, sentAt, index }: Copy, pending: MessageId): boolean {
   const earlier = lane.get(pending)
   if (earlier === undefined) return false
-  return earlier.answeredAt < sentAt || (earlier.sentAt === sentAt && earlier.index < index)
+  return earlier.acknowledgedAt < sentAt || (earlier.sentAt === sentAt && earlier.index < index)
 }

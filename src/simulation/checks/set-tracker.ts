@@ -1,7 +1,7 @@
 // Tracks the validators and limits at each height from the final blocks, independently of the code under test.
 import { setChangeOfMessage, validatorsNamespace } from '../../sequencing/index.ts'
 import type { Genesis, Height, ProtocolLimits, PublicKey } from '../../types/index.ts'
-import { type FinalEvent, type KnownPowers, type Report, thresholdsOfModel } from './judge.ts'
+import { type FinalEvent, type KnownPowers, type Report, thresholdsOfModel } from './context.ts'
 
 interface Voters {
   readonly from: Height
@@ -73,7 +73,7 @@ export class SetTracker implements KnownPowers {
       if (number !== before + 1)
         this.#report(
           'validator sets',
-          `block ${height} takes a request for set ${number} after set ${before}`,
+          `block ${height} accepts a change request for set ${number} after set ${before}`,
         )
       this.#sets.push({
         from: height + 2,

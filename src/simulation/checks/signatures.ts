@@ -10,11 +10,11 @@ import type {
   ValidatorIndex,
   Vote,
 } from '../../types/index.ts'
-import type { CheckContext, Frame } from './judge.ts'
+import type { CheckContext, Frame } from './context.ts'
 
 interface Signed {
   readonly validator: ValidatorIndex
-  readonly said: string
+  readonly content: string
   /** Nodes that received it since their last start. */
   readonly holders: Set<number>
   /** False once the signing record that held it is lost. */
@@ -71,7 +71,7 @@ export class SignatureCheck {
     if (ageMs < discardAfterMs)
       this.#context.report(
         'double signing',
-        `validator ${validator} gave up its pool commitment of height ${height} only ${Math.round(ageMs)} ms after sending it`,
+        `validator ${validator} discarded its pool commitment for height ${height} only ${Math.round(ageMs)} ms after sending it`,
       )
     this.#signed.get(height)?.delete(key)
   }
@@ -87,7 +87,7 @@ export class SignatureCheck {
   }
 
   /** Drops old heights, which all nodes have finalized. */
-  forgetBelow(height: number): void {
+  pruneBelow(height: number): void {
     for (const signed of this.#signed.keys()) if (signed < height) this.#signed.delete(signed)
   }
 
@@ -107,11 +107,11 @@ export class SignatureCheck {
 
   #onVote(vote: Vote, to?: number): void {
     const { kind, height, view, validator } = vote
-    const said = vote.kind === 'nullify' ? '' : vote.blockId
-    this.#note({ validator, height, to }, `${kind}/${view}`, said)
+    const content = vote.kind === 'nullify' ? '' : vote.blockId
+    this.#note({ validator, height, to }, `${kind}/${view}`, content)
     // The synchronous model allows finalize votes for only one block per height (protocol V2s).
     if (kind === 'finalize' && this.#context.genesis.deltaMs !== undefined)
-      this.#note({ validator, height, to }, 'finalize/', said)
+      this.#note({ validator, height, to }, 'finalize/', content)
     const opposite = kind === 'nullify' ? 'finalize' : kind === 'finalize' ? 'nullify' : undefined
     if (
       opposite !== undefined &&
@@ -131,14 +131,14 @@ export class SignatureCheck {
   }
 
   #onCommitment({ validator, height, bytes }: PoolCommitment, to?: number): void {
-    const said = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
-    this.#note({ validator, height, to }, 'pool-commitment/', said)
+    const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
+    this.#note({ validator, height, to }, 'pool-commitment/', content)
   }
 
   #note(
     { validator, height, to }: { validator: ValidatorIndex; height: Height; to: number | undefined },
     what: string,
-    said: string,
+    content: string,
   ): void {
     if (!this.#context.isHonest(validator)) return
     this.#checkedCount += 1
@@ -146,15 +146,15 @@ export class SignatureCheck {
     this.#signed.set(height, signed)
     const key = `${what}/${validator}`
     let before = signed.get(key)
-    if (before === undefined || (before.said !== said && !binds(before))) {
-      before = { validator, said, holders: new Set(), isRecorded: true, firstMs: this.#context.nowMs() }
+    if (before === undefined || (before.content !== content && !binds(before))) {
+      before = { validator, content, holders: new Set(), isRecorded: true, firstMs: this.#context.nowMs() }
       signed.set(key, before)
     }
     if (to !== undefined) before.holders.add(to)
-    if (before.said !== said)
+    if (before.content !== content)
       this.#context.report(
         'double signing',
-        `validator ${validator} signed two different ${what} of height ${height}: ${short(before.said)} and ${short(said)}`,
+        `validator ${validator} signed two different ${what} of height ${height}: ${short(before.content)} and ${short(content)}`,
       )
   }
 }
@@ -164,6 +164,6 @@ function binds(signed: Signed | undefined): boolean {
 }
 
 /** A short, readable form of a signed statement: an id prefix or a byte count. */
-function short(said: string): string {
-  return /^[0-9a-f]*$/.test(said) ? said.slice(0, 12) : `${said.length} bytes`
+function short(content: string): string {
+  return /^[0-9a-f]*$/.test(content) ? content.slice(0, 12) : `${content.length} bytes`
 }

@@ -1,6 +1,6 @@
-// Checks the liveness bound of invariant 6: once the network is timely, a height needs few views. Counts only heights
-// that start after the network heals, with a margin for work then in progress.
-import type { CheckContext, FinalEvent } from './judge.ts'
+// Checks the liveness bound of invariant 6: once the network is synchronous, a height needs few views. Counts only
+// heights that start after the network heals, with a margin for work then in progress.
+import type { CheckContext, FinalEvent } from './context.ts'
 
 /** Extra views on top of one per potentially faulty validator, because timeouts must first back off past the network's
  *  latency. */
@@ -21,6 +21,9 @@ export class ViewsCheck {
     const members = this.#context.sets.powersAt(height).filter((power) => power > 0)
     const viewsMax = Math.ceil(members.length / 2) + spareViews
     if (this.#healedHeights > 1 && view > viewsMax)
-      this.#context.report('liveness', `height ${height}, begun in a timely network, took ${view + 1} views`)
+      this.#context.report(
+        'liveness',
+        `height ${height}, started after the network healed, took ${view + 1} views`,
+      )
   }
 }

@@ -2,7 +2,7 @@
 // blocks, so the check counts only blocks that include nothing as old as the message. A request may also carry its own
 // bound.
 import type { Height, MessageId } from '../../types/index.ts'
-import type { CheckContext, FinalEvent } from './judge.ts'
+import type { CheckContext, FinalEvent } from './context.ts'
 import { type ClientRequest, isExpired, type SentMessage } from './requests.ts'
 
 /** Messages accepted within this window count as the same age. It allows for gossip and a handover (protocol K4). */
@@ -70,7 +70,7 @@ export class WaitCheck {
       if (blocks < withinBlocks && waiting.passingBlocks <= passingBlocksMax) continue
       this.#context.report(
         'wait',
-        `message ${id.slice(0, 8)} of node ${node}, namespace ${message.namespace ?? '(none)'}, has waited for ${blocks} blocks, of which ${waiting.passingBlocks} took nothing of its age`,
+        `message ${id.slice(0, 8)} of node ${node}, namespace ${message.namespace ?? '(none)'}, has waited for ${blocks} blocks, of which ${waiting.passingBlocks} included nothing as old`,
       )
       return
     }

@@ -20,8 +20,8 @@ export function isTransient({ kind }: Fault): boolean {
 export function enableEras(
   { powers, genesisRules }: Scenario,
   eraBlocks: number,
-): Pick<Scenario, 'setWishes' | 'genesisRules'> {
+): Pick<Scenario, 'plannedChanges' | 'genesisRules'> {
   return genesisRules?.eraBlocks === undefined
-    ? { setWishes: [{ atMs: 100, powers: [...powers, 0], protocol: newestProtocol, eraBlocks }] }
-    : { setWishes: [], genesisRules: { ...genesisRules, eraBlocks } }
+    ? { plannedChanges: [{ atMs: 100, powers: [...powers, 0], protocol: newestProtocol, eraBlocks }] }
+    : { plannedChanges: [], genesisRules: { ...genesisRules, eraBlocks } }
 }

@@ -1,11 +1,11 @@
 // A fork in the synchronous model, and recovery from it. A partition separates two honest validators, and a Byzantine
 // validator with a twin on each side helps both. It then disappears, so the chain needs the validator that switches
 // branches.
-import { twinLie } from '../byzantine/index.ts'
+import { twinBehaviour } from '../byzantine/index.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 
-const [liar, twin] = [2, 3]
+const [attacker, twin] = [2, 3]
 const everyMs = 4_000
 
 export function withFork(scenario: Scenario, random: Random): Scenario {
@@ -20,7 +20,7 @@ export function withFork(scenario: Scenario, random: Random): Scenario {
     Array.from({ length: count }, (_, at) => sent(node, 100 + everyMs * at)),
   )
   const groups = [
-    [0, liar],
+    [0, attacker],
     [1, twin],
   ]
   return {
@@ -31,18 +31,18 @@ export function withFork(scenario: Scenario, random: Random): Scenario {
     hasFork: true,
     healMs,
     observers: 0,
-    newcomers: 0,
-    setWishes: [],
+    incoming: 0,
+    plannedChanges: [],
     lateUpgrades: [],
-    leaversGo: false,
+    stopsOutgoing: false,
     clockOffsetsMs: [],
     operators: { mayDecide: false },
     settings: { ...scenario.settings, emptyBlockIntervalMs: 0 },
     distance: { kind: 'uniform', minMs: 1, maxMs: 20 },
-    liars: [{ node: liar, lies: [twinLie] }],
+    byzantine: [{ node: attacker, lies: [twinBehaviour] }],
     faults: [
       { kind: 'partition', atMs: 0, forMs: healMs, groups },
-      ...[liar, twin].map((node) => ({ kind: 'gone' as const, node, atMs: healMs - 1 })),
+      ...[attacker, twin].map((node) => ({ kind: 'gone' as const, node, atMs: healMs - 1 })),
     ],
     submissions: submissions.sort((a, b) => a.atMs - b.atMs),
   }

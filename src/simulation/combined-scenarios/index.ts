@@ -9,7 +9,7 @@ import { deliveryScenarios } from './delivery.ts'
 import { withFork } from './fork.ts'
 import { withLateVotes } from './late-votes.ts'
 import { enableEras, isTransient, type CombinedScenario } from './combined-scenario.ts'
-import { signingCases, withSigningCase } from './signing-again.ts'
+import { signingCases, withSigningCase } from './signing-recovery.ts'
 
 /** The fraction of seeds that get a scenario from the first group, and of the rest that get one from the second. */
 const combinedShare = 0.4
@@ -32,16 +32,16 @@ export function withCombinedScenarios(
     return delivery.pick(Object.values(deliveryScenarios))(scenario, delivery)
   if (random.chance(combinedShare)) {
     if (scenario.faultModel === 'synchronous') return withStandby(scenario, random)
-    const seams = [
+    const scenarios = [
       withStandby,
       withEraNodes,
-      withEraBorders,
+      withEraBoundaries,
       withRepair,
       withLostRecord,
-      withLossInTurn,
-      withPowerCuts,
+      withSuccessiveLosses,
+      withPowerFailures,
     ]
-    return random.pick(seams)(scenario, random)
+    return random.pick(scenarios)(scenario, random)
   }
   if (!isFree) return scenario
   if (!random.chance(combinedShare)) {
@@ -59,31 +59,31 @@ export function withCombinedScenario(scenario: Scenario, name: CombinedScenarioN
   return named[name](scenario, Random.stream(scenario.seed, name))
 }
 
-/** A node that repairs its database before its first signature and its first block reports a missing signing record, and
- *  needs its operator. */
+/** A node that repairs its database before its first signature and its first block reports a missing signing record,
+ *  and needs its operator. */
 const repairing = { operators: { mayDecide: true } }
 
 /** A validator has two nodes and one remote signer. The standby node replaces the observer. */
 const withStandby: CombinedScenario = (scenario, random) => {
-  const { powers, newcomers, faults, liars, faultModel } = scenario
+  const { powers, incoming, faults, byzantine, faultModel } = scenario
   const nodes = powers.length
-  const isFrail = (node: number) =>
-    liars.some((liar) => liar.node === node) ||
+  const isFaulty = (node: number) =>
+    byzantine.some((attacker) => attacker.node === node) ||
     faults.some((fault) => 'node' in fault && fault.node === node && fault.kind !== 'crash')
-  const able = [...powers.keys()].filter((node) => faultModel !== 'synchronous' || !isFrail(node))
-  if (able.length === 0) return scenario
-  const wishes = scenario.setWishes.map((wish) => ({
-    ...wish,
-    powers: placed(wish.powers, { nodes, newcomers, observers: scenario.observers }),
+  const eligible = [...powers.keys()].filter((node) => faultModel !== 'synchronous' || !isFaulty(node))
+  if (eligible.length === 0) return scenario
+  const plans = scenario.plannedChanges.map((plan) => ({
+    ...plan,
+    powers: withStandbySlot(plan.powers, { nodes, incoming, observers: scenario.observers }),
   }))
   return {
     ...scenario,
     observers: 1,
-    standbys: [{ node: nodes, validator: random.pick(able) }],
-    setWishes: wishes.filter((wish) => wish.powers.some((power) => power > 0)),
-    leaversGo: false,
+    standbys: [{ node: nodes, validator: random.pick(eligible) }],
+    plannedChanges: plans.filter((plan) => plan.powers.some((power) => power > 0)),
+    stopsOutgoing: false,
     lateUpgrades: [],
-    liars: faultModel === 'synchronous' ? liars : [],
+    byzantine: faultModel === 'synchronous' ? byzantine : [],
     faults:
       faultModel === 'synchronous'
         ? faults.filter((fault) => !('node' in fault) || fault.node < nodes)
@@ -94,11 +94,11 @@ const withStandby: CombinedScenario = (scenario, random) => {
 }
 
 /** Voting powers with the standby node, which never has any, in the observer's position. */
-function placed(
+function withStandbySlot(
   powers: readonly number[],
-  { nodes, newcomers, observers }: { nodes: number; newcomers: number; observers: number },
+  { nodes, incoming, observers }: { nodes: number; incoming: number; observers: number },
 ): number[] {
-  const joining = powers.slice(nodes + observers, nodes + observers + newcomers)
+  const joining = powers.slice(nodes + observers, nodes + observers + incoming)
   return [...powers.slice(0, nodes), 0, ...joining]
 }
 
@@ -139,8 +139,8 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
   return {
     ...scenario,
     observers: 1,
-    newcomers: 0,
-    leaversGo: false,
+    incoming: 0,
+    stopsOutgoing: false,
     lateUpgrades: [],
     healMs,
     ...enableEras(scenario, eraBlocks),
@@ -157,13 +157,15 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
 
 /** Extends `withEraNodes`: validators change just before era boundaries, messages are resent, the late node has a
  *  checkpoint or is a validator's standby, and a node that has pruned repairs its database. */
-const withEraBorders: CombinedScenario = (given, random) => {
+const withEraBoundaries: CombinedScenario = (given, random) => {
   const hasStandby = random.chance(0.5)
-  const calm = given.faults.filter(({ kind }) => kind === 'duplication' || kind === 'clock-jump')
+  const harmless = given.faults.filter(({ kind }) => kind === 'duplication' || kind === 'clock-jump')
   // With a large network, real signatures or a flood, its 250 blocks would dominate the running time of a search.
   const small = given.powers.length > 4 ? ofThree(honest(given)) : given
-  const liars = hasStandby ? [] : small.liars.map(({ node }) => ({ node, lies: ['equivocating-voter'] }))
-  const base = { ...small, liars, hasRealCrypto: false, healMs: 8_000, faults: calm }
+  const byzantine = hasStandby
+    ? []
+    : small.byzantine.map(({ node }) => ({ node, lies: ['equivocating-voter'] }))
+  const base = { ...small, byzantine, hasRealCrypto: false, healMs: 8_000, faults: harmless }
   const scenario = withEraNodes(base, random)
   const { powers, healMs, submissions } = scenario
   const late = powers.length
@@ -179,7 +181,7 @@ const withEraBorders: CombinedScenario = (given, random) => {
     ...scenario,
     ...(hasStandby ? { standbys: [{ node: late, validator: random.between(0, late - 1) }] } : {}),
     ...repairing,
-    setWishes: [...scenario.setWishes, ...changes],
+    plannedChanges: [...scenario.plannedChanges, ...changes],
     faults: [
       ...scenario.faults,
       { kind: 'checkpoint', node: late, atMs: random.between(500, healMs / 2 - 1) },
@@ -210,7 +212,8 @@ const withCutJoining: CombinedScenario = (given, random) => {
   }
 }
 
-/** One of a validator's two nodes repairs its database, or loses it and gets a checkpoint, while all others lose power. */
+/** One of a validator's two nodes repairs its database, or loses it and gets a checkpoint, while all others lose
+ *  power. */
 const withStandbyRepair: CombinedScenario = (given, random) => {
   const scenario = withStandby(given, random)
   const { powers, healMs, standbys = [] } = scenario
@@ -225,7 +228,11 @@ const withStandbyRepair: CombinedScenario = (given, random) => {
           { kind: 'checkpoint', node, atMs: atMs - 500 },
           { kind: 'flipped-byte', node, atMs, forMs: 300 },
         ]
-  return { ...scenario, ...repairing, faults: [...damage, ...powerCut(others, { atMs: atMs + 1, random })] }
+  return {
+    ...scenario,
+    ...repairing,
+    faults: [...damage, ...powerFailure(others, { atMs: atMs + 1, random })],
+  }
 }
 
 /** Bits flip in a running node's stored blocks. Each message goes to two nodes, so that blocks skip some duplicates. */
@@ -258,7 +265,7 @@ const withRepair: CombinedScenario = (given, random) => {
   return {
     ...honest(scenario),
     ...repairing,
-    faults: [damage, ...powerCut(others, { atMs: atMs + 1, random })],
+    faults: [damage, ...powerFailure(others, { atMs: atMs + 1, random })],
   }
 }
 
@@ -269,13 +276,13 @@ const withLostRecord: CombinedScenario = (scenario, random) => {
   const atMs = random.between(1_000, Math.floor(healMs * 0.7))
   const withDatabase = powers.length > 1 && random.chance(0.5)
   const lost: Fault = { kind: 'lost-record', node, atMs, withDatabase, isDecided: true, forMs: 300 }
-  return { ...honest(scenario), setWishes: [], lateUpgrades: [], faults: [lost] }
+  return { ...honest(scenario), plannedChanges: [], lateUpgrades: [], faults: [lost] }
 }
 
 /** One of four validators loses its signing record while the network is idle. It must be signing again by the time
  *  another fails permanently. In some runs the second fails while the first is still recovering, which may require an
  *  operator's decision. */
-const withLossInTurn: CombinedScenario = (scenario, random) => {
+const withSuccessiveLosses: CombinedScenario = (scenario, random) => {
   const isEarly = random.chance(0.3)
   // Each of three heights may lose a view led by the recovering validator.
   const [lossMs, failureMs] = [1_500, isEarly ? random.between(2_000, 5_000) : 20_000]
@@ -288,8 +295,8 @@ const withLossInTurn: CombinedScenario = (scenario, random) => {
     ...honest(scenario),
     powers: [1, 1, 1, 1],
     observers: 0,
-    newcomers: 0,
-    setWishes: [],
+    incoming: 0,
+    plannedChanges: [],
     lateUpgrades: [],
     healMs,
     ...(isEarly ? { operators: { mayDecide: true } } : {}),
@@ -314,12 +321,12 @@ const withLossInTurn: CombinedScenario = (scenario, random) => {
 }
 
 /** All machines lose power simultaneously, repeatedly. */
-const withPowerCuts: CombinedScenario = (scenario, random) => {
-  const { powers, observers, newcomers, healMs } = scenario
-  const nodes = [...Array(powers.length + observers + newcomers).keys()]
+const withPowerFailures: CombinedScenario = (scenario, random) => {
+  const { powers, observers, incoming, healMs } = scenario
+  const nodes = [...Array(powers.length + observers + incoming).keys()]
   const faults: Fault[] = []
   for (let atMs = random.between(300, 2_000); atMs < healMs - 1_000; atMs += random.between(600, 3_000))
-    faults.push(...powerCut(nodes, { atMs, random }))
+    faults.push(...powerFailure(nodes, { atMs, random }))
   return { ...honest(scenario), faults }
 }
 
@@ -328,13 +335,13 @@ const named = {
   fork: withFork,
   'cut while joining': withCutJoining,
   'late votes': withLateVotes,
-  'era borders': withEraBorders,
+  'era borders': withEraBoundaries,
   'flipped bits': withFlippedBits,
-  'loss in turn': withLossInTurn,
+  'loss in turn': withSuccessiveLosses,
   'standby and repair': withStandbyRepair,
 }
 
-function powerCut(
+function powerFailure(
   nodes: readonly number[],
   { atMs, random }: { readonly atMs: number; readonly random: Random },
 ): Fault[] {
@@ -354,8 +361,8 @@ function ofThree(scenario: Scenario): Scenario {
     ...scenario,
     powers: [1, 1, 1],
     observers: 0,
-    newcomers: 0,
-    setWishes: [],
+    incoming: 0,
+    plannedChanges: [],
     lateUpgrades: [],
     clockOffsetsMs: [0, 0, 0],
     submissions: scenario.submissions.map((each) => ({ ...each, node: each.node % 3 })),
@@ -363,5 +370,5 @@ function ofThree(scenario: Scenario): Scenario {
 }
 
 function honest(scenario: Scenario): Scenario {
-  return { ...scenario, liars: [] }
+  return { ...scenario, byzantine: [] }
 }

@@ -1,7 +1,7 @@
-// Events after which a validator must recover signing: the rows of the matrix in signing-again.ts.
+// Events after which a validator must recover signing: the rows of the matrix in signing-recovery.ts.
 import type { Fault, Scenario, Submission } from '../scenario.ts'
 
-interface Stage {
+interface EventContext {
   readonly powers: readonly number[]
   /** The validator that the event affects first. */
   readonly first: number
@@ -9,14 +9,14 @@ interface Stage {
   /** Power that may be faulty. */
   readonly faulty: number
   /** Power that may be Byzantine. */
-  readonly lying: number
+  readonly byzantineMax: number
 }
 
-export interface Staged {
+export interface EventPlan {
   readonly faults: readonly Fault[]
   /** Validators that lose data or move. */
   readonly hit: readonly number[]
-  /** Groups of validators whose records have a gap at the same time. */
+  /** Groups of validators that are in recovery at the same time. */
   readonly gaps?: readonly (readonly number[])[]
   /** A home is a stale copy that looks intact. */
   readonly isCopy?: boolean
@@ -26,7 +26,7 @@ export interface Staged {
 }
 
 /** Returns undefined if the protocol guarantees nothing for this case. */
-type StageEvent = (stage: Stage) => Staged | undefined
+type PlanEvent = (stage: EventContext) => EventPlan | undefined
 
 const atMs = 3_000
 const forMs = 400
@@ -68,25 +68,29 @@ const restarts = (node: number, more = {}): Fault => ({
 
 /** An event that needs a second validator. */
 const ofTwo =
-  (event: (stage: Stage, second: number) => Staged | undefined): StageEvent =>
+  (event: (stage: EventContext, second: number) => EventPlan | undefined): PlanEvent =>
   (stage) =>
     stage.others[0] === undefined ? undefined : event(stage, stage.others[0])
 
-/** The time by which the first gap is closed; undefined if that requires an operator. */
-function closedMs({ powers, first, others, faulty }: Stage): number | undefined {
+/** The time by which the first recovery has finished; undefined if that requires an operator. */
+function closedMs({ powers, first, others, faulty }: EventContext): number | undefined {
   if ((powers[first] ?? 0) <= faulty) return atMs + 30_000
   return faulty === 0 && others.length > 0 ? atMs + 70_000 : undefined
 }
 
 /** With f = 0, all other validators are queried, so D6 detects the stale copy. Otherwise it counts as Byzantine. */
 const restored = (agoMs: number) =>
-  ofTwo(({ powers, first: node, faulty, lying }) => {
-    if (faulty > 0 && (powers[node] ?? 0) > lying) return undefined
+  ofTwo(({ powers, first: node, faulty, byzantineMax }) => {
+    if (faulty > 0 && (powers[node] ?? 0) > byzantineMax) return undefined
     const copy = { node, atMs, forMs, agoMs, withRecord: true, isFoundOut: faulty === 0 }
     return { faults: [{ kind: 'stale-database', ...copy }], hit: [node], gaps: [[node]], isCopy: true }
   })
 
-const withGap = (node: number, faults: readonly Fault[]): Staged => ({ faults, hit: [node], gaps: [[node]] })
+const withGap = (node: number, faults: readonly Fault[]): EventPlan => ({
+  faults,
+  hit: [node],
+  gaps: [[node]],
+})
 
 export const signingEvents = {
   'one moves': ({ first }) => ({ faults: [moves(first)], hit: [first] }),
@@ -136,8 +140,8 @@ export const signingEvents = {
     const faults = [losesRecord(first), losesRecord(second, { atMs: thenMs })]
     return { faults, hit: [first, second], gaps: [[first], [second]] }
   }),
-  // The standby node learns of the first gap and is disconnected. Its response reaches the signer during the second
-  // gap.
+  // The standby node learns of the first recovery and is disconnected. Its response reaches the signer during the
+  // second recovery.
   'a signer with two nodes loses its record twice': (stage) => {
     const [{ first, powers }, thenMs = atMs + 3_000] = [stage, closedMs(stage)]
     const [standby, cutMs] = [powers.length, atMs + forMs + 260]
@@ -153,7 +157,7 @@ export const signingEvents = {
   'a newcomer with a signer loses its database': ({ powers }) => ({
     faults: [losesDatabase(powers.length, { atMs: 2 * atMs })],
     hit: [],
-    more: { newcomers: 1, signers: [powers.length], setWishes: [{ atMs: 500, powers: [...powers, 1] }] },
+    more: { incoming: 1, signers: [powers.length], plannedChanges: [{ atMs: 500, powers: [...powers, 1] }] },
   }),
   'a record and another database are lost, and the rest come back from far behind': ofTwo(
     ({ powers, first, others, faulty }, second) => {
@@ -175,9 +179,9 @@ export const signingEvents = {
     ]
     return {
       ...withGap(first, [losesRecord(first, { withDatabase: true })]),
-      more: { newcomers: others.length, setWishes: [{ atMs: atMs - 300, powers: next }] },
+      more: { incoming: others.length, plannedChanges: [{ atMs: atMs - 300, powers: next }] },
     }
   }),
-} satisfies Record<string, StageEvent>
+} satisfies Record<string, PlanEvent>
 
 export type SigningEvent = keyof typeof signingEvents

@@ -8,7 +8,7 @@ interface ForkChoiceOptions {
   /** Honest nodes that are not permanently down. */
   readonly nodes: () => readonly SimulatedNode[]
   /** Moves a stopped node's database aside. */
-  readonly putAside: (node: SimulatedNode) => void
+  readonly moveAside: (node: SimulatedNode) => void
   readonly trace: (text: string) => void
 }
 
@@ -41,7 +41,7 @@ export class ForkChoice {
 
   /** Call every 100 ms once the network has healed. */
   onTick(): void {
-    const { putAside, trace } = this.#options
+    const { moveAside, trace } = this.#options
     const [nodes, held] = [this.#options.nodes(), this.#held]
     if (held === undefined || nodes.some(({ history }) => history.forks.length === 0)) return
     const [ahead] = nodes.toSorted((a, b) => finalizedTo(b) - finalizedTo(a))
@@ -51,11 +51,11 @@ export class ForkChoice {
     const left = nodes.filter((node) =>
       held.some((each) => each.node === node && each.id !== blockOf(ahead, each.height)),
     )
-    trace(`operators follow the side of node ${ahead?.number}`)
+    trace(`operators choose the branch of node ${ahead?.number}`)
     for (const { node, check } of held) if (!left.includes(node)) check()
     for (const node of nodes) {
       node.crash({ losesPower: false })
-      if (left.includes(node)) putAside(node)
+      if (left.includes(node)) moveAside(node)
       node.history.forks = node.history.forks.map((fork) => {
         const followed = blockOf(ahead, fork.height)
         return followed === undefined ? fork : { ...fork, followed }

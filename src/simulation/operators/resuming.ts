@@ -1,7 +1,7 @@
 // Simulates operators who read their validators' status and follow its advice: `diseq signing resume`, possibly with
 // `--now`. It is a violation if the status asks for an operator where the protocol needs none (D4, D9). Once all
 // validators are signing, they send a final message.
-import type { Report } from '../checks/judge.ts'
+import type { Report } from '../checks/context.ts'
 import type { SimulatedNode } from '../node.ts'
 import type { Scenario } from '../scenario.ts'
 
@@ -16,7 +16,7 @@ interface ResumingOptions {
 
 /** Ticks after which operators stop expecting the blocks that a validator is waiting for; others produce them within a
  *  minute. */
-const patienceTicks = 900
+const waitTicksMax = 900
 
 export class Resuming {
   readonly #options: ResumingOptions
@@ -31,8 +31,8 @@ export class Resuming {
   /** Describes what the operators are still waiting for; undefined once they are done. */
   get awaited(): string | undefined {
     const silent = this.#silent
-    if (silent !== undefined) return `node ${silent.number} does not sign again`
-    return this.#hasSent ? undefined : 'no node takes the last message'
+    if (silent !== undefined) return `node ${silent.number} has not resumed signing`
+    return this.#hasSent ? undefined : 'no node accepts the last message'
   }
 
   /** Call every 100 ms once the network has healed. */
@@ -51,7 +51,7 @@ export class Resuming {
     const { scenario, violate, sendLast } = this.#options
     const nodes = this.#options.nodes()
     const stopped = nodes.find(
-      (node) => node.isHalted || node.isMute || node.signing?.signerState === 'record-older',
+      (node) => node.isHalted || node.refusesToSign || node.signing?.signerState === 'record-older',
     )
     if (stopped !== undefined) {
       if (!this.#mayStop(stopped))
@@ -62,8 +62,8 @@ export class Resuming {
     this.#waitedTicks = waiting === undefined ? 0 : this.#waitedTicks + 1
     const undecided =
       nodes.find((node) => node.replica?.recovery?.needsDecision === true) ??
-      (this.#waitedTicks > patienceTicks ? waiting : undefined)
-    // Only one operator decides; the others' gaps may then close on their own.
+      (this.#waitedTicks > waitTicksMax ? waiting : undefined)
+    // Only one operator decides; the others may then recover on their own.
     if (
       undecided !== undefined &&
       !nodes.some(({ signing }) => signing === undefined || signing.gap?.isDecided)
@@ -97,7 +97,7 @@ export class Resuming {
   }
 }
 
-/** Whether a validator has closed its gap, but the chain has not reached the first height that it may sign. */
+/** Whether a validator has finished recovery, but the chain has not reached the first height that it may sign. */
 function awaitsHeight({ replica, signing }: SimulatedNode): boolean {
   if (replica?.validator === undefined || signing === undefined || signing.gap !== undefined) return false
   return signing.entries().length === 0 && signing.firstHeight > replica.head.state.height + 1

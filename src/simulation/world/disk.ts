@@ -50,7 +50,7 @@ export class SimulatedDisk {
   readonly #lost = new Set<string>()
   #busyUntilMs = 0
   /** A generation counter, so that pending operations of earlier processes never complete. */
-  #opening = 0
+  #generation = 0
 
   constructor(options: DiskOptions) {
     this.#options = options
@@ -59,10 +59,11 @@ export class SimulatedDisk {
 
   /** Opens the store for a new process. */
   open(): KeyValueStore {
-    this.#opening += 1
-    const opening = this.#opening
+    this.#generation += 1
+    const generation = this.#generation
     const assertOpen = () => {
-      if (opening !== this.#opening) throw new StorageError('closed', 'the process of this store is gone')
+      if (generation !== this.#generation)
+        throw new StorageError('closed', 'the process that opened this store has exited')
       if (this.isDamaged) throw new StorageError('corrupted', 'a block of the database fails its checksum')
     }
     const assertWritable = () => {
@@ -78,19 +79,19 @@ export class SimulatedDisk {
       getMany: async (keys) => {
         assertOpen()
         const values = keys.map((key) => this.#values.get(textOf(key)))
-        await this.#pause(opening)
+        await this.#pause(generation)
         return values
       },
       write: (operations, { sync }) => {
         assertOpen()
-        return this.#write(opening, { operations: [...operations], isSynced: sync })
+        return this.#write(generation, { operations: [...operations], isSynced: sync })
       },
       iterate: (range) => {
         assertOpen()
         return this.#iterate(range)
       },
       close: async () => {
-        if (opening === this.#opening) this.#opening += 1
+        if (generation === this.#generation) this.#generation += 1
       },
     }
   }
@@ -98,7 +99,7 @@ export class SimulatedDisk {
   /** Simulates a process crash. If the machine loses power, some or all unsynced writes are lost too. */
   crash({ losesPower }: { losesPower: boolean }): void {
     const { random } = this.#options
-    this.#opening += 1
+    this.#generation += 1
     const reached = random.between(0, this.#pending.length)
     for (const write of this.#pending.slice(0, reached)) this.#apply(write)
     for (const { operations } of this.#pending.slice(reached))
@@ -106,7 +107,7 @@ export class SimulatedDisk {
     this.#pending = []
     this.#busyUntilMs = 0
     const lost = losesPower ? random.between(0, this.#undo.length) : 0
-    for (const undo of this.#undo.splice(this.#undo.length - lost).reverse()) this.#takeBack(undo)
+    for (const undo of this.#undo.splice(this.#undo.length - lost).reverse()) this.#rollBack(undo)
     this.#undo = []
     if (losesPower) this.#pages.losePower()
   }
@@ -163,14 +164,14 @@ export class SimulatedDisk {
     this.isDamaged = false
   }
 
-  #write(opening: number, write: PendingWrite): Promise<void> {
+  #write(generation: number, write: PendingWrite): Promise<void> {
     const { scheduler, random, lagMs, onWrite } = this.#options
     const costMs = write.isSynced ? random.within(0.2, 2) : random.within(0, 0.1)
     this.#busyUntilMs = Math.max(this.#busyUntilMs, scheduler.nowMs) + costMs + lagMs()
     this.#pending.push(write)
     return new Promise((resolve, reject) => {
       scheduler.after(this.#busyUntilMs - scheduler.nowMs, () => {
-        if (opening !== this.#opening) return
+        if (generation !== this.#generation) return
         if (this.isFull) {
           this.#pending = []
           reject(new StorageError('write-failed', 'no space left on the device'))
@@ -202,7 +203,7 @@ export class SimulatedDisk {
     else this.#undo.push(undo)
   }
 
-  #takeBack(undo: Undo): void {
+  #rollBack(undo: Undo): void {
     for (const [key, before] of undo.toReversed()) {
       this.#lost.add(key)
       if (before === undefined) this.#values.delete(key)
@@ -211,12 +212,12 @@ export class SimulatedDisk {
   }
 
   /** Delays some reads, so that other events can interleave. */
-  #pause(opening: number): Promise<void> {
+  #pause(generation: number): Promise<void> {
     const { random, scheduler, lagMs } = this.#options
     if (!random.chance(0.1)) return Promise.resolve()
     return new Promise((resolve) => {
       scheduler.after(random.within(0, 1) + lagMs(), () => {
-        if (opening === this.#opening) resolve()
+        if (generation === this.#generation) resolve()
       })
     })
   }

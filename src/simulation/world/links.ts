@@ -64,7 +64,7 @@ export class Links {
       (node) => node.peerId === peer && node.isUp && this.#areLinked(from, node),
     )
     const to = candidates[from.number % Math.max(1, candidates.length)]
-    const [thereMs] = to === undefined ? [] : conditions.fateOf(from.number, to.number, `${name} request`)
+    const [thereMs] = to === undefined ? [] : conditions.drawDelays(from.number, to.number, `${name} request`)
     if (to === undefined || thereMs === undefined) return
     onCarried(from.number, to.number, body.length)
     scheduler.after(thereMs + to.lagMs, () => {
@@ -74,11 +74,11 @@ export class Links {
           if (reply === undefined) return
           const sizeBytes = reply.reduce((sum, record) => sum + record.length, 0)
           onCarried(to.number, from.number, sizeBytes)
-          const [backMs] = conditions.fateOf(to.number, from.number, `${name} reply`)
+          const [backMs] = conditions.drawDelays(to.number, from.number, `${name} reply`)
           if (backMs !== undefined) scheduler.after(backMs + delayMs + from.lagMs, () => answer(reply))
         },
         // The responding process failed, so no response arrives.
-        (error: unknown) => trace(`node ${to.number} did not answer: ${String(error)}`),
+        (error: unknown) => trace(`node ${to.number} did not respond: ${String(error)}`),
       )
     })
   }
@@ -121,7 +121,7 @@ export class Links {
     const { conditions, scheduler, onCarried } = this.#options
     onCarried(from.number, to.number, bytes.length)
     const isDirect = !isForwarded && from.isValidator && to.isValidator
-    for (const delayMs of conditions.fateOf(from.number, to.number, frameKindOf(bytes) ?? 'garbage'))
+    for (const delayMs of conditions.drawDelays(from.number, to.number, frameKindOf(bytes) ?? 'garbage'))
       scheduler.after(delayMs + to.lagMs, () => {
         if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
       })

@@ -43,9 +43,9 @@ export class NetworkConditions {
     return false
   }
 
-  /** Milliseconds until each copy of a frame arrives; empty if the frame is lost. Each link and kind of frame draws from
-   *  its own random stream, so an extra frame does not change the fate of unrelated ones. */
-  fateOf(from: number, to: number, kind: string): number[] {
+  /** Milliseconds until each copy of a frame arrives; empty if the frame is lost. Each link and kind of frame draws
+   *  from its own random stream, so an extra frame does not change the fate of unrelated ones. */
+  drawDelays(from: number, to: number, kind: string): number[] {
     if (this.isCut(from, to)) return []
     const random = this.#stream(`${kind} from ${from} to ${to}`)
     let isDoubled = false

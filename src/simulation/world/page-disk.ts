@@ -83,6 +83,6 @@ export class SimulatedPages {
       else if (id === end) end = nextPageId({ id, bytes })
     }
     this.#next = this.#pages.size === 0 ? undefined : next
-    if (end !== next) throw new RangeError(`a checkpoint names page ${end}, which was not durable before it`)
+    if (end !== next) throw new RangeError(`a checkpoint references page ${end}, which was not durable yet`)
   }
 }

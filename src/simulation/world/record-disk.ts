@@ -10,7 +10,7 @@ export class SimulatedRecordFile {
   #bytes: Uint8Array | undefined
   #size = 0
   #pending: { readonly bytes: Uint8Array; readonly isReplacement: boolean } | undefined
-  #opening = 0
+  #generation = 0
 
   constructor(options: DiskOptions) {
     this.#options = options
@@ -30,18 +30,18 @@ export class SimulatedRecordFile {
   }
 
   open(): RecordFile {
-    this.#opening += 1
-    const opening = this.#opening
+    this.#generation += 1
+    const generation = this.#generation
     return {
       read: async () => this.content,
-      append: (bytes) => this.#write(opening, bytes, false),
-      replace: (bytes) => this.#write(opening, bytes, true),
+      append: (bytes) => this.#write(generation, bytes, false),
+      replace: (bytes) => this.#write(generation, bytes, true),
     }
   }
 
   crash(): void {
     const { random } = this.#options
-    this.#opening += 1
+    this.#generation += 1
     const pending = this.#pending
     this.#pending = undefined
     if (pending === undefined) return
@@ -59,14 +59,14 @@ export class SimulatedRecordFile {
     this.#size = content?.length ?? 0
   }
 
-  #write(opening: number, bytes: Uint8Array, isReplacement: boolean): Promise<void> {
+  #write(generation: number, bytes: Uint8Array, isReplacement: boolean): Promise<void> {
     const { scheduler, random, lagMs, onWrite } = this.#options
     // Not `slice`, which for a Buffer shares its memory.
     const written = new Uint8Array(bytes)
     this.#pending = { bytes: written, isReplacement }
     return new Promise((resolve, reject) => {
       scheduler.after(random.within(0.2, 2) + lagMs(), () => {
-        if (opening !== this.#opening) return
+        if (generation !== this.#generation) return
         if (this.isFull) {
           this.#pending = undefined
           reject(new StorageError('write-failed', 'no space left on the device'))

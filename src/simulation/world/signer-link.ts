@@ -22,11 +22,11 @@ interface Connection {
   readonly client: Client
 }
 
-const beatMs = 250
+const pollIntervalMs = 250
 
 export class SignerLink implements SharedSigner {
   readonly #options: SignerLinkOptions
-  readonly #met = Promise.withResolvers<readonly SignedPayload[]>()
+  readonly #connected = Promise.withResolvers<readonly SignedPayload[]>()
   /** A resend function for each unanswered request. */
   readonly #unanswered = new Set<() => Promise<void>>()
   #connection: Connection | undefined
@@ -36,12 +36,12 @@ export class SignerLink implements SharedSigner {
 
   constructor(options: SignerLinkOptions) {
     this.#options = options
-    this.#beat()
+    this.#poll()
   }
 
   /** Resolves with the signer's signatures on the first successful connection. */
-  get met(): Promise<readonly SignedPayload[]> {
-    return this.#met.promise
+  get connected(): Promise<readonly SignedPayload[]> {
+    return this.#connected.promise
   }
 
   get state(): SharedSigner['state'] {
@@ -88,9 +88,9 @@ export class SignerLink implements SharedSigner {
     this.#leave()
   }
 
-  #beat(): void {
+  #poll(): void {
     if (this.#isClosed) return
-    this.#options.scheduler.after(beatMs, () => this.#beat())
+    this.#options.scheduler.after(pollIntervalMs, () => this.#poll())
     const connection = this.#connection
     if (this.#isOpen(connection)) this.#state = connection.service.stateFor(connection.client)
     else void this.#connect()
@@ -107,7 +107,7 @@ export class SignerLink implements SharedSigner {
     if (this.#isClosed) return
     this.#connection = { service, client }
     this.#state = service.stateFor(client)
-    this.#met.resolve(entries)
+    this.#connected.resolve(entries)
     for (const send of this.#unanswered) void send()
   }
 
@@ -115,10 +115,10 @@ export class SignerLink implements SharedSigner {
     const { promise, resolve } = Promise.withResolvers<T>()
     const send = async () => {
       const connection = this.#connection
-      await this.#travel()
+      await this.#networkDelay()
       if (!this.#isOpen(connection)) return
       const answer = await question(connection)
-      await this.#travel()
+      await this.#networkDelay()
       if (!this.#isOpen(connection)) return
       this.#state = connection.service.stateFor(connection.client)
       this.#unanswered.delete(send)
@@ -140,7 +140,7 @@ export class SignerLink implements SharedSigner {
     this.#connection = undefined
   }
 
-  #travel(): Promise<void> {
+  #networkDelay(): Promise<void> {
     const { scheduler, random } = this.#options
     return new Promise((resolve) => {
       scheduler.after(random.within(0.05, 1), resolve)

@@ -38,7 +38,7 @@ export function createWire(options: WireOptions): Transport {
       }
       carry({ peer, name, body, answer })
       after(requestTimeoutMs, () => {
-        if (isAlive()) reject(new Error(`${name}: no answer in time`))
+        if (isAlive()) reject(new Error(`${name}: timed out`))
       })
     })
   const carrier: Carrier = {

@@ -1,5 +1,5 @@
-// Four validators are replaced one by one by nodes that begin with genesis alone, under 500 messages a second, on the simulated
-// network. Virtual time shows each pause that the protocol causes, however busy this machine is.
+// Four validators are replaced one by one by nodes that begin with genesis alone, under 500 messages a second, on the
+// simulated network. Virtual time shows each pause that the protocol causes, however busy this machine is.
 // test/soak/replacing-validators.test.ts does the same with real nodes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,19 +16,19 @@ test('all validators are replaced under load without a pause longer than a view'
     node: 1 + Math.floor((20 * at) / everyMs) + (at % 3),
     messages: Array.from({ length: 10 }, (_, of) => ({ timestamp: of, data: Buffer.from(`${at}`) })),
   }))
-  const setWishes = [1, 2, 3, 4].map((first) => ({
+  const plannedChanges = [1, 2, 3, 4].map((first) => ({
     atMs: first * everyMs,
     powers: Array.from({ length: 8 }, (_, node) => (node >= first && node < first + 4 ? 1 : 0)),
   }))
   const finalsMs: number[] = []
   const report = await passes(
     {
-      newcomers: 4,
-      leaversGo: true,
+      incoming: 4,
+      stopsOutgoing: true,
       distance: { kind: 'uniform', minMs: 2, maxMs: 30 },
       settings: { viewTimeoutMs, viewTimeoutMinMs: 400, batchMaxDelayMs: 5, batchMaxBytes: 16_384 },
       submissions,
-      setWishes,
+      plannedChanges,
       healMs,
     },
     {

@@ -1,5 +1,6 @@
-// The synchronous fault model in the simulator: up to half of the power lies or fails. With a bound on delays that holds
-// nothing breaks. With one that is broken, two blocks may become final, and then all who signed for both are liars.
+// The synchronous fault model in the simulator: up to half of the power lies or fails. With a bound on delays that
+// holds nothing breaks. With one that is broken, two blocks may become final, and then all who signed for both are
+// liars.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { run, type Scenario, generateScenario } from '../../../src/simulation/index.ts'
@@ -31,7 +32,7 @@ function cutApart(forMs = 9_000): Scenario {
     isOverdue: true,
     deltaMs: 250,
     distance: { kind: 'uniform', minMs: 1, maxMs: 20 },
-    liars: [{ node: 2, lies: ['twin'] }],
+    byzantine: [{ node: 2, lies: ['twin'] }],
     faults: [{ kind: 'partition', atMs: 0, forMs, groups }],
     submissions: [0, 1, 0, 1].map((node, at) => sent(100 + at, node)),
   })

@@ -39,7 +39,7 @@ import { decodePeerList, encodePeerList } from '../../../src/network/peers/peer-
 import { RecordParser } from '../../../src/network/transport/streams.ts'
 import { trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
 import { run, generateScenario } from '../../../src/simulation/index.ts'
-import { genesisOf, peerIdOfNode } from '../../../src/simulation/network-of.ts'
+import { genesisOf, peerIdOfNode } from '../../../src/simulation/genesis.ts'
 import { realSchemes } from '../../../src/simulation/schemes.ts'
 import { createVerifier } from '../../../src/simulation/verifier.ts'
 import type { BlockId, Genesis } from '../../../src/types/index.ts'

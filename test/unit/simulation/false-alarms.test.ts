@@ -24,7 +24,8 @@ test('a vote many blocks behind the chain is judged by the votes of its own heig
   assert.deepEqual(reportsAfter([0, 1]), ['justification'])
 })
 
-/** Lets a chain settle whose only node gets each block `lagMs` late. Returns how far it was behind at each judgement. */
+/** Lets a chain settle whose only node gets each block `lagMs` late. Returns how far it was behind at each
+ *  judgement. */
 async function blocksBehind(blocksMs: number[], lagMs: number, emptyBlockIntervalMs = 0): Promise<number[]> {
   const scheduler = new Scheduler()
   const [agreement, state] = [{ height: 0, blocks: [] }, { height: 0 }]
@@ -34,7 +35,13 @@ async function blocksBehind(blocksMs: number[], lagMs: number, emptyBlockInterva
   }
   const behind: number[] = []
   await new Settling({
-    scenario: { healMs: 0, settleMs: 60_000, submissions: [], liars: [], settings: { emptyBlockIntervalMs } },
+    scenario: {
+      healMs: 0,
+      settleMs: 60_000,
+      submissions: [],
+      byzantine: [],
+      settings: { emptyBlockIntervalMs },
+    },
     scheduler,
     nodes: [{ replica: { head: { state } } }],
     faults: { isGone: () => false },

@@ -13,7 +13,7 @@ test('after a fork the operators follow the side that is ahead (X3)', () => {
   const reset: number[] = []
   const choice = new ForkChoice({
     nodes: () => nodes,
-    putAside: ({ number }) => reset.push(number),
+    moveAside: ({ number }) => reset.push(number),
     trace: () => {},
   })
   for (const node of nodes)

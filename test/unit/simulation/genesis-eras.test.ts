@@ -5,9 +5,9 @@ import { generateScenario } from '../../../src/simulation/generate.ts'
 
 test('no scenario requests another era length than that of its genesis', () => {
   for (let seed = 1; seed <= 700; seed += 1) {
-    const { genesisRules, setWishes } = generateScenario({ seed })
+    const { genesisRules, plannedChanges } = generateScenario({ seed })
     const length = genesisRules?.eraBlocks
     if (length === undefined) continue
-    for (const { eraBlocks = length } of setWishes) assert.equal(eraBlocks, length, `seed ${seed}`)
+    for (const { eraBlocks = length } of plannedChanges) assert.equal(eraBlocks, length, `seed ${seed}`)
   }
 })

@@ -11,13 +11,13 @@ for (const distance of distances)
       conditions.disturb({ loss: 0.2, duplication: 0.2, delay: { rate: 0.2, maxMs: 100 } })
       return Array.from({ length: 20 }, () => {
         between?.(conditions)
-        return conditions.fateOf(0, 1, 'vote')
+        return conditions.drawDelays(0, 1, 'vote')
       })
     }
     const busy = fates(1, (conditions) => {
-      conditions.fateOf(2, 1, 'vote')
-      conditions.fateOf(1, 0, 'vote')
-      conditions.fateOf(0, 1, 'batch')
+      conditions.drawDelays(2, 1, 'vote')
+      conditions.drawDelays(1, 0, 'vote')
+      conditions.drawDelays(0, 1, 'batch')
     })
     assert.deepEqual(busy, fates(1))
     assert.notDeepEqual(fates(2), fates(1))

@@ -4,7 +4,7 @@ import { encodeProposalBody } from '../../codec/index.ts'
 import type { Proposal } from '../../types/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 
-export const usurper: MakeBehaviour = ({ self, sign, random, others, sendFrame, replica }) => {
+export const outOfTurnProposer: MakeBehaviour = ({ self, sign, random, others, sendFrame, replica }) => {
   let seen: Proposal[] = []
   return {
     onSend: (frame) =>

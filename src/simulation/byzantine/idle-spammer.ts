@@ -3,7 +3,7 @@ import { encodeVoteBody } from '../../codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
 
-export const idleProdder: MakeBehaviour = (tools) => {
+export const idleSpammer: MakeBehaviour = (tools) => {
   const { self, random, sign, others, sendFrame, replica, nowMs } = tools
   return {
     onTick: () => {

@@ -12,17 +12,17 @@ import type {
   VoteBody,
 } from '../../types/index.ts'
 import type { ByzantineTools, MakeBehaviour } from '../behaviour.ts'
-import { thresholdsOfModel } from '../checks/judge.ts'
+import { thresholdsOfModel } from '../checks/context.ts'
 
 interface Tally {
   readonly body: VoteBody
   readonly signatures: Map<ValidatorIndex, Uint8Array>
 }
 
-type Stance = 'quick' | 'planned' | 'never'
+type Policy = 'quick' | 'planned' | 'never'
 
 /** Per frame kind, the probabilities of immediate and of delayed delivery; otherwise the frame is withheld. */
-const stances: Readonly<Record<string, readonly [number, number]>> = {
+const policies: Readonly<Record<string, readonly [number, number]>> = {
   proposal: [0.5, 0.4],
   'pool-commitment': [0.6, 0.3],
   notarize: [0.3, 0.5],
@@ -32,7 +32,7 @@ const stances: Readonly<Record<string, readonly [number, number]>> = {
 const kindOf = { notarize: 'notarization', nullify: 'nullification', finalize: 'finalization' } as const
 
 /** State shared by all colluding validators in a run. */
-class Plot {
+class Coalition {
   readonly members = new Map<ValidatorIndex, ByzantineTools>()
   readonly tallies = new Map<Height, Map<string, Tally>>()
   height: Height = 0
@@ -52,13 +52,13 @@ class Plot {
   }
 }
 
-const plots = new WeakMap<Genesis, Plot>()
+const coalitions = new WeakMap<Genesis, Coalition>()
 
-export const plotter: MakeBehaviour = (tools) => {
+export const colluder: MakeBehaviour = (tools) => {
   const { self, genesis, random, others, sendFrame, after, elapsedMs } = tools
-  const plot = plots.get(genesis) ?? new Plot()
-  plots.set(genesis, plot)
-  plot.members.set(self, tools)
+  const coalition = coalitions.get(genesis) ?? new Coalition()
+  coalitions.set(genesis, coalition)
+  coalition.members.set(self, tools)
   const deltaMs = genesis.deltaMs ?? 1_000
   const powers = genesis.validators.map(({ power }) => power)
   const { quorum, faulty } = thresholdsOfModel(powers, genesis.faultModel)
@@ -66,24 +66,25 @@ export const plotter: MakeBehaviour = (tools) => {
   const powerOf = (signers: Iterable<ValidatorIndex>) =>
     [...signers].reduce((sum, validator) => sum + (powers[validator] ?? 0), 0)
 
-  const treated = new Map<string, Stance>()
+  const chosenPolicies = new Map<string, Policy>()
   const planned = new Map<string, number>()
   let plannedHeight = 0
-  const stanceOf = (kind: string, to: number): Stance => {
+  const policyOf = (kind: string, to: number): Policy => {
     const key = `${kind}/${to}`
-    const [quick, later] = stances[kind] ?? [1, 0]
+    const [quick, later] = policies[kind] ?? [1, 0]
     const draw = random.next()
-    const stance = treated.get(key) ?? (draw < quick ? 'quick' : draw < quick + later ? 'planned' : 'never')
-    treated.set(key, stance)
-    // Occasionally pick a new stance.
-    if (random.chance(0.02)) treated.delete(key)
-    return stance
+    const policy =
+      chosenPolicies.get(key) ?? (draw < quick ? 'quick' : draw < quick + later ? 'planned' : 'never')
+    chosenPolicies.set(key, policy)
+    // Occasionally pick a new policy.
+    if (random.chance(0.02)) chosenPolicies.delete(key)
+    return policy
   }
   const delayMs = () => Math.max(0, deltaMs * random.between(0, 4) + random.within(-0.1, 0.1) * deltaMs)
   const isDue = (key: string, kind: string, to: number): boolean => {
-    const stance = stanceOf(kind, to)
-    if (stance === 'never') return false
-    const dueMs = planned.get(key) ?? elapsedMs() + (stance === 'quick' ? 0 : delayMs())
+    const policy = policyOf(kind, to)
+    if (policy === 'never') return false
+    const dueMs = planned.get(key) ?? elapsedMs() + (policy === 'quick' ? 0 : delayMs())
     planned.set(key, dueMs)
     if (elapsedMs() < dueMs) return false
     planned.set(key, Number.POSITIVE_INFINITY)
@@ -91,13 +92,13 @@ export const plotter: MakeBehaviour = (tools) => {
   }
 
   /** A certificate with just enough signers for a quorum, or with all of them. */
-  const certificateOf = ({ body, signatures }: Tally, isWhole: boolean): Certificate | undefined => {
+  const certificateOf = ({ body, signatures }: Tally, hasAllSigners: boolean): Certificate | undefined => {
     const chosen = new Map<ValidatorIndex, Uint8Array>()
     const bytes = encodeVoteBody(body)
-    for (const [validator, member] of plot.members) chosen.set(validator, member.sign(body.kind, bytes))
+    for (const [validator, member] of coalition.members) chosen.set(validator, member.sign(body.kind, bytes))
     for (const [validator, signature] of random.shuffle([...signatures]))
-      if (isWhole || powerOf(chosen.keys()) < quorum) chosen.set(validator, signature)
-    if (powerOf(chosen.keys()) < (isWhole ? strong : quorum)) return undefined
+      if (hasAllSigners || powerOf(chosen.keys()) < quorum) chosen.set(validator, signature)
+    if (powerOf(chosen.keys()) < (hasAllSigners ? strong : quorum)) return undefined
     const signed: CertificateSignature[] = [...chosen]
       .sort(([a], [b]) => a - b)
       .map(([validator, signature]) => ({ validator, signature }))
@@ -107,28 +108,28 @@ export const plotter: MakeBehaviour = (tools) => {
       : { kind: kindOf[body.kind], ...base, blockId: body.blockId }
   }
 
-  const handOver = (): void => {
-    after(deltaMs / 8, handOver)
-    if (plannedHeight < plot.height) planned.clear()
-    plannedHeight = plot.height
+  const sendCertificates = (): void => {
+    after(deltaMs / 8, sendCertificates)
+    if (plannedHeight < coalition.height) planned.clear()
+    plannedHeight = coalition.height
     // Only one of the colluders needs to send.
-    if (plot.members.keys().next().value !== self) return
-    for (const [height, tallies] of plot.tallies)
+    if (coalition.members.keys().next().value !== self) return
+    for (const [height, tallies] of coalition.tallies)
       for (const [key, tally] of tallies)
-        for (const isWhole of tally.body.kind === 'notarize' ? [false, true] : [false]) {
-          const certificate = certificateOf(tally, isWhole)
+        for (const hasAllSigners of tally.body.kind === 'notarize' ? [false, true] : [false]) {
+          const certificate = certificateOf(tally, hasAllSigners)
           if (certificate === undefined) continue
           for (const to of others)
-            if (isDue(`${height}/${key}/${isWhole}/${to}`, tally.body.kind, to))
+            if (isDue(`${height}/${key}/${hasAllSigners}/${to}`, tally.body.kind, to))
               sendFrame(to, { kind: 'certificate', certificate })
         }
   }
-  after(deltaMs / 8, handOver)
+  after(deltaMs / 8, sendCertificates)
 
   const noteFrame = (frame: Frame): void => {
     if (frame.kind === 'vote') {
       const { validator, signature, ...body } = frame.vote
-      plot.note(body, validator, signature)
+      coalition.note(body, validator, signature)
     }
   }
   return {
@@ -139,9 +140,9 @@ export const plotter: MakeBehaviour = (tools) => {
     onSend: (frame, to) => {
       if (frame.kind === 'vote' || frame.kind === 'certificate') return []
       if (frame.kind !== 'proposal' && frame.kind !== 'pool-commitment') return [frame]
-      const stance = stanceOf(frame.kind, to)
-      if (stance === 'planned') after(delayMs(), () => sendFrame(to, frame))
-      return stance === 'quick' ? [frame] : []
+      const policy = policyOf(frame.kind, to)
+      if (policy === 'planned') after(delayMs(), () => sendFrame(to, frame))
+      return policy === 'quick' ? [frame] : []
     },
     asks: (kind) => kind !== 'view',
     answerView: () => [],

@@ -1,5 +1,5 @@
-// A starvation attack: floods the line with its own batches and lists nothing else. A validator that listed only the
-// line would never list an honest batch again.
+// A starvation attack: floods the inclusion queue with its own batches and lists nothing else. A validator that listed
+// only that queue would never list an honest batch again.
 import { rulesOf } from '../../codec/index.ts'
 import type { MakeBehaviour } from '../behaviour.ts'
 import { commitmentWith } from './forged.ts'
@@ -9,7 +9,7 @@ const fillMs = 40_000
 /** Large enough that only a few fit in a batch. */
 const messageBytes = 900
 
-export const lineFiller: MakeBehaviour = (tools) => {
+export const queueFlooder: MakeBehaviour = (tools) => {
   const { self, genesis, random, replica, elapsedMs, healMs } = tools
   const nodeKey = genesis.validators[self]?.nodeKey
   const { entriesMax } = rulesOf(genesis)

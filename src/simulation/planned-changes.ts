@@ -2,18 +2,18 @@
 // fault model in every set, not just the first.
 import { highestLimits, limitNames } from '../codec/index.ts'
 import type { FaultModel, ProtocolLimits } from '../types/index.ts'
-import { thresholdsOfModel } from './checks/judge.ts'
-import type { SetWish } from './scenario.ts'
+import { thresholdsOfModel } from './checks/context.ts'
+import type { PlannedChange } from './scenario.ts'
 import type { Random } from './world/random.ts'
 
 /** @param limits the genesis limits, and a random stream for changing them.
- *  @param frail the Byzantine nodes, and those that fail permanently. */
-export function drawSetWishes({
+ *  @param budget the Byzantine nodes, and those that fail permanently. */
+export function drawPlannedChanges({
   random,
   nodes,
   healMs,
   faultModel,
-  frail,
+  budget,
   limits: { first, random: forLimits },
   protocol: { newest, atMs: upgradeMs, eraBlocks },
 }: {
@@ -29,23 +29,23 @@ export function drawSetWishes({
     readonly eraBlocks?: number | undefined
   }
   readonly limits: { readonly first: ProtocolLimits; readonly random: Random }
-  readonly frail: { readonly liars: ReadonlySet<number>; readonly all: ReadonlySet<number> }
-}): SetWish[] {
-  const wishes: SetWish[] = []
+  readonly budget: { readonly byzantine: ReadonlySet<number>; readonly all: ReadonlySet<number> }
+}): PlannedChange[] {
+  const plans: PlannedChange[] = []
   let limits = first
   let atMs = random.between(100, 2_000)
-  while (atMs < healMs + 5_000 && wishes.length < 12) {
+  while (atMs < healMs + 5_000 && plans.length < 12) {
     const powers = powersOf(random, nodes)
-    const { faulty, lying } = thresholdsOfModel(powers, faultModel)
+    const { faulty, byzantineMax } = thresholdsOfModel(powers, faultModel)
     const sumOf = (some: ReadonlySet<number>) => [...some].reduce((sum, node) => sum + (powers[node] ?? 0), 0)
-    if (sumOf(frail.liars) > lying || sumOf(frail.all) > faulty) continue
+    if (sumOf(budget.byzantine) > byzantineMax || sumOf(budget.all) > faulty) continue
     if (forLimits.chance(0.3)) limits = changedLimits(forLimits, limits)
     const eras = eraBlocks === undefined ? {} : { eraBlocks }
     const protocol = atMs < upgradeMs ? {} : { protocol: newest, ...eras }
-    wishes.push({ atMs, powers, ...protocol, ...(limits === first ? {} : { limits }) })
+    plans.push({ atMs, powers, ...protocol, ...(limits === first ? {} : { limits }) })
     atMs += Math.ceil(random.exponential(random.pick([200, 3_000]))) + 1
   }
-  return wishes
+  return plans
 }
 
 /** All limits except the number of commitment entries can only increase, up to their maximums. */

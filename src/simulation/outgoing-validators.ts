@@ -2,26 +2,26 @@
 // must continue without them, and finalize every message that they accepted.
 import type { SimulatedNode } from './node.ts'
 
-interface LeaversOptions {
+interface OutgoingValidatorsOptions {
   /** Excludes twins. */
   readonly nodes: readonly SimulatedNode[]
   /** Whether the node is in a current or future validator set. */
   readonly isWanted: (node: SimulatedNode) => boolean
   /** Shuts a node down permanently. */
-  readonly switchOff: (node: SimulatedNode) => void
+  readonly shutDown: (node: SimulatedNode) => void
 }
 
-export class Leavers {
-  readonly #options: LeaversOptions
+export class OutgoingValidators {
+  readonly #options: OutgoingValidatorsOptions
 
-  constructor(options: LeaversOptions) {
+  constructor(options: OutgoingValidatorsOptions) {
     this.#options = options
   }
 
   /** Call every 100 ms. */
   onTick(): void {
-    const { nodes, isWanted, switchOff } = this.#options
+    const { nodes, isWanted, shutDown } = this.#options
     for (const node of nodes)
-      if (!node.isByzantine && node.replica?.leaving?.mayStop === true && !isWanted(node)) switchOff(node)
+      if (!node.isByzantine && node.replica?.leaving?.mayStop === true && !isWanted(node)) shutDown(node)
   }
 }

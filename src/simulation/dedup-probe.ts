@@ -5,13 +5,13 @@
 import { decodeBatch, encodeBatchBody, encodeFrame } from '../codec/index.ts'
 import { sha256, sha256Hex, signingInput } from '../crypto/native/index.ts'
 import type { Height, Message } from '../types/index.ts'
-import type { Report } from './checks/judge.ts'
+import type { Report } from './checks/context.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'
 import { identityOf } from './schemes.ts'
 import type { Links } from './world/links.ts'
 
-interface InsistentClientOptions {
+interface DedupProbeOptions {
   readonly common: Common
   readonly links: Links
   readonly nodes: readonly SimulatedNode[]
@@ -22,14 +22,14 @@ interface InsistentClientOptions {
 /** Enough for two eras. Byzantine validators can keep the network so busy that the client gives up. */
 const ticksMax = 600
 
-export class InsistentClient {
-  readonly #options: InsistentClientOptions
+export class DedupProbe {
+  readonly #options: DedupProbeOptions
   #message: (Message & { readonly expiresAt: Height }) | undefined
   #sentAt: Height | undefined
   #count = 0
   #isDone = false
 
-  constructor(options: InsistentClientOptions) {
+  constructor(options: DedupProbeOptions) {
     this.#options = options
   }
 
@@ -72,7 +72,7 @@ export class InsistentClient {
     const answer = await node.submit([message]).catch(() => undefined)
     if (answer === undefined || answer.kind === 'refused' || node.replica?.head.state.height !== height)
       return
-    this.#options.violate('expiry', `node ${node.number} accepts a message that lives for a whole era`)
+    this.#options.violate('expiry', `node ${node.number} accepts a message with a lifetime of a whole era`)
   }
 
   /** Sends a message to the other nodes in a hand-built batch, which the author's node would refuse to create. */

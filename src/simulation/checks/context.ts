@@ -25,7 +25,11 @@ export type Report = (check: string, text: string) => void
 export interface KnownPowers {
   /** By validator index; 0 for those without power. */
   powersAt(height: Height): readonly number[]
-  thresholdsAt(height: Height): { readonly faulty: number; readonly lying: number; readonly quorum: number }
+  thresholdsAt(height: Height): {
+    readonly faulty: number
+    readonly byzantineMax: number
+    readonly quorum: number
+  }
   /** Voting keys. */
   keysAt(height: Height): readonly PublicKey[]
   limitsAt(height: Height): ProtocolLimits
@@ -47,10 +51,10 @@ export interface CheckContext {
 export function thresholdsOfModel(
   powers: readonly number[],
   model: FaultModel,
-): { faulty: number; lying: number; quorum: number } {
+): { faulty: number; byzantineMax: number; quorum: number } {
   const total = powers.reduce((sum, power) => sum + power, 0)
   const faulty = Math.floor((total - 1) / (model === 'byzantine' ? 3 : 2))
-  return { faulty, lying: model === 'crash' ? 0 : faulty, quorum: total - faulty }
+  return { faulty, byzantineMax: model === 'crash' ? 0 : faulty, quorum: total - faulty }
 }
 
 export type { FinalEvent, Frame }

@@ -2,29 +2,29 @@
 // client's expiry has passed. No message is final more often than clients sent it. At the end, all live nodes have the
 // same chain.
 import type { Height, Message, MessageId } from '../../types/index.ts'
-import type { CheckContext, FinalEvent } from './judge.ts'
+import type { CheckContext, FinalEvent } from './context.ts'
 import { type ClientRequest, isExpired } from './requests.ts'
 
-interface Promised {
+interface Accepted {
   readonly message: Message
   /** When each node accepted it, in run time and on the node's clock. */
   readonly nodes: Map<number, { readonly atMs: number; readonly clockMs: number }>
 }
 
-export class PromiseCheck {
+export class DeliveryCheck {
   readonly #context: CheckContext
   /** Accepted messages that are not final yet. */
-  readonly #promised = new Map<MessageId, Promised>()
+  readonly #pending = new Map<MessageId, Accepted>()
   readonly #counts = new Map<MessageId, { sent: number; final: number }>()
   #height: Height = 0
-  #promisedCount = 0
+  #acceptedCount = 0
 
   constructor(context: CheckContext) {
     this.#context = context
   }
 
-  get promisedCount(): number {
-    return this.#promisedCount
+  get acceptedCount(): number {
+    return this.#acceptedCount
   }
 
   onRequest({ messages }: ClientRequest): void {
@@ -36,11 +36,11 @@ export class PromiseCheck {
 
   onAccepted({ node, clockMs, messages }: ClientRequest): void {
     for (const { id, message } of messages) {
-      this.#promisedCount += 1
+      this.#acceptedCount += 1
       if (this.#counts.get(id)?.final !== 0) continue
-      const promised = this.#promised.get(id) ?? { message, nodes: new Map() }
-      this.#promised.set(id, promised)
-      if (!promised.nodes.has(node)) promised.nodes.set(node, { atMs: this.#context.nowMs(), clockMs })
+      const accepted = this.#pending.get(id) ?? { message, nodes: new Map() }
+      this.#pending.set(id, accepted)
+      if (!accepted.nodes.has(node)) accepted.nodes.set(node, { atMs: this.#context.nowMs(), clockMs })
     }
   }
 
@@ -48,32 +48,32 @@ export class PromiseCheck {
   onBlock({ height, messageIds }: FinalEvent): void {
     this.#height = height
     for (const id of messageIds) {
-      this.#promised.delete(id)
+      this.#pending.delete(id)
       const counts = this.#counts.get(id)
       if (counts === undefined) continue
       counts.final += 1
       if (counts.final > counts.sent)
         this.#context.report(
           'exactly once',
-          `message ${id.slice(0, 8)} is final again in block ${height}, and no client sent it again`,
+          `message ${id.slice(0, 8)} is final again in block ${height}, although no client resent it`,
         )
     }
-    for (const [id, { message }] of this.#promised) if (isExpired(message, height)) this.#promised.delete(id)
+    for (const [id, { message }] of this.#pending) if (isExpired(message, height)) this.#pending.delete(id)
   }
 
   /** Call when a node loses its disk or goes down permanently. Messages that only this node accepted are no longer
    *  required to become final.
    *  @param untilClockMs applies only to messages that it accepted up to this time on its clock. */
-  voidPromisesOf(node: number, untilClockMs = Number.POSITIVE_INFINITY): void {
-    for (const [id, { nodes }] of this.#promised) {
+  waiveMessagesOf(node: number, untilClockMs = Number.POSITIVE_INFINITY): void {
+    for (const [id, { nodes }] of this.#pending) {
       if ((nodes.get(node)?.clockMs ?? untilClockMs) <= untilClockMs) nodes.delete(node)
-      if (nodes.size === 0) this.#promised.delete(id)
+      if (nodes.size === 0) this.#pending.delete(id)
     }
   }
 
   /** Accepted messages that are neither final nor expired. Called on every event at the end of a run. */
   *open(): Generator<{ id: MessageId; node: number; atMs: number }> {
-    for (const [id, { message, nodes }] of this.#promised) {
+    for (const [id, { message, nodes }] of this.#pending) {
       const [first] = nodes
       if (first !== undefined && !isExpired(message, this.#height))
         yield { id, node: first[0], atMs: first[1].atMs }
@@ -88,7 +88,7 @@ export class PromiseCheck {
     if (first !== undefined) {
       report(
         'liveness',
-        `message ${first.id.slice(0, 8)}, accepted by node ${first.node} at ${Math.round(first.atMs)} ms, is not final (${open.length} such; heights ${heights.map(({ height }) => height ?? 'down').join(' ')})`,
+        `message ${first.id.slice(0, 8)}, accepted by node ${first.node} at ${Math.round(first.atMs)} ms, is not final (${open.length} pending; heights ${heights.map(({ height }) => height ?? 'down').join(' ')})`,
       )
     }
     for (const { node, height } of heights) {
