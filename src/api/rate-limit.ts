@@ -1,5 +1,7 @@
 // Rate limiter: one token bucket per client address. Time is passed in, so it reads no clock.
 import { isIPv6 } from 'node:net'
+import { BoundedMap } from '../util/bounded-map.ts'
+import { TokenBucket } from '../util/token-bucket.ts'
 import type { RateLimit } from './options.ts'
 
 /** Maximum number of buckets. Beyond it, the least recently used bucket is evicted. */
@@ -7,14 +9,9 @@ const maxAddresses = 20_000
 /** Body bytes that cost as much as one request. */
 export const bodyBytesPerToken = 16 * 1024
 
-interface Bucket {
-  tokens: number
-  filledAtMs: number
-}
-
 export class RateLimiter {
   readonly #limit: RateLimit
-  readonly #buckets = new Map<string, Bucket>()
+  readonly #buckets = new BoundedMap<string, TokenBucket>(maxAddresses)
 
   constructor(limit: RateLimit) {
     this.#limit = limit
@@ -26,38 +23,31 @@ export class RateLimiter {
 
   /** Takes a token from the address's bucket. Returns 0, or the seconds until a token is available. */
   take(address: string, nowMs: number): number {
-    const bucket = this.#refilled(clientOf(address), nowMs)
-    if (bucket.tokens < 1) return this.#secondsUntilToken(bucket)
-    bucket.tokens -= 1
-    return 0
+    const bucket = this.#bucketOf(address, nowMs)
+    return bucket.take(1, nowMs) ? 0 : this.#secondsUntilToken(bucket.balance(nowMs))
   }
 
   /** Returns 0 if the address owes at most `debtMax` tokens, otherwise the seconds until its next token. */
   secondsOverDebt(address: string, debtMax: number, nowMs: number): number {
-    const bucket = this.#refilled(clientOf(address), nowMs)
-    return bucket.tokens >= -debtMax ? 0 : this.#secondsUntilToken(bucket)
+    const balance = this.#bucketOf(address, nowMs).balance(nowMs)
+    return balance >= -debtMax ? 0 : this.#secondsUntilToken(balance)
   }
 
   /** Charges for bytes of a body. The address may go into debt. */
   charge(address: string, bodyBytes: number, nowMs: number): void {
     const tokens = Math.floor(bodyBytes / bodyBytesPerToken)
-    if (tokens > 0) this.#refilled(clientOf(address), nowMs).tokens -= tokens
+    if (tokens > 0) this.#bucketOf(address, nowMs).charge(tokens, nowMs)
   }
 
-  #secondsUntilToken({ tokens }: Bucket): number {
-    return Math.max(1, Math.ceil((1 - tokens) / this.#limit.requestsPerSecond))
+  #secondsUntilToken(balance: number): number {
+    return Math.max(1, Math.ceil((1 - balance) / this.#limit.requestsPerSecond))
   }
 
-  #refilled(client: string, nowMs: number): Bucket {
-    const { requestsPerSecond, burst } = this.#limit
-    const bucket = this.#buckets.get(client) ?? { tokens: burst, filledAtMs: nowMs }
-    const earned = (Math.max(0, nowMs - bucket.filledAtMs) / 1000) * requestsPerSecond
-    bucket.tokens = Math.min(burst, bucket.tokens + earned)
-    bucket.filledAtMs = nowMs
-    // Reinsert, so that the map stays in LRU order.
-    this.#buckets.delete(client)
+  #bucketOf(address: string, nowMs: number): TokenBucket {
+    const { requestsPerSecond: perSecond, burst: capacity } = this.#limit
+    const client = clientOf(address)
+    const bucket = this.#buckets.get(client) ?? new TokenBucket({ perSecond, capacity }, nowMs)
     this.#buckets.set(client, bucket)
-    if (this.#buckets.size > maxAddresses) this.#buckets.delete(this.#buckets.keys().next().value ?? '')
     return bucket
   }
 }

@@ -1,6 +1,7 @@
 // Reads blobs from blocks. A blob is one message in the corresponding DISEQ namespace, or several if it is large.
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Message, MessageId } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
 import { commitmentOf } from './commitment.ts'
 import { joinBlob, lastNamespaceOf } from './cut-blobs.ts'
 import { belowTail, blobNotFound, fromTheFuture, RpcError } from './errors.ts'
@@ -35,7 +36,7 @@ const leastBytes = 512
 
 export class BlobChain {
   readonly #ports: BlobPorts
-  readonly #kept = new Map<number, BlockView>()
+  readonly #kept = new BoundedMap<number, BlockView>(keptBlocksMax)
   readonly #commitments = new WeakMap<Message, Uint8Array>()
 
   constructor(ports: BlobPorts) {
@@ -52,10 +53,6 @@ export class BlobChain {
     const view = await this.#ports.block(height)
     if (view === undefined) throw belowTail(height, this.#ports.firstHeight())
     this.#kept.set(height, view)
-    for (const oldest of this.#kept.keys()) {
-      if (this.#kept.size <= keptBlocksMax) break
-      this.#kept.delete(oldest)
-    }
     return view
   }
 

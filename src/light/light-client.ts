@@ -18,6 +18,7 @@ import {
   verifyFork,
 } from '../proofs/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
 
 export interface LightClientOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file. */
@@ -62,7 +63,7 @@ export class LightClient {
   /** The tip's finality proof; undefined for genesis or a checkpoint. */
   #tipProof: FinalHeaderJson | undefined
   /** Ids of the tip and the blocks before it, by height, oldest first. */
-  readonly #recent = new Map<Height, BlockId>()
+  readonly #recent = new BoundedMap<Height, BlockId>(recentMax)
   #evidence: ForkJson | undefined
   #turn = 0
   #crossCheckedAtMs = Number.NEGATIVE_INFINITY
@@ -188,10 +189,6 @@ export class LightClient {
     for (const { id, header } of blocks) {
       this.#tip = { height: header.height, id, time: header.time, genesisHash: this.trust.genesis.hash }
       this.#recent.set(header.height, id)
-    }
-    for (const height of this.#recent.keys()) {
-      if (this.#recent.size <= recentMax) break
-      this.#recent.delete(height)
     }
     this.#tipProof = proof
   }

@@ -3,6 +3,7 @@
 import type { Duplex } from 'node:stream'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
 import type { Hash, SignedPayload } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
 import type { Answer, MethodName, MethodParams, Introduction, MethodCall, SignerAnswer } from './methods.ts'
 import { readLines, readReply, type SignerState, signerProtocol, writeLine } from './wire.ts'
 
@@ -44,7 +45,9 @@ const askedMax = 4_096
 export class SignerClient {
   readonly #options: SignerClientOptions
   readonly #times: typeof defaultTimes
-  readonly #asked = new Map<number, Waiting>()
+  readonly #asked = new BoundedMap<number, Waiting>(askedMax, ({ reject }) =>
+    reject(new Error('too many requests are waiting for the signer')),
+  )
   #stream: Duplex | undefined
   #isGreeted = false
   #lastId = 0
@@ -197,11 +200,6 @@ export class SignerClient {
       const id = ++this.#lastId
       const waiting = { question, height, resolve: resolve as (answer: unknown) => void, reject }
       this.#asked.set(id, waiting)
-      const [oldest] = this.#asked
-      if (this.#asked.size > askedMax && oldest !== undefined) {
-        this.#asked.delete(oldest[0])
-        oldest[1].reject(new Error('too many requests are waiting for the signer'))
-      }
       if (this.#isGreeted) this.#put(id, waiting)
     })
   }

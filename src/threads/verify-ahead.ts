@@ -5,6 +5,7 @@ import type { FinalBlock } from '../codec/index.ts'
 import type { FrameVerifier, KnownSets } from '../network/frames/verify.ts'
 import { nativeSchemes, type Schemes } from '../replica/index.ts'
 import type { Block, Genesis } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
 import type { Claims, Findings, VrfClaim } from './verifying-thread.ts'
 
 /** More than the number of blocks that block sync buffers. */
@@ -18,7 +19,7 @@ export class VerifyAhead {
   readonly #verifier: FrameVerifier
   readonly #find: (claims: Claims) => Promise<Findings | undefined>
   /** Output of each valid proof, by `keyOf`. */
-  readonly #outputs = new Map<string, Uint8Array>()
+  readonly #outputs = new BoundedMap<string, Uint8Array>(rememberedProofs)
   /** The native schemes, backed by the cache of pre-verified results. */
   readonly schemes: Schemes = {
     ...nativeSchemes,
@@ -50,8 +51,6 @@ export class VerifyAhead {
     if (vrf === undefined || findings.vrf === undefined) return
     const { alpha, output } = findings.vrf
     this.#outputs.set(keyOf({ publicKey: vrf.publicKey, alpha, proof: vrf.proof }), output)
-    const [oldest] = this.#outputs.keys()
-    if (this.#outputs.size > rememberedProofs && oldest !== undefined) this.#outputs.delete(oldest)
   }
 
   #vrfClaimOf({ header }: Block, previous: Block): VrfClaim | undefined {

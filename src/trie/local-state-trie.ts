@@ -1,5 +1,6 @@
 // `StateTrie` implemented on the caller's thread: the open trie and the closed tries before it (protocol §5).
 
+import { BoundedMap } from '../util/bounded-map.ts'
 import { createBranchHasher } from './branch-lanes.ts'
 import { type Checkpoint, decodeForestCheckpoint, emptyCheckpoint } from './checkpoint.ts'
 import { appendHead, createHead, type ForestNode, forestTop } from './forest.ts'
@@ -82,7 +83,9 @@ export class LocalStateTrie implements StateTrie {
   /** Pages for the new trie, in case the next block starts one. */
   #nextPages: TriePages | undefined
   /** Candidate executions for the next height, oldest first. */
-  readonly #executions = new Map<number, Execution>()
+  readonly #executions = new BoundedMap<number, Execution>(executionsMax, ({ pages, inserted }) =>
+    pages.discard(inserted),
+  )
   #nextExecution = 0
 
   /** @throws TrieError if the checkpoint, or a page that it references, cannot be read. */
@@ -143,7 +146,7 @@ export class LocalStateTrie implements StateTrie {
     const top = topOver(joined, topOf(inserted.root), start === undefined ? before.firstHeight : height, hash)
     const execution = this.#nextExecution++
     // An execution on the state before the last block can no longer become final, so it is not kept.
-    if (base === this.height) this.#keep(execution, { inserted, pages, start, top })
+    if (base === this.height) this.#executions.set(execution, { inserted, pages, start, top })
     return { height, top, stateRoot: stateRootOf(top), execution }
   }
 
@@ -233,14 +236,6 @@ export class LocalStateTrie implements StateTrie {
   #snapshot(leaves: number | undefined): Snapshot {
     const { root, pages, height, firstHeight } = this.#open
     return { root, pages, height, firstHeight, closed: this.#log?.closed ?? [], leaves }
-  }
-
-  #keep(execution: number, executed: Execution): void {
-    this.#executions.set(execution, executed)
-    const [oldest] = this.#executions
-    if (this.#executions.size <= executionsMax || oldest === undefined) return
-    this.#executions.delete(oldest[0])
-    oldest[1].pages.discard(oldest[1].inserted)
   }
 
   #after(height: number): Snapshot | undefined {

@@ -3,6 +3,7 @@
 // currently serve.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Height } from '../../types/index.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Call, CallHandler } from '../calls.ts'
 import {
   blobNotFound,
@@ -37,7 +38,7 @@ export class ProxyMethods implements CallHandler {
   readonly #log: ProxyLog
   readonly #subscriptions: Subscriptions
   /** LRU cache, with the most recently used entry last. */
-  readonly #headers = new Map<Height, Header>()
+  readonly #headers = new BoundedMap<Height, Header>(keptHeadersMax)
   #warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(upstreams: Upstreams, log: ProxyLog) {
@@ -99,10 +100,7 @@ export class ProxyMethods implements CallHandler {
   }
 
   #keep(height: Height, header: Header): Header {
-    this.#headers.delete(height)
     this.#headers.set(height, header)
-    const [oldest = height] = this.#headers.keys()
-    if (this.#headers.size > keptHeadersMax) this.#headers.delete(oldest)
     return header
   }
 

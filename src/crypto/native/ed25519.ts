@@ -24,7 +24,7 @@ import {
   pointBytes,
   signatureBytes,
 } from '../portable/encoding.ts'
-import { RecentMap } from '../../util/recent-map.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { group } from './group.ts'
 import { toHex } from './hex.ts'
 import { type Sodium, sodium } from './sodium.ts'
@@ -53,7 +53,7 @@ export const verifySignature = createVerification(sodium === undefined ? bySsl :
 export const verifySignatureBySsl = createVerification(bySsl)
 
 function createVerification(equationOf: (key: Buffer) => Equation): (signed: SignedBytes) => boolean {
-  const known = new RecentMap<PublicKey, Equation>(keysMax)
+  const known = new BoundedMap<PublicKey, Equation>(keysMax)
   const remember = (publicKey: PublicKey): Equation | undefined => {
     const bytes = bytesOfGoodKey(publicKey)
     if (bytes === undefined) return undefined
@@ -68,7 +68,7 @@ function createVerification(equationOf: (key: Buffer) => Equation): (signed: Sig
     if (mayBeSmallOrder(signature) && isSmallOrder(toHex(signature.subarray(0, pointBytes))))
       return verifyByGroup(signed) ?? verifyPortably(signed)
 
-    const holds = known.get(publicKey) ?? remember(publicKey)
+    const holds = known.touch(publicKey) ?? remember(publicKey)
     return holds?.(message, signature) === true
   }
 }

@@ -9,7 +9,7 @@
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha512 } from '@noble/hashes/sha2.js'
 import type { PublicKey } from '../../types/index.ts'
-import { RecentMap } from '../../util/recent-map.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { assertSeed, isCanonicalScalar, pointBytes, signatureBytes } from './encoding.ts'
 import { toHex } from './hex.ts'
@@ -47,7 +47,7 @@ const knownKeysMax = 128
 // Measured: a table takes 4 ms to build and saves 0.7 ms of each later verification.
 const verifiedBeforeTable = 8
 const tableWindowBits = 4
-const knownKeys = new RecentMap<PublicKey, KnownKey>(knownKeysMax)
+const knownKeys = new BoundedMap<PublicKey, KnownKey>(knownKeysMax)
 
 /** Whether the signature is valid for this key and message under the rule at the top of this file. Returns false for
  *  malformed keys and signatures; never throws. */
@@ -100,7 +100,7 @@ export function createSigner(seed: Uint8Array): Signer {
 }
 
 function knownKeyOf(publicKey: PublicKey): KnownKey | undefined {
-  const known = knownKeys.get(publicKey)
+  const known = knownKeys.touch(publicKey)
   if (known !== undefined) return known
 
   const bytes = keyBytesOf(publicKey)

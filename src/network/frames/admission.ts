@@ -24,7 +24,7 @@ import { BatchBudget, type HashedBatch } from './batch-budget.ts'
 import { decodeBundle } from './bundles.ts'
 import { type EarlyFrame, EarlyFrames } from './early-frames.ts'
 import { Statements, type Uselessness } from './forwarding-limits.ts'
-import { RecentSet } from '../../util/recent-set.ts'
+import { BoundedSet } from '../../util/bounded-set.ts'
 import { type SparedVote, SparedVotes } from './spared-votes.ts'
 import { type FrameKind, type GossipChannel, perTopic, rulesOfTopic } from './topics.ts'
 import type { FrameVerifier, InvalidReason, VerifiedFrame, VerifierCrypto } from './verify.ts'
@@ -77,7 +77,7 @@ export class Admission {
   readonly #options: AdmissionOptions
   readonly #maxBytes: Record<Arrival['channel'], number>
   readonly #budget: BatchBudget
-  readonly #seen = new RecentSet(seenFrames)
+  readonly #seen = new BoundedSet(seenFrames)
   readonly #statements = new Statements()
   readonly #spared = new SparedVotes()
   readonly #early = new EarlyFrames<EarlyFrame & Arrival>()

@@ -7,7 +7,7 @@
 import { authorOf, messageCountOf, peerIdOf } from '../../codec/index.ts'
 import type { Hash, PeerId } from '../../types/index.ts'
 import { type BudgetClock, FairBudget } from '../peers/fair-budget.ts'
-import { RecentSet } from '../../util/recent-set.ts'
+import { BoundedSet } from '../../util/bounded-set.ts'
 
 /** A batch's frame and its hash. */
 export interface HashedBatch {
@@ -53,7 +53,7 @@ interface Held {
 export class BatchBudget {
   readonly #budget: FairBudget<Account>
   /** Batches already charged in full, on any channel. */
-  readonly #paid = new RecentSet(rememberedBatches)
+  readonly #paid = new BoundedSet(rememberedBatches)
   readonly #held = new Map<Account, Held>()
   readonly #now: () => number
   #validatorsBatchMs = Number.NEGATIVE_INFINITY

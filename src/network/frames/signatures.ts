@@ -4,7 +4,7 @@ import { signatureBytes } from '../../codec/index.ts'
 import { type SigningKind, signingInput } from '../../crypto/domain.ts'
 import type { Hash, PublicKey } from '../../types/index.ts'
 import { type Fault, fault } from './faults.ts'
-import { RecentSet } from '../../util/recent-set.ts'
+import { BoundedSet } from '../../util/bounded-set.ts'
 
 /** Port to the native implementations in the crypto module. */
 export interface VerifierCrypto {
@@ -41,21 +41,21 @@ const rememberedSignatures = 20_000
 const shortBytes = 63
 
 /** Creates an empty cache of valid signatures. */
-export function goodSignatures(): RecentSet {
-  return new RecentSet(rememberedSignatures)
+export function goodSignatures(): BoundedSet {
+  return new BoundedSet(rememberedSignatures)
 }
 
 export class SignatureChecks {
   readonly #options: {
     readonly genesisHash: Hash
     readonly crypto: VerifierCrypto
-    readonly good: RecentSet
+    readonly good: BoundedSet
   }
   #verifications = 0
   /** Set while signatures are being collected instead of verified. */
   #collecting: UnverifiedSignature[] | undefined
 
-  constructor(options: { genesisHash: Hash; crypto: VerifierCrypto; good: RecentSet }) {
+  constructor(options: { genesisHash: Hash; crypto: VerifierCrypto; good: BoundedSet }) {
     this.#options = options
   }
 

@@ -43,7 +43,7 @@ import {
   unknownSet,
   unknownValidator,
 } from './faults.ts'
-import type { RecentSet } from '../../util/recent-set.ts'
+import type { BoundedSet } from '../../util/bounded-set.ts'
 import {
   goodSignatures,
   SignatureChecks,
@@ -75,7 +75,7 @@ export interface FrameVerifierOptions {
    *  receiver decides. */
   readonly convicts?: (evidence: Evidence) => boolean
   /** Signature cache, for sharing between verifiers of the same chain. */
-  readonly good?: RecentSet
+  readonly good?: BoundedSet
 }
 
 const voteKinds: Record<Certificate['kind'], VoteKind> = {

@@ -3,6 +3,7 @@
 // make a node use 250 times as much memory without exceeding any byte limit. So a connection with too many tiny frames
 // is closed. The data itself passes through unchanged.
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
+import { TokenBucket } from '../../util/token-bucket.ts'
 
 /** Frames with a smaller payload count as tiny. DISEQ's smallest are votes, and libp2p sends only a few while opening a
  *  stream. */
@@ -17,16 +18,15 @@ const dataType = 0
 /** Parses Yamux frame headers (version, type, flags u16, stream u32, length u32) and counts tiny frames. */
 export class TinyPieces {
   readonly #now: () => number
+  readonly #bucket: TokenBucket
   readonly #header = new Uint8Array(headerBytes)
   #headerFilled = 0
   #payloadLeft = 0
-  #allowed = tinyMax
-  #at: number
 
   /** @param now monotonic time in milliseconds. */
   constructor(now: () => number) {
     this.#now = now
-    this.#at = now()
+    this.#bucket = new TokenBucket({ perSecond: tinyPerSecond, capacity: tinyMax }, now())
   }
 
   /** Whether the connection may continue after these bytes. */
@@ -46,17 +46,10 @@ export class TinyPieces {
       this.#headerFilled = 0
       if (this.#header[1] !== dataType) continue
       this.#payloadLeft = new DataView(this.#header.buffer).getUint32(8)
-      if (this.#payloadLeft < tinyBytes && this.#payloadLeft > 0 && !this.#take()) return false
+      const isTiny = this.#payloadLeft > 0 && this.#payloadLeft < tinyBytes
+      if (isTiny && !this.#bucket.take(1, this.#now())) return false
     }
     return true
-  }
-
-  #take(): boolean {
-    const now = this.#now()
-    this.#allowed = Math.min(tinyMax, this.#allowed + ((now - this.#at) * tinyPerSecond) / 1000)
-    this.#at = now
-    this.#allowed -= 1
-    return this.#allowed >= 0
   }
 }
 

@@ -1,6 +1,8 @@
 // Peer scoring: per-peer rate limits, penalty points for invalid data, and bans. Decides when to disconnect a peer and
 // leaves the disconnecting to the caller. The clock is injected.
 import type { PeerId } from '../../types/index.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
+import { TokenBucket } from '../../util/token-bucket.ts'
 
 export interface PeerScoreRules {
   readonly framesPerSecond: number
@@ -52,35 +54,12 @@ interface Record extends Readonly<globalThis.Record<RateClass, Rate>> {
   invalidCount: number
 }
 
-/** Refills steadily up to its capacity. */
-class TokenBucket {
-  readonly #perMs: number
-  readonly #capacity: number
-  #tokens: number
-  #at: number
-
-  constructor({ perSecond, capacity, now }: { perSecond: number; capacity: number; now: number }) {
-    this.#perMs = perSecond / 1000
-    this.#capacity = capacity
-    this.#tokens = capacity
-    this.#at = now
-  }
-
-  take(amount: number, now: number): boolean {
-    this.#tokens = Math.min(this.#capacity, this.#tokens + (now - this.#at) * this.#perMs)
-    this.#at = now
-    if (this.#tokens < amount) return false
-    this.#tokens -= amount
-    return true
-  }
-}
-
 export class PeerScores {
   readonly #options: PeerScoresOptions
   /** Least recently active peer first. */
-  readonly #records = new Map<PeerId, Record>()
+  readonly #records = new BoundedMap<PeerId, Record>(recordsMax)
   /** Expiry time of each ban. */
-  readonly #bans = new Map<PeerId, number>()
+  readonly #bans = new BoundedMap<PeerId, number>(bansMax)
 
   constructor(options: PeerScoresOptions) {
     this.#options = options
@@ -122,9 +101,7 @@ export class PeerScores {
 
   /** Bans a peer for a given time. */
   ban(peer: PeerId, durationMs: number): void {
-    this.#bans.delete(peer)
     this.#bans.set(peer, this.#options.now() + durationMs)
-    if (this.#bans.size > bansMax) for (const oldest of firstOf(this.#bans.keys())) this.#bans.delete(oldest)
   }
 
   isBanned(peer: PeerId): boolean {
@@ -168,10 +145,7 @@ export class PeerScores {
 
   #recordOf(peer: PeerId): Record {
     const record = this.#records.get(peer) ?? this.#newRecord()
-    this.#records.delete(peer)
     this.#records.set(peer, record)
-    if (this.#records.size > recordsMax)
-      for (const oldest of firstOf(this.#records.keys())) this.#records.delete(oldest)
     return record
   }
 
@@ -189,13 +163,6 @@ export class PeerScores {
   }
 
   #bucket(perSecond: number): TokenBucket {
-    return new TokenBucket({ perSecond, capacity: perSecond * burstSeconds, now: this.#options.now() })
-  }
-}
-
-function* firstOf<T>(items: Iterable<T>): Generator<T> {
-  for (const item of items) {
-    yield item
-    return
+    return new TokenBucket({ perSecond, capacity: perSecond * burstSeconds }, this.#options.now())
   }
 }

@@ -1,7 +1,7 @@
 // Records the peers that a permissioned node has rejected, so that its operator can see which to add to the allowlist.
 // Peer ids are free to create, so both the record and the logging are bounded.
 import type { PeerId, TimeMs } from '../../types/index.ts'
-import { RecentSet } from '../../util/recent-set.ts'
+import { BoundedSet } from '../../util/bounded-set.ts'
 import type { NetworkLogger, RefusedPeer } from '../ports.ts'
 
 const keptMax = 16
@@ -10,7 +10,7 @@ const linesPerMinute = 10
 
 export class Refusals {
   readonly #log: NetworkLogger
-  readonly #logged = new RecentSet(loggedIdsMax)
+  readonly #logged = new BoundedSet(loggedIdsMax)
   #lineTimes: TimeMs[] = []
   #latest: readonly RefusedPeer[] = []
 

@@ -6,6 +6,7 @@ import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { FinalEvent } from '../../replica/index.ts'
 import type { ChainReader } from '../../storage/index.ts'
 import type { Block, Finalization, Height } from '../../types/index.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { HeightClock, type PhaseTime } from './height-clock.ts'
 
 type PhaseTimes = Partial<Record<Phase, number>>
@@ -19,8 +20,8 @@ const readsPerTurn = 10
 
 export class HeightLog {
   readonly #clock = new HeightClock()
-  readonly #times = new Map<Height, PhaseTimes>()
-  readonly #summaries = new Map<Height, HeightSummary>()
+  readonly #times = new BoundedMap<Height, PhaseTimes>(heightsMax)
+  readonly #summaries = new BoundedMap<Height, HeightSummary>(heightsMax)
 
   /** Call after each step of the core. Returns the phases that ended. */
   onStep(input: Input, outputs: readonly Output[], core: CoreState): readonly PhaseTime[] {
@@ -28,13 +29,13 @@ export class HeightLog {
     for (const { height, phase, ms } of ended) {
       const times = this.#times.get(height) ?? {}
       times[phase] = Math.round(ms * 10) / 10
-      remember(this.#times, height, times)
+      if (!this.#times.has(height)) this.#times.set(height, times)
     }
     return ended
   }
 
   onFinal({ height, final }: Pick<FinalEvent, 'height' | 'final'>): void {
-    remember(this.#summaries, height, summaryOf(final))
+    this.#summaries.set(height, summaryOf(final))
   }
 
   /** For each recent block, milliseconds from the first commitment until the block was on disk. */
@@ -69,14 +70,6 @@ export class HeightLog {
       found.push({ ...summary, phases: this.#times.get(height) ?? null })
     }
     return found
-  }
-}
-
-function remember<T>(log: Map<Height, T>, height: Height, value: T): void {
-  log.set(height, value)
-  for (const oldest of log.keys()) {
-    if (log.size <= heightsMax) return
-    log.delete(oldest)
   }
 }
 

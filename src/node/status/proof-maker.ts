@@ -30,6 +30,7 @@ import type {
   PublicKey,
   SequencedMessage,
 } from '../../types/index.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { finalizationAt, headersAt, type ProofStore } from './proof-data.ts'
 import { TrieProofs } from './trie-proofs.ts'
 
@@ -69,7 +70,7 @@ const keptBlocksMax = 4
 export class ProofMaker {
   readonly trie: TrieProofs
   readonly #options: ProofMakerOptions
-  readonly #kept = new Map<Height, readonly SequencedMessage[]>()
+  readonly #kept = new BoundedMap<Height, readonly SequencedMessage[]>(keptBlocksMax)
 
   constructor(options: ProofMakerOptions) {
     this.#options = options
@@ -155,10 +156,6 @@ export class ProofMaker {
     const messages = await this.#options.store.readMessages(height)
     if (messages === undefined) return undefined
     this.#kept.set(height, messages)
-    for (const oldest of this.#kept.keys()) {
-      if (this.#kept.size <= keptBlocksMax) break
-      this.#kept.delete(oldest)
-    }
     return messages
   }
 }

@@ -2,7 +2,7 @@
 // so reads are throttled: one range at a time, with pauses in between.
 import { maxRangeBlocks, type NamespaceBlocks, type NamespaceRange } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
-import { RecentMap } from '../../util/recent-map.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { sequenceRoot } from '../../sequencing/index.ts'
 import type { MessageId } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
@@ -17,7 +17,7 @@ const keptMax = 256
 export class Ranges {
   readonly #options: AttestingOptions
   readonly #turns = new Turns({ runningMax: 1, waitingMax: 16 })
-  readonly #kept = new RecentMap<string, NamespaceRange>(keptMax)
+  readonly #kept = new BoundedMap<string, NamespaceRange>(keptMax)
   #restedAtMs = 0
 
   constructor(options: AttestingOptions) {
@@ -29,7 +29,7 @@ export class Ranges {
     const { head, store } = this.#options
     const blocks = { namespace, from, to: Math.min(to, head.state.height, from + maxRangeBlocks - 1) }
     if (from < store.firstHeight || from > blocks.to) return undefined
-    const known = () => this.#kept.get(nameOf(blocks))
+    const known = () => this.#kept.touch(nameOf(blocks))
     return (
       known() ??
       (this.#turns.isFull ? 'busy' : this.#turns.run(async () => known() ?? this.#afterRest(blocks)))

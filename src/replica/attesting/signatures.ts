@@ -2,7 +2,7 @@
 import { type Attestation, type AttesterList, bytesToHex, encodeAttesters } from '../../codec/index.ts'
 import type { StatementKind } from '../../crypto/domain.ts'
 import { ethereumSignerOf, keccak256, statementHash } from '../../crypto/portable/ethereum.ts'
-import { RecentMap } from '../../util/recent-map.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import type { AttestingOptions } from './options.ts'
 import { spaced, within } from './waiting.ts'
 
@@ -26,7 +26,7 @@ export function statementOfList(list: AttesterList): Statement {
 
 export class Signatures {
   readonly #options: AttestingOptions
-  readonly #signed = new RecentMap<string, Uint8Array>(keptMax)
+  readonly #signed = new BoundedMap<string, Uint8Array>(keptMax)
   readonly #untilSignature: () => Promise<void>
   readonly #untilCheck: () => Promise<void>
   #isHalted = false
@@ -48,7 +48,7 @@ export class Signatures {
     const validator = sets.indexOf(keys.votingKey)
     if (key === undefined || validator === undefined) return undefined
     const name = `${kind} ${bytesToHex(bytes)}`
-    let signature = this.#signed.get(name)
+    let signature = this.#signed.touch(name)
     if (signature === undefined) {
       await this.#untilSignature()
       signature = await within(clock, signerTimeoutMs, key.sign(kind, bytes)).catch(

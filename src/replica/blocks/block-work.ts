@@ -17,6 +17,7 @@ import type {
   ValidatorIndex,
   View,
 } from '../../types/index.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Clock, Log } from '../ports.ts'
 import type { BatchesInHand } from './batches-in-hand.ts'
 import type { ChainHead, FinalEvent } from './chain-head.ts'
@@ -61,7 +62,10 @@ export class BlockWork {
   readonly #options: BlockWorkOptions
   /** Block executions at the current height, at most as many as the trie retains. The batches of evicted blocks stay in
    *  `#batches`, because a later view may propose such a block again. */
-  readonly #executions = new Map<BlockId, Promise<Executed | 'invalid' | undefined>>()
+  readonly #executions = new BoundedMap<BlockId, Promise<Executed | 'invalid' | undefined>>(
+    executionsMax,
+    (_, id) => this.#executed.delete(id),
+  )
   readonly #executed = new Map<BlockId, Executed>()
   /** Batches of every executed block. Most blocks of a height share them, because each validator signs only one pool
    *  commitment per height. */
@@ -97,7 +101,7 @@ export class BlockWork {
     const known = this.#executions.get(block.id)
     if (known !== undefined) return known
     const execution = this.#execute(block)
-    this.#note(block.id, execution)
+    this.#executions.set(block.id, execution)
     return execution
   }
 
@@ -122,7 +126,7 @@ export class BlockWork {
       const made = await execution.build(head.state, { view, leader: self, vrfProof, commitments })
       if (head.state.height + 1 !== height) return undefined
       if (made.kind === 'executed') {
-        this.#note(made.id, Promise.resolve(made))
+        this.#executions.set(made.id, Promise.resolve(made))
         this.#keep(made)
         const { id, header, headerBytes } = made
         return { id, header, headerBytes, signature: new Uint8Array(64), commitments }
@@ -197,15 +201,6 @@ export class BlockWork {
     this.#isStopped = true
     this.settle()
     await this.#appending
-  }
-
-  #note(id: BlockId, execution: Promise<Executed | 'invalid' | undefined>): void {
-    this.#executions.set(id, execution)
-    for (const oldest of this.#executions.keys()) {
-      if (this.#executions.size <= executionsMax) return
-      this.#executions.delete(oldest)
-      this.#executed.delete(oldest)
-    }
   }
 
   #keep(executed: Executed): void {

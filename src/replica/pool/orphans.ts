@@ -2,7 +2,7 @@
 // outside the mempool, so they are never listed and do not start a height. A predecessor that never arrives costs only
 // this bounded buffer, and an evicted orphan is handed over again (K4). This file decides when to retry an orphan;
 // pool-admission.ts performs the retry.
-import { RecentMap } from '../../util/recent-map.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { chargeOf, type Mempool, type Origin } from '../../mempool/index.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../types/index.ts'
 
@@ -25,7 +25,7 @@ export class Orphans {
   /** Oldest first. */
   readonly #orphans = new Map<BatchId, Orphan>()
   readonly #waitingFor = new Map<BatchId, Set<Orphan>>()
-  readonly #gone = new RecentMap<BatchId, object>(max.batches)
+  readonly #gone = new BoundedMap<BatchId, true>(max.batches)
   #bytes = 0
 
   constructor(mempool: Pick<Mempool, 'hasRoomFor'>) {
@@ -42,7 +42,7 @@ export class Orphans {
 
   /** Whether a batch was recently passed to `onGone`. */
   isGone(id: BatchId): boolean {
-    return this.#gone.get(id) !== undefined
+    return this.#gone.touch(id) !== undefined
   }
 
   /** Evicts the oldest orphans if the limits are exceeded. */
@@ -77,7 +77,7 @@ export class Orphans {
 
   /** Like `onPooled`, for a batch that is final, or that is unusable and has no pending predecessor. */
   onGone(id: BatchId): Orphan[] {
-    this.#gone.set(id, {})
+    this.#gone.set(id, true)
     return this.onPooled(id)
   }
 

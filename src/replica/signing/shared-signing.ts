@@ -12,6 +12,7 @@ import {
   subjectOf,
 } from '../../storage/index.ts'
 import type { Height, PublicKey, SignedPayload, Statement, ValidatorIndex } from '../../types/index.ts'
+import { BoundedSet } from '../../util/bounded-set.ts'
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
@@ -66,7 +67,7 @@ export class SharedSigning implements AnySigning {
   readonly refusedCount = 0
   readonly #options: SharedSigningOptions
   /** Hex. */
-  readonly #known = new Set<string>()
+  readonly #known = new BoundedSet(knownMax)
   readonly #collected = new CollectedSignatures()
   #entries: readonly SignedPayload[]
   readonly #watch = new DoppelgangerDetector({
@@ -197,8 +198,6 @@ export class SharedSigning implements AnySigning {
     const key = Buffer.from(signature).toString('hex')
     if (this.#known.has(key)) return false
     this.#known.add(key)
-    const [oldest] = this.#known
-    if (this.#known.size > knownMax && oldest !== undefined) this.#known.delete(oldest)
     return true
   }
 }

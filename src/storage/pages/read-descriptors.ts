@@ -2,6 +2,7 @@
 // fixed share of the node's file descriptor budget (node/open-files.ts).
 import { closeSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import { StorageError } from '../errors.ts'
 import { pageFileName } from './page-bytes.ts'
 
@@ -11,7 +12,7 @@ const descriptorsMax = 16
 export class ReadDescriptors {
   readonly #directory: string
   /** Descriptors by file, in the order they were opened. */
-  readonly #open = new Map<number, number>()
+  readonly #open = new BoundedMap<number, number>(descriptorsMax, (descriptor) => closeSync(descriptor))
 
   constructor(directory: string) {
     this.#directory = directory
@@ -38,8 +39,6 @@ export class ReadDescriptors {
   #descriptorOf(file: number): number {
     const known = this.#open.get(file)
     if (known !== undefined) return known
-    const [oldest] = this.#open.keys()
-    if (oldest !== undefined && this.#open.size >= descriptorsMax) this.close(oldest)
     const descriptor = openSync(this.#pathOf(file), 'r')
     this.#open.set(file, descriptor)
     return descriptor

@@ -1,7 +1,7 @@
 // A bounded set with FIFO eviction, for caches such as verified signatures and seen frames.
 
 /** Holds at most `capacity` keys, evicting the oldest. */
-export class RecentSet {
+export class BoundedSet {
   readonly #capacity: number
   readonly #keys = new Set<string>()
   /** The keys in insertion order. A Set is ordered too, but finding its first key scans past all deleted entries. */

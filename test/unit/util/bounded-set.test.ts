@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RecentSet } from '../../../src/util/recent-set.ts'
+import { BoundedSet } from '../../../src/util/bounded-set.ts'
 
-test('keeps the keys that came last, and a known one takes no second place', () => {
-  const set = new RecentSet(3)
+test('evicts the oldest key, and stores a repeated key once', () => {
+  const set = new BoundedSet(3)
   for (const key of 'abbcdbefg') set.add(key)
   assert.deepEqual(
     [...'abcdefg'].filter((key) => set.has(key)),
