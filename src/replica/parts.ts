@@ -58,16 +58,29 @@ export interface Arrivals {
 }
 
 export type Parts = ReturnType<typeof createParts>
+type CommonParts = ReturnType<typeof createCommonParts>
+type PoolParts = ReturnType<typeof createPoolParts>
+type BlockParts = ReturnType<typeof createBlockParts>
+type PeerParts = ReturnType<typeof createPeerParts>
 
 interface Loaded {
   readonly trie: StateTrie
   readonly state: ChainHead['state']
 }
 
+export function createParts(options: ReplicaOptions, loaded: Loaded, arrivals: Arrivals) {
+  const common = createCommonParts(options, loaded)
+  const withPool = { ...common, ...createPoolParts(options, common) }
+  const withBlocks = { ...withPool, ...createBlockParts(options, common, { ...arrivals, trie: loaded.trie }) }
+  const withPeers = { ...withBlocks, ...createPeerParts(options, withBlocks, arrivals) }
+  return { ...withPeers, ...createVotingParts(options, withPeers, arrivals) }
+}
+
 /** Widely shared components: the core's state and inputs, the timers, and the batches that this node holds. */
 function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
-  const { genesis, settings, clock, keys, sets, schemes = nativeSchemes } = options
-  const signingGate = new SigningGate(options)
+  const { genesis, settings, store, keys, sets, signing, transport, clock, log } = options
+  const { checkpoint, attestingKey, attesterStore, schemes = nativeSchemes } = options
+  const signingGate = new SigningGate({ genesis, signing })
   const selfAt = (height: Height) =>
     signingGate.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined
   const { deltaMs } = genesis
@@ -76,11 +89,23 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const mempool = openPool({ sets, settings, nextHeight: state.height + 1 })
   const orphans = new Orphans(mempool)
   const batches = new BatchesInHand(mempool, orphans)
-  const head = new ChainHead({ ...options, mempool, batches, selfAt, state, trie })
+  const head = new ChainHead({ genesis, store, sets, checkpoint, mempool, batches, selfAt, state, trie })
   const verifySigned = createSignedVerifier(genesis, schemes)
+  const attesting = new Attesting({
+    genesis,
+    sets,
+    head,
+    store,
+    keys,
+    attestingKey,
+    attesterStore,
+    verifySigned,
+    transport,
+    clock,
+    log,
+  })
   return {
-    attesting: new Attesting({ ...options, head, verifySigned }),
-    ...options,
+    attesting,
     signingGate,
     selfAt,
     inputs,
@@ -96,16 +121,22 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
 }
 
 /** A client's message is batched, and the batch is added to the pool and persisted. */
-function createPoolParts(shared: ReturnType<typeof createCommonParts>) {
-  const { settings, core, mempool, head } = shared
-  const pendingWrites = new PendingWrites(shared)
-  const poolWork = new PoolWork(shared)
-  const admission = new PoolAdmission({ ...shared, poolWork })
+function createPoolParts(options: ReplicaOptions, common: CommonParts) {
+  const { genesis, settings, store, keys, transport, clock, log, fewestEraBlocks, onFatal } = options
+  const { core, inputs, mempool, orphans, batches, head, blockPace, verifySigned } = common
+  const validation = { genesis, head, store, clock, verifySigned, fewestEraBlocks }
+  const pendingWrites = new PendingWrites({ store, mempool, clock })
+  const poolWork = new PoolWork({ mempool, inputs })
+  const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
-  const own = new OwnBatches({ ...shared, lease })
-  const renewal = new Renewal({ ...shared, admission, own, lease })
+  const own = new OwnBatches({ keys, mempool, lease, head, clock, transport })
+  const renewal = new Renewal({ ...validation, mempool, batches, admission, own, lease, onFatal })
   const submissions = new Submissions({
-    ...shared,
+    ...validation,
+    keys,
+    mempool,
+    blockPace,
+    onFatal,
     own,
     admission,
     pendingWrites,
@@ -114,49 +145,87 @@ function createPoolParts(shared: ReturnType<typeof createCommonParts>) {
     maxBytes: settings.batchMaxBytes,
     backlogMaxMs: settings.backlogMaxMs,
   })
-  const evidence = new EvidenceReports({ ...shared, submissions })
+  const evidence = new EvidenceReports({ genesis, store, head, submissions, transport, log, onFatal })
   return { pendingWrites, poolWork, admission, own, renewal, submissions, evidence }
 }
 
-export function createParts(
+/** Other nodes fetch the batch if gossip lost it, and build a block from the batches that a quorum lists. */
+function createBlockParts(
   options: ReplicaOptions,
-  loaded: Loaded,
-  { onFrame, onBatch, onFinal, onFork, onSigningChange }: Arrivals,
+  common: CommonParts,
+  { trie, onBatch, onFinal }: Pick<Loaded, 'trie'> & Arrivals,
 ) {
-  const { genesis, settings, signing, sets, schemes = nativeSchemes } = options
-  const { deltaMs } = genesis
-  const shared = createCommonParts(options, loaded)
-  const { core, inputs, mempool, batches, head, blockPace } = shared
-
-  const pool = createPoolParts(shared)
-  const { evidence } = pool
-
-  // Other nodes fetch the batch if gossip lost it, and build a block from the batches that a quorum lists.
-  const fetcher = new BatchFetcher({ ...shared, onBatch })
-  const handover = new Handover(shared)
-  const missing = new MissingBatches({ ...shared, fetcher })
+  const { genesis, store, sets, transport, clock, log, onFatal } = options
+  const { fewestEraBlocks, schemes = nativeSchemes } = options
+  const { core, timers, mempool, batches, head, blockPace, selfAt, verifySigned } = common
+  const fetcher = new BatchFetcher({ genesis, transport, clock, log, blockPace, onBatch })
+  const handover = new Handover({ core, mempool, sets, transport, clock, log, blockPace })
+  const missing = new MissingBatches({ store, head, batches, fetcher, onFatal })
   const execution = new BlockExecution({
-    ...shared,
-    trie: loaded.trie,
+    genesis,
+    store,
+    verifySigned,
+    fewestEraBlocks,
+    trie,
     sha256,
     schemes,
     batchOf: (id) => batches.get(id),
     isPending: (id) => mempool.hasMessage(id),
   })
-  const work = new BlockWork({ ...shared, execution, fetcher, onFinal })
+  const work = new BlockWork({
+    genesis,
+    head,
+    batches,
+    execution,
+    fetcher,
+    timers,
+    selfAt,
+    clock,
+    log,
+    onFinal,
+    onFatal,
+  })
+  return { fetcher, handover, missing, work }
+}
 
-  // Peers report their heights, and send frames and blocks that this node lacks.
+/** Peers report their heights, and send frames and blocks that this node lacks. */
+function createPeerParts(
+  options: ReplicaOptions,
+  parts: CommonParts & PoolParts & BlockParts,
+  { onFrame, onFork, onSigningChange }: Arrivals,
+) {
+  const { genesis, settings, store, keys, sets, signing, transport, verifier, clock, log, onFatal } = options
+  const { checkpoint, oldBlocks, verifyAhead } = options
+  const { core, inputs, batches, head, attesting, signingGate, selfAt, evidence, work } = parts
+  const { deltaMs } = genesis
   const heights = new PeerHeights(sets)
   const forks = {
     isLeft: (height: Height, id: BlockId) => synchrony?.isLeft(height, id) === true,
     onForeignBlock: () => synchrony?.onForeignBlock(),
   }
-  const sync = openSync({ ...shared, work, forks })
-  const awaited = new AwaitedBlocks({ ...shared, blocksMax: signsAbove(genesis) })
-  const links = new SetLinks(shared)
-  const answers = createPeerAnswers(shared)
+  const sync = openSync({
+    genesis,
+    head,
+    work,
+    forks,
+    checkpoint,
+    oldBlocks,
+    transport,
+    verifier,
+    verifyAhead,
+    clock,
+    onFatal,
+  })
+  const awaited = new AwaitedBlocks({ sets, head, inputs, clock, blocksMax: signsAbove(genesis) })
+  const links = new SetLinks({ sets, head, inputs, transport, verifier, clock, log, onFatal })
+  const answers = createPeerAnswers({ genesis, core, head, store, batches, sets, signingGate, attesting })
   const gossipRepair = new GossipRepair({
-    ...shared,
+    core,
+    inputs,
+    transport,
+    clock,
+    log,
+    onFatal,
     answers,
     links,
     heights,
@@ -171,7 +240,16 @@ export function createParts(
     signing === undefined
       ? undefined
       : new SigningRecovery({
-          ...shared,
+          genesis,
+          keys,
+          sets,
+          store,
+          head,
+          transport,
+          clock,
+          log,
+          onFatal,
+          signingGate,
           signing,
           heights,
           answers,
@@ -179,76 +257,78 @@ export function createParts(
           onStatus: (peer, status) => gossipRepair.takeStatus(peer, status),
           onChange: onSigningChange,
         })
-  options.store.repair = createBlockRepair(shared)
+  store.repair = createBlockRepair({ genesis, store, transport, verifier, log })
   const synchrony: Synchrony | undefined =
     deltaMs === undefined
       ? undefined
-      : new Synchrony({ ...shared, deltaMs, heights, gossipRepair, evidence, onFork })
-
-  const voting = createVotingParts(shared, pool, {
-    fetcher,
-    heights,
-    work,
-    gossipRepair,
-    synchrony,
-    onSigningChange,
-  })
-
-  return {
-    ...pool,
-    core,
-    blockPace,
-    mempool,
-    batches,
-    head,
-    fetcher,
-    handover,
-    missing,
-    work,
-    heights,
-    links,
-    sync,
-    awaited,
-    gossipRepair,
-    answers,
-    recovery,
-    attesting: shared.attesting,
-    inputs,
-    synchrony,
-    ...voting,
-  }
-}
-
-interface VotingDependencies extends Pick<Arrivals, 'onSigningChange'> {
-  readonly fetcher: BatchFetcher
-  readonly heights: PeerHeights
-  readonly work: BlockWork
-  readonly gossipRepair: GossipRepair
-  readonly synchrony: Synchrony | undefined
+      : new Synchrony({
+          deltaMs,
+          sets,
+          store,
+          head,
+          inputs,
+          signing,
+          selfAt,
+          heights,
+          gossipRepair,
+          evidence,
+          transport,
+          verifier,
+          clock,
+          log,
+          forks: options.forks,
+          reachesQuorum: options.reachesQuorum,
+          onFork,
+          onFatal,
+        })
+  return { heights, sync, awaited, links, answers, gossipRepair, recovery, synchrony }
 }
 
 /** Validators list their batches and vote, until the block is final. */
 function createVotingParts(
-  shared: ReturnType<typeof createCommonParts>,
-  { pendingWrites, admission, submissions, evidence }: ReturnType<typeof createPoolParts>,
-  { fetcher, heights, work, gossipRepair, synchrony, onSigningChange }: VotingDependencies,
+  options: ReplicaOptions,
+  parts: CommonParts & PoolParts & BlockParts & PeerParts,
+  { onSigningChange }: Arrivals,
 ) {
-  const { signing, core, transport } = shared
+  const { genesis, store, keys, sets, signing, transport, clock, log, observe, onFatal } = options
+  const { core, inputs, timers, mempool, batches, head } = parts
+  const { pendingWrites, admission, submissions, evidence } = parts
+  const { fetcher, work, heights, gossipRepair, synchrony } = parts
   const lost =
     signing === undefined
       ? undefined
       : new LostCommitments({
-          ...shared,
+          head,
+          batches,
+          clock,
+          onFatal,
           signing,
           onChange: onSigningChange,
           fetch: (id, height) => fetcher.want(id, { height, holders: [], isUrgent: true }),
           ...waitingOf(core, transport),
         })
-  const unbacked = new UnbackedCommitments({ ...shared, lost })
-  const commitments = new PoolCommitments({ ...shared, pendingWrites, heights, work, lost })
-  const proofs = new VrfProofs(shared)
+  const unbacked = new UnbackedCommitments({ core, inputs, batches, lost, clock, log })
+  const commitments = new PoolCommitments({
+    core,
+    sets,
+    head,
+    mempool,
+    batches,
+    pendingWrites,
+    heights,
+    work,
+    lost,
+    clock,
+  })
+  const proofs = new VrfProofs({ genesis, head, keys, clock })
   const outputs = new Outputs({
-    ...shared,
+    inputs,
+    timers,
+    store,
+    head,
+    signing,
+    transport,
+    onFatal,
     pendingWrites,
     commitments,
     unbacked,
@@ -261,11 +341,17 @@ function createVotingParts(
     allowed: synchrony && ((wanted) => synchrony.allowed(wanted)),
   })
   const driver = new Driver({
-    ...shared,
+    core,
+    inputs,
+    timers,
+    head,
+    signing,
+    observe,
+    onFatal,
     pendingWrites,
     proofs,
     outputs,
-    run: synchrony && ((loop) => runAtOnce({ ...loop, ...shared, synchrony })),
+    run: synchrony && ((loop) => runAtOnce({ ...loop, clock, transport, timers, synchrony })),
   })
   return { driver, commitments, lost, unbacked }
 }

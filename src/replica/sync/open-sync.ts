@@ -16,7 +16,7 @@ export interface OpenSyncOptions {
   readonly clock: Pick<Clock, 'elapsedMs'>
   readonly checkpoint?: Checkpoint | undefined
   /** If omitted, nothing is pre-verified. */
-  readonly verifyAhead?: SyncPorts['verifyAhead']
+  readonly verifyAhead?: SyncPorts['verifyAhead'] | undefined
   /** Blocks of a database that is being repaired. */
   readonly oldBlocks?: OldBlocks | undefined
   /** Only in the synchronous model (protocol X1). */

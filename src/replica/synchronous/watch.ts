@@ -30,9 +30,9 @@ export interface SynchronyOptions
   readonly signing: object | undefined
   readonly gossipRepair: { askAll(): Promise<void> }
   /** By default, forks are kept in memory only. */
-  readonly forks?: ForkStore
+  readonly forks?: ForkStore | undefined
   /** Whether this validator can reach a quorum. Defaults to counting the connected validators. */
-  readonly reachesQuorum?: () => boolean
+  readonly reachesQuorum?: (() => boolean) | undefined
 }
 
 export class Synchrony {
@@ -44,17 +44,18 @@ export class Synchrony {
 
   constructor(options: SynchronyOptions) {
     const { sets, heights, selfAt, signing, head, transport, gossipRepair, log } = options
-    const reachesQuorum = () => {
+    const isConnectedToQuorum = () => {
       const { powers, thresholds } = sets.next
       const reached = transport.peers().flatMap(({ validator }) => validator ?? [])
       const self = selfAt(head.state.height + 1) ?? []
       return isQuorum(thresholds, powerOf(powers, reached.concat(self)))
     }
+    const { reachesQuorum = isConnectedToQuorum } = options
     this.#log = log
     const askAll = () => gossipRepair.askAll()
     const mayVote = () =>
       selfAt(head.state.height + 1) !== undefined && heights.believable <= head.state.height
-    this.#away = signing === undefined ? undefined : new Away({ reachesQuorum, ...options, mayVote, askAll })
+    this.#away = signing === undefined ? undefined : new Away({ ...options, reachesQuorum, mayVote, askAll })
     this.#forks = new Forks({
       ...options,
       store: options.forks ?? { known: [], save: async () => undefined },
