@@ -32,6 +32,7 @@ import { Gossip } from './gossip/gossip.ts'
 import { gossipOptions } from './gossip/gossip-options.ts'
 import { Heartbeats } from './gossip/heartbeats.ts'
 import { Outgoing, type SentFrame } from './gossip/outgoing.ts'
+import { gossipScoreOf } from './patches/gossip-score.ts'
 import { PeerAccess } from './peers/access.ts'
 import { AddressBook } from './peers/address-book.ts'
 import { BootstrapLog } from './peers/bootstrap-log.ts'
@@ -402,7 +403,7 @@ export class Network {
       gossip,
       protocols: () => protocols,
       ask: this.ask,
-      scoreOf: (peer) => scoreOf(node, peer),
+      scoreOf: (peer) => gossipScoreOf(node.services.pubsub, peer),
       onGone: (peer) => {
         admission.forget(peer)
         sets.noteGone(peer)
@@ -484,7 +485,7 @@ export class Network {
       ...(validator === undefined ? {} : { validator }),
       direction: connections[0]?.direction ?? 'inbound',
       ...(latencyMs === undefined ? {} : { latencyMs }),
-      score: scoreOf(node, peer),
+      score: gossipScoreOf(node.services.pubsub, peer),
       invalidCount: this.#peerScores.invalidCountOf(peer),
       greeted: peers.isGreeted(peer),
       isSilent: this.#activity.isSilent(peer),
@@ -495,11 +496,4 @@ export class Network {
     if (this.#running === undefined) throw new NetworkError({ code: 'not-started' })
     return this.#running
   }
-}
-
-/** gossipsub's type does not declare this method. */
-function scoreOf({ services: { pubsub } }: Libp2pNode, peer: PeerId): number {
-  if (!('getScore' in pubsub) || typeof pubsub.getScore !== 'function') return 0
-  const score: unknown = pubsub.getScore(peer)
-  return typeof score === 'number' ? score : 0
 }

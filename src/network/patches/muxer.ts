@@ -3,7 +3,7 @@
 // the traffic between idle validators (measured). This file accumulates a connection's updates and sends them with its
 // next frame, after half a second, or when they reach a quarter of a stream's initial window, so that a sender never
 // has to wait for them.
-import type { MultiaddrConnection, StreamMuxer } from '@libp2p/interface'
+import type { MultiaddrConnection } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 
 type YamuxOptions = NonNullable<Parameters<typeof yamux>[0]>
@@ -21,7 +21,7 @@ const streamAt = 4
 const lengthAt = 8
 
 /** A private method of the library's muxer. */
-interface SendingMuxer extends StreamMuxer {
+interface SendingMuxer {
   send(frames: Frames): boolean
 }
 
@@ -33,15 +33,16 @@ export function quietYamux(options: YamuxOptions): ReturnType<typeof yamux> {
     const createStreamMuxer = factory.createStreamMuxer.bind(factory)
     factory.createStreamMuxer = (connection: MultiaddrConnection) => {
       const muxer = createStreamMuxer(connection)
-      if (isSending(muxer)) holdWindowUpdates(muxer)
+      holdWindowUpdates(muxer)
       return muxer
     }
     return factory
   }
 }
 
-/** Patches a muxer to delay its window updates. */
-export function holdWindowUpdates(muxer: Pick<SendingMuxer, 'send'>): void {
+/** Patches a muxer to delay its window updates. @throws if this version of Yamux lacks the method. */
+export function holdWindowUpdates(muxer: object): void {
+  if (!isSending(muxer)) throw new Error('Yamux has no method send: see muxer.ts')
   const send = muxer.send.bind(muxer)
   /** Withheld credit by stream. Bounded by the muxer's stream limit. */
   const held = new Map<number, number>()
@@ -80,7 +81,7 @@ export function holdWindowUpdates(muxer: Pick<SendingMuxer, 'send'>): void {
   }
 }
 
-function isSending(muxer: StreamMuxer): muxer is SendingMuxer {
+function isSending(muxer: object): muxer is SendingMuxer {
   return 'send' in muxer && typeof muxer.send === 'function'
 }
 

@@ -17,10 +17,12 @@ interface ReadingPackets {
   readonly decoder?: { lengthDecoder?: (buffer: Buffered) => number }
 }
 
-/** Patches a stream to read lengths without exceptions. Other kinds of streams are left unchanged. */
+/** Patches a stream to read lengths without exceptions. @throws if this version of Noise lacks the decoder. */
 export function readingQuietly(stream: MessageStream): MessageStream {
   const { decoder } = stream as ReadingPackets
-  if (typeof decoder?.lengthDecoder === 'function') decoder.lengthDecoder = packetLength
+  if (typeof decoder?.lengthDecoder !== 'function')
+    throw new Error('Noise has no method decoder.lengthDecoder: see packet-lengths.ts')
+  decoder.lengthDecoder = packetLength
   return stream
 }
 
