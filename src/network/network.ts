@@ -6,21 +6,13 @@ import {
   type Answers,
   type Ask,
   encodeDelegation,
-  encodeDelegationBody,
   type Frame,
   maxValidators,
   type NodeDelegation,
   peerIdOf,
   requestKinds,
 } from '../codec/index.ts'
-import {
-  createSigner,
-  publicKeyOf,
-  sha256,
-  sha256Hex,
-  signingInput,
-  verifySignature,
-} from '../crypto/native/index.ts'
+import { createSigner, publicKeyOf, sha256, sha256Hex, verifySignature } from '../crypto/native/index.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type { PeerId } from '../types/index.ts'
 import { Counters } from './counters.ts'
@@ -36,6 +28,7 @@ import { gossipScoreOf } from './patches/gossip-score.ts'
 import { PeerAccess } from './peers/access.ts'
 import { AddressBook } from './peers/address-book.ts'
 import { BootstrapLog } from './peers/bootstrap-log.ts'
+import { acceptDelegation } from './peers/delegations.ts'
 import type { DialFailure } from './peers/dialler.ts'
 import { createConnectionGater } from './peers/gate.ts'
 import { PeerScores } from './peers/peer-scores.ts'
@@ -74,14 +67,13 @@ interface Running {
 }
 
 const now = () => performance.now()
+const wallClock = () => Date.now()
 /** Before Node 22.19, only process-wide CPU time is available. */
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage?.() ?? process.cpuUsage()
   return (user + system) / 1000
 }
 const after = (delayMs: number, action: () => void) => void setTimeout(action, delayMs).unref()
-/** Delegations are issued for one day. */
-const delegationMaxMs = 2 * 86_400_000
 
 export class Network {
   /** This node's own peer id. */
@@ -118,7 +110,7 @@ export class Network {
       crypto: { sha256, sha256Hex, verifySignature },
       ...(convicts === undefined ? {} : { convicts }),
     })
-    const access = new PeerAccess(options, sets, Date.now)
+    const access = new PeerAccess(options, sets, wallClock)
     this.#access = access
     this.#refusals = new Refusals(handler.log)
     this.#peerScores = new PeerScores({
@@ -166,7 +158,7 @@ export class Network {
       signer,
       peerScores: this.#peerScores,
       counters: this.#counters,
-      nowMs: () => Date.now(),
+      nowMs: wallClock,
     })
     this.#rules = {
       kinds: requestKinds(genesis, this.verifier.context),
@@ -338,7 +330,7 @@ export class Network {
         access,
         onRefused: (peer, host) => {
           this.#counters.add('connections_not_allowed')
-          this.#refusals.note(peer, host, Date.now())
+          this.#refusals.note(peer, host, wallClock())
         },
         // A node without peer exchange has nothing to offer a visitor.
         maxConnections: settings.maxPeers + (hasPex ? visitorsMax : 0),
@@ -390,7 +382,7 @@ export class Network {
     const protocols: Protocols = new Protocols({
       genesis,
       requests,
-      onDelegation: (peer, delegation) => this.#takeDelegation(peer, delegation),
+      onDelegation: (peer, delegation) => acceptDelegation({ genesis, sets, wallClock }, peer, delegation),
       knownPeers: (asker) => peers.knownFor(asker),
     })
     const peers: Peers = new Peers({
@@ -453,18 +445,6 @@ export class Network {
     const reached = new Set([self])
     for (const [peer, validator] of members) if (this.#running?.direct.isOpen(peer)) reached.add(validator)
     return isQuorum(newest.thresholds, powerOf(newest.powers, reached))
-  }
-
-  #takeDelegation(peer: PeerId, { validator, until, signature }: NodeDelegation): boolean {
-    const { genesis, sets } = this.#options
-    const publicKey = sets.newest.set.validators[validator]?.votingKey
-    // This node may not know the validator yet, and clocks may be skewed.
-    if (publicKey === undefined || until <= Date.now() || until > Date.now() + delegationMaxMs) return true
-    const bytes = encodeDelegationBody({ peer, until })
-    const message = signingInput({ kind: 'validator-node', genesisHash: genesis.hash, bytes })
-    if (!verifySignature({ publicKey, message, signature })) return false
-    sets.vouch(peer, { validator, until })
-    return true
   }
 
   #cutOff(peer: PeerId, reason: string): void {

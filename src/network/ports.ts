@@ -96,7 +96,11 @@ export interface NetworkSets extends KnownSets {
   /** Whether a peer is always accepted: a current or recent validator. */
   isWelcome(peer: PeerId): boolean
   /** Treats a peer as one of this validator's nodes. The caller has verified its delegation. */
-  vouch(peer: PeerId, delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void
+  addDelegation(
+    peer: PeerId,
+    delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs },
+    nowMs: TimeMs,
+  ): void
   /** Call when a peer disconnects. It counts as a validator's node again once it reconnects and presents its
    *  delegation. */
   noteGone(peer: PeerId): void

@@ -30,7 +30,7 @@ export function takesRequests(faultModel: FaultModel): boolean {
 /** Number of heights for which an outgoing validator's connections are still always accepted. */
 const rememberedHeights = 64
 /** Maximum number of delegated nodes per validator, in addition to the one with its own node key. */
-const vouchedMax = 4
+const delegationsMax = 4
 
 /** A protocol version that this release does not support, and the height at which it takes effect. */
 export interface NewerRules {
@@ -61,7 +61,7 @@ export class ValidatorSets {
   readonly #leftAt = new Map<ValidatorIndex, Height>()
   readonly #listeners = new Set<() => void>()
   /** Delegated peers: nodes that act for a validator under their own node key. */
-  readonly #vouched = new Map<
+  readonly #delegations = new Map<
     PeerId,
     { readonly validator: ValidatorIndex; readonly until: TimeMs; readonly isGone?: boolean }
   >()
@@ -180,23 +180,27 @@ export class ValidatorSets {
   }
 
   /** Registers a peer as a validator's node, once its delegation is verified. Evicts the validator's oldest delegation
-   *  if it has too many, and drops expired ones. */
-  vouch(peer: PeerId, delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs }): void {
-    this.#vouched.delete(peer)
-    const others = [...this.#vouched].filter(([, { validator }]) => validator === delegation.validator)
+   *  if it has too many, and drops those that have expired by `nowMs`. */
+  addDelegation(
+    peer: PeerId,
+    delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs },
+    nowMs: TimeMs,
+  ): void {
+    this.#delegations.delete(peer)
+    const others = [...this.#delegations].filter(([, { validator }]) => validator === delegation.validator)
     const [oldest] = others
-    if (others.length >= vouchedMax && oldest !== undefined) this.#vouched.delete(oldest[0])
-    for (const [each, { until }] of this.#vouched) if (until <= Date.now()) this.#vouched.delete(each)
-    this.#vouched.set(peer, delegation)
+    if (others.length >= delegationsMax && oldest !== undefined) this.#delegations.delete(oldest[0])
+    for (const [each, { until }] of this.#delegations) if (until <= nowMs) this.#delegations.delete(each)
+    this.#delegations.set(peer, delegation)
     this.#notePeers()
   }
 
   /** Stops counting a delegated peer as a member, but still accepts its connections. Otherwise a standby that was shut
    *  down would be considered missing for a day. */
   noteGone(peer: PeerId): void {
-    const delegation = this.#vouched.get(peer)
+    const delegation = this.#delegations.get(peer)
     if (delegation === undefined || delegation.isGone) return
-    this.#vouched.set(peer, { ...delegation, isGone: true })
+    this.#delegations.set(peer, { ...delegation, isGone: true })
     this.#notePeers()
   }
 
@@ -293,11 +297,11 @@ export class ValidatorSets {
     this.#nextPeers = new Set(near.slice(0, 2).flatMap(peersOf))
     const members = new Map(near.flatMap((rules) => (rules === undefined ? [] : membersOf(rules))))
     const powerful = new Set(members.values())
-    const vouched = [...this.#vouched].filter(([, { validator }]) => powerful.has(validator))
-    for (const [peer, { validator, isGone }] of vouched)
+    const delegated = [...this.#delegations].filter(([, { validator }]) => powerful.has(validator))
+    for (const [peer, { validator, isGone }] of delegated)
       if (isGone !== true && !members.has(peer)) members.set(peer, validator)
     const all = [...this.#periods.map(({ rules }) => rules), newest]
-    this.#welcome = new Set([...members.keys(), ...vouched.map(([peer]) => peer), ...all.flatMap(peersOf)])
+    this.#welcome = new Set([...members.keys(), ...delegated.map(([peer]) => peer), ...all.flatMap(peersOf)])
     const isSame =
       members.size === this.#members.size && [...members.keys()].every((peer) => this.#members.has(peer))
     this.#members = members

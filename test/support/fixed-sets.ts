@@ -13,7 +13,7 @@ export function fixedSets(genesis: Genesis): NetworkSets {
     members,
     validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
     isWelcome: (peer) => members.has(peer),
-    vouch: () => undefined,
+    addDelegation: () => undefined,
     noteGone: () => undefined,
   }
 }

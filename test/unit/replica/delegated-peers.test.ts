@@ -6,7 +6,8 @@ import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { ChainBuilder } from '../../support/chain-builder.ts'
 
-const later = Date.now() + 1e6
+const now = 1_000
+const later = now + 1e6
 const peer = (name: string) => name as PeerId
 
 test('a vouched peer counts as a node of its validator, up to a number and a time', async () => {
@@ -14,8 +15,9 @@ test('a vouched peer counts as a node of its validator, up to a number and a tim
   const sets = new ValidatorSets(genesis)
   let changes = 0
   sets.onChange(() => changes++)
-  for (const name of ['a', 'b', 'c', 'd', 'e']) sets.vouch(peer(name), { validator: 1, until: later })
-  sets.vouch(peer('f'), { validator: 9, until: later })
+  for (const name of ['a', 'b', 'c', 'd', 'e'])
+    sets.addDelegation(peer(name), { validator: 1, until: later }, now)
+  sets.addDelegation(peer('f'), { validator: 9, until: later }, now)
   assert.deepEqual(
     [...'abcdef'].map((name) => sets.members.get(peer(name))),
     [undefined, 1, 1, 1, 1, undefined],
@@ -24,24 +26,37 @@ test('a vouched peer counts as a node of its validator, up to a number and a tim
   assert.ok(changes > 0)
   // A validator's own node key says more than any voucher.
   const own = genesis.validators[0]?.peerId ?? assert.fail()
-  sets.vouch(own, { validator: 1, until: later })
+  sets.addDelegation(own, { validator: 1, until: later }, now)
   assert.equal(sets.members.get(own), 0)
-  sets.vouch(peer('b'), { validator: 1, until: 5 })
-  sets.vouch(peer('c'), { validator: 1, until: later })
+  sets.addDelegation(peer('b'), { validator: 1, until: 5 }, now)
+  sets.addDelegation(peer('c'), { validator: 1, until: later }, now)
   assert.equal(sets.members.get(peer('b')), undefined)
 })
 
 test('a vouched peer that has gone is no node of its validator until it is back, and finds room then', async () => {
   const { genesis } = await ChainBuilder.create()
   const sets = new ValidatorSets(genesis)
-  sets.vouch(peer('a'), { validator: 1, until: later })
+  sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
   sets.noteGone(peer('a'))
   assert.deepEqual([sets.members.has(peer('a')), sets.isWelcome(peer('a'))], [false, true])
-  sets.vouch(peer('a'), { validator: 1, until: later })
+  sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
   assert.equal(sets.members.get(peer('a')), 1)
   const own = genesis.validators[0]?.peerId ?? assert.fail()
   sets.noteGone(own)
   assert.equal(sets.members.get(own), 0, 'the node that genesis names is always missed')
+})
+
+test("delegations expire by the caller's clock, however far it is from the system's", async () => {
+  const { genesis } = await ChainBuilder.create()
+  for (const start of [0, 1e14]) {
+    const sets = new ValidatorSets(genesis)
+    const isMemberAt = (nowMs: number) => {
+      sets.addDelegation(peer('other'), { validator: 2, until: nowMs + 1 }, nowMs)
+      return sets.members.has(peer('a'))
+    }
+    sets.addDelegation(peer('a'), { validator: 1, until: start + 100 }, start)
+    assert.deepEqual([isMemberAt(start + 99), isMemberAt(start + 100)], [true, false])
+  }
 })
 
 test('several nodes of one validator have one say about heights, the highest of theirs', async () => {
@@ -50,7 +65,7 @@ test('several nodes of one validator have one say about heights, the highest of 
   const heights = new PeerHeights(sets)
   const notify = (from: PeerId, finalHeight: number) =>
     heights.note(from, { finalHeight, holding: { height: finalHeight + 1 } })
-  for (const name of ['a', 'b', 'c']) sets.vouch(peer(name), { validator: 1, until: later })
+  for (const name of ['a', 'b', 'c']) sets.addDelegation(peer(name), { validator: 1, until: later }, now)
   for (const [at, name] of ['a', 'b', 'c'].entries()) notify(peer(name), 10 + at)
   assert.equal(heights.believable, 0)
   notify(genesis.validators[2]?.peerId ?? assert.fail(), 11)
