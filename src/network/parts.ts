@@ -1,0 +1,288 @@
+// Composition root of the network: creates its components and wires them up. network.ts starts and stops them.
+import type { Connection } from '@libp2p/interface'
+import { type Answers, type Ask, maxValidators, peerIdOf, requestKinds } from '../codec/index.ts'
+import { createSigner, publicKeyOf, sha256, sha256Hex, verifySignature } from '../crypto/native/index.ts'
+import type { PeerId } from '../types/index.ts'
+import { Counters } from './counters.ts'
+import { messageOf } from './errors.ts'
+import { Admission } from './frames/admission.ts'
+import { FrameVerifier } from './frames/verify.ts'
+import { bothStreams, DirectStreams } from './gossip/direct.ts'
+import { Gossip } from './gossip/gossip.ts'
+import { gossipOptions } from './gossip/gossip-options.ts'
+import { Heartbeats } from './gossip/heartbeats.ts'
+import { Outgoing } from './gossip/outgoing.ts'
+import { gossipScoreOf } from './patches/gossip-score.ts'
+import { PeerAccess } from './peers/access.ts'
+import { AddressBook } from './peers/address-book.ts'
+import { BootstrapLog } from './peers/bootstrap-log.ts'
+import { acceptDelegation } from './peers/delegations.ts'
+import { createConnectionGater } from './peers/gate.ts'
+import { PeerScores } from './peers/peer-scores.ts'
+import { Peers } from './peers/peers.ts'
+import { Refusals } from './peers/refusals.ts'
+import { TimeBudget } from './peers/time-budget.ts'
+import { visitorsMax } from './peers/visitors.ts'
+import { connectionsMax, defaultSettings, type NetworkOptions, type NetworkSettings } from './ports.ts'
+import { type AskingRules, createResponder, protocolsOf } from './requests/asking.ts'
+import { Protocols } from './requests/protocols.ts'
+import { Requests } from './requests/requests.ts'
+import { RequestSlots } from './requests/slots.ts'
+import { Activity } from './transport/activity.ts'
+import { createNode, type Libp2pNode } from './transport/libp2p.ts'
+import { Listening } from './transport/listening.ts'
+import { meter } from './transport/metering.ts'
+
+/** Components that exist only while the network is running. */
+export interface Running {
+  readonly node: Libp2pNode
+  readonly listening: Listening
+  readonly gossip: Gossip
+  readonly direct: DirectStreams
+  readonly directBatches: DirectStreams
+  readonly outgoing: Outgoing
+  readonly requests: Requests
+  readonly protocols: Protocols
+  readonly peers: Peers
+}
+
+const now = () => performance.now()
+const wallClock = () => Date.now()
+/** Before Node 22.19, only process-wide CPU time is available. */
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage?.() ?? process.cpuUsage()
+  return (user + system) / 1000
+}
+const after = (delayMs: number, action: () => void) => void setTimeout(action, delayMs).unref()
+
+export type Parts = ReturnType<typeof createParts>
+
+interface Callbacks {
+  /** Called when a peer is banned. */
+  readonly onCutOff: (peer: PeerId, reason: string) => void
+  /** Whether this node is a validator whose direct streams reach a quorum. */
+  readonly reachesQuorum: () => boolean
+}
+
+/** Creates the components that outlive a restart of the network. @throws RangeError unless the seed has 32 bytes. */
+export function createParts(options: NetworkOptions, { onCutOff, reachesQuorum }: Callbacks) {
+  const { genesis, sets, handler, identitySeed, convicts, hasPex = true } = options
+  const settings: NetworkSettings = { ...defaultSettings, ...options.settings }
+  const counters = new Counters()
+  const peerId = peerIdOf(publicKeyOf(identitySeed))
+  const verifier = new FrameVerifier({
+    genesis,
+    sets,
+    crypto: { sha256, sha256Hex, verifySignature },
+    ...(convicts === undefined ? {} : { convicts }),
+  })
+  const access = new PeerAccess(options, sets, wallClock)
+  const refusals = new Refusals(handler.log)
+  const peerScores = new PeerScores({
+    rules: settings,
+    isTrusted: (peer) => access.isTrusted(peer),
+    now,
+    onCutOff,
+  })
+  const time = new TimeBudget({
+    percent: settings.untrustedCpuPercent,
+    isTrusted: (peer) => access.isTrusted(peer),
+    isIndependent: reachesQuorum,
+    cpuMs,
+    now,
+    after,
+  })
+  const book = new AddressBook({
+    self: peerId,
+    isValidator: (peer) => sets.members.has(peer),
+    access,
+    ...settings,
+    // Without peer exchange the address book holds only configured peers, and all are dialled.
+    wantedPeers: hasPex ? Math.min(settings.wantedPeers, settings.maxPeers) : Number.POSITIVE_INFINITY,
+    now,
+    random: Math.random,
+  })
+  const admission = new Admission({
+    genesis,
+    sets,
+    verifier,
+    peerScores,
+    counters,
+    crypto: { sha256Hex },
+    handler,
+    isListed: (peer) => access.listed.has(peer),
+    isOverrunning: (peer) => time.isOverrunning(peer),
+    untrustedMessagesPerSecond: settings.untrustedMessagesPerSecond,
+    now,
+    after,
+  })
+  const activity = new Activity(settings)
+  const signer = createSigner(identitySeed)
+  const heartbeats = new Heartbeats({
+    ...options,
+    signer,
+    peerScores,
+    counters,
+    nowMs: wallClock,
+  })
+  const rules: AskingRules = {
+    kinds: requestKinds(genesis, verifier.context),
+    verifyEach: (received) => admission.verifyEach(received),
+  }
+  return {
+    peerId,
+    verifier,
+    settings,
+    counters,
+    access,
+    refusals,
+    peerScores,
+    time,
+    book,
+    admission,
+    activity,
+    heartbeats,
+    rules,
+  }
+}
+
+/** Creates the libp2p node and everything that uses it, without starting them. */
+export async function createRunning(
+  options: NetworkOptions,
+  parts: Parts,
+  { ask, openConnections }: { readonly ask: Ask; readonly openConnections: () => Connection[] },
+): Promise<Running> {
+  const { genesis, sets, handler, identitySeed, listen, announce, metrics } = options
+  const { bootstrap = [], persistentPeers = [], hasPex = true } = options
+  const { peerId, settings, counters, access, refusals, peerScores, time, book, admission, activity } = parts
+  const { chainId } = genesis
+  const isValidator = (peer: PeerId) => sets.members.has(peer)
+  const otherValidators = () => sets.members.size - (isValidator(peerId) ? 1 : 0)
+  const listening = new Listening()
+  const node = await createNode({
+    identitySeed,
+    listening,
+    listen,
+    announce: announce ?? [],
+    isHidden: !hasPex,
+    isPermissioned: access.isPermissioned,
+    listed: access.listed,
+    maxConnections: connectionsMax(maxValidators + access.listed.size, settings.maxPeers),
+    pingIntervalMs: settings.pingIntervalMs,
+    gossip: gossipOptions({
+      chainId,
+      sha256,
+      pointsOf: (peer) => peerScores.pointsOf(peer as PeerId),
+      isThrottled: (peer) => time.isThrottled(peer as PeerId),
+    }),
+    gater: createConnectionGater({
+      peerScores,
+      access,
+      onRefused: (peer, host) => {
+        counters.add('connections_not_allowed')
+        refusals.note(peer, host, wallClock())
+      },
+      // A node without peer exchange has nothing to offer a visitor.
+      maxConnections: settings.maxPeers + (hasPex ? visitorsMax : 0),
+      connections: openConnections,
+      onConnection: (peer, connection) => {
+        activity.watch(peer, connection)
+        meter(connection, { peer, budget: time, onPaused: () => counters.add('peers_throttled') })
+      },
+      now,
+      after,
+    }),
+    onPacket: () => counters.add('packets_out'),
+    onTinyPieces: () => counters.add('connections_cut_tiny_pieces'),
+    ...(metrics === undefined ? {} : { metrics }),
+  })
+  const shared = { node, peerScores, counters, log: handler.log, chainId, now }
+  const connections = () => node.getConnections()
+  const gossip = new Gossip({
+    ...shared,
+    pubsub: node.services.pubsub,
+    admission,
+    connections,
+    isValidator,
+    isCovered: () => direct.openCount >= otherValidators(),
+  })
+  const direct: DirectStreams = new DirectStreams({ ...shared, admission, name: 'direct' })
+  const directBatches = new DirectStreams({
+    ...shared,
+    admission,
+    name: 'direct-batches',
+    accepts: isValidator,
+  })
+  const outgoing = new Outgoing({
+    ...shared,
+    gossip,
+    direct,
+    directBatches,
+    admission,
+    otherValidators,
+    followers: () => peers.followers,
+    validatorOf: (peer) => sets.members.get(peer),
+    heightWindow: () => handler.heightWindow(),
+    directBatchBytesMax: settings.directBatchBytesMax,
+    isSynchronous: genesis.deltaMs !== undefined,
+  })
+  const requests = new Requests({
+    ...shared,
+    activity,
+    slots: new RequestSlots((peer) => access.isTrusted(peer)),
+  })
+  const protocols: Protocols = new Protocols({
+    genesis,
+    requests,
+    onDelegation: (peer, delegation) => acceptDelegation({ genesis, sets, wallClock }, peer, delegation),
+    knownPeers: (asker) => peers.knownFor(asker),
+  })
+  const peers: Peers = new Peers({
+    ...shared,
+    self: peerId,
+    genesisHash: genesis.hash,
+    isValidator,
+    book,
+    direct: bothStreams(direct, directBatches, () => isValidator(peerId)),
+    gossip,
+    protocols: () => protocols,
+    ask,
+    scoreOf: (peer) => gossipScoreOf(node.services.pubsub, peer),
+    onGone: (peer) => {
+      admission.forget(peer)
+      sets.noteGone(peer)
+    },
+    access,
+    hasPex,
+    bootstrap: [...persistentPeers, ...bootstrap],
+    bootstrapLog: new BootstrapLog({ self: peerId, log: handler.log, now }),
+    settings,
+    handler,
+  })
+  return { node, listening, gossip, direct, directBatches, outgoing, requests, protocols, peers }
+}
+
+/** Registers handlers for all request kinds. */
+export async function serveRequests(
+  { handler }: NetworkOptions,
+  { rules, time }: Parts,
+  { requests, peers }: Running,
+): Promise<void> {
+  const answers: Answers = {
+    ...handler.answers,
+    status: (status, from) => {
+      // A peer on another chain gets a response too, which shows it why it is being disconnected.
+      peers.takeStatus(from, status)
+      return handler.status()
+    },
+  }
+  const answer = createResponder({
+    ...rules,
+    answers,
+    pay: (from, timeMs) => time.pay(from, timeMs),
+    onPushed: (frames, from) => handler.onPushed(frames, from),
+    onFailed: (error) => handler.log.error({ error: messageOf(error) }, 'cannot respond to a peer'),
+  })
+  for (const protocol of protocolsOf(rules.kinds))
+    await requests.serve(protocol, (bytes, from) => answer(protocol.name, bytes, from))
+}
