@@ -6,8 +6,8 @@ export default [
     name: 'push-skips-batch-guards',
     patch: {
       file: 'network/frames/admission.ts',
-      from: "kind === 'batch' ? this.#checkBatch(",
-      to: "kind === 'batch' && channel !== 'push' ? this.#checkBatch(",
+      from: "kind === 'batch' ? this.#batchLimits.check(",
+      to: "kind === 'batch' && channel !== 'push' ? this.#batchLimits.check(",
     },
     killedBy: 'a batch with a small-order nonce is not verified',
   },
@@ -27,12 +27,12 @@ export default [
   },
   {
     name: 'batch-budget-per-validator',
-    patch: { file: 'network/frames/admission.ts', from: 'this.#budget.chargeAll(batch)', to: '' },
+    patch: { file: 'network/frames/batch-limits.ts', from: 'this.#budget.chargeAll(batch)', to: '' },
     killedBy: 'a batch that a validator brings never waits',
   },
   {
     name: 'listed-peers-wait-for-budget',
-    patch: { file: 'network/frames/admission.ts', from: 'isListed?.(from) === true', to: 'false' },
+    patch: { file: 'network/frames/batch-limits.ts', from: 'isListed?.(from) === true', to: 'false' },
     killedBy: 'batches do not wait behind those of untrusted peers',
   },
   {
