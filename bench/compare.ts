@@ -263,7 +263,7 @@ function report(
     write('table.md', `${table}\n`)
     write('latency.svg', plotOf(stages, `${stages[0]?.messages ?? ''}, ${options.form}`))
   }
-  // A peer's lost and repeated messages only stand in its row.
+  // A peer's lost and repeated messages are only reported in its row.
   const isWhole = stages.every(
     ({ target, missing, doubled }) => target !== 'diseq' || (missing === 0 && doubled === 0),
   )

@@ -1,6 +1,6 @@
-// Measures what eras save: the same messages in a chain without eras and in one with them. For each a new node joins from
-// one that has the chain, over loopback: seconds, bytes received and disk. Then the disk of a node with `history: eras`, at the
-// end of each era. The node's own code makes the chains. Run, after `npm run build`:
+// Measures what eras save: the same messages in a chain without eras and in one with them. For each a new node joins
+// from one that has the chain, over loopback: seconds, bytes received and disk. Then the disk of a node with
+// `history: eras`, at the end of each era. The node's own code makes the chains. Run, after `npm run build`:
 // node bench/eras.ts [--blocks 33000] [--messages 10] [--size 200] [--era 8192]
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
 import { randomFillSync } from 'node:crypto'
@@ -86,8 +86,8 @@ async function measureJoining(source: string, history: 'all' | 'eras'): Promise<
   makeHome({ home, genesis: readGenesisFile(homePaths(source).genesis), config: {} })
   const startedMs = performance.now()
   const bootstrap = `${tcp(port + 3)}/p2p/${peerId}`
-  const places = ['--http', `127.0.0.1:${port + 2}`, '--p2p', tcp(0), '--bootstrap', bootstrap]
-  const joiner = start(home, [...places, '--history', history])
+  const addresses = ['--http', `127.0.0.1:${port + 2}`, '--p2p', tcp(0), '--bootstrap', bootstrap]
+  const joiner = start(home, [...addresses, '--history', history])
   await until(port + 2, ({ finalHeight }) => finalHeight >= blocks)
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1)
   await ended(joiner)

@@ -1,10 +1,11 @@
-// Measures time to finality on a local network of four validators, first quiet and then while peers without a vote send each
-// validator the most expensive valid input (flood/inputs.ts). Prints both, and their ratio. Run `npm run build` first.
+// Measures time to finality on a local network of four validators, first quiet and then while peers without a vote send
+// each validator the most expensive valid input (flood/inputs.ts). Prints both, and their ratio. Run `npm run build`
+// first.
 //
 //   npm run bench:flood -- [--peers 50] [--input KIND,...] [--rate 20] [--quiet 20] [--flooded 60] [--follower]
 //
-// By default the peers divide all kinds of input among them. --follower also sends messages through an honest follower, and
-// afterwards lets a new one sync during the flood. --main names another build's dist/cli/main.js.
+// By default the peers divide all kinds of input among them. --follower also sends messages through an honest follower,
+// and afterwards lets a new one sync during the flood. --main names another build's dist/cli/main.js.
 import { fork } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -25,7 +26,7 @@ const { values: options } = parseArgs({
     quiet: { type: 'string', default: '20' },
     flooded: { type: 'string', default: '60' },
     follower: { type: 'boolean', default: false },
-    // Real attackers bring their own cores, so the generator gives way to the validators.
+    // Real attackers bring their own cores, so the generator runs at a lower priority than the validators.
     nice: { type: 'string', default: '19' },
     profile: { type: 'string' },
     main: { type: 'string', default: join(import.meta.dirname, '../dist/cli/main.js') },

@@ -1,5 +1,6 @@
-// Measures the index of messages by id alone, which reaches a hundred million entries in minutes. For each block it looks up
-// new ids and adds them, as a node does. After each window it looks up samples of all earlier ones. Linux only. Run:
+// Measures the index of messages by id alone, which reaches a hundred million entries in minutes. For each block it
+// looks up new ids and adds them, as a node does. After each window it looks up samples of all earlier ones. Linux
+// only. Run:
 // node bench/message-index.ts --messages 100000000 [--window 10000000] [--block 3000] [--folder PARENT]
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -37,7 +38,7 @@ try {
     const bytes = randomBytes(32 * blockMessages)
     const idAt = (at: number) => bytes.toString('hex', 32 * at, 32 * (at + 1)) as MessageId
     const ids = Array.from({ length: blockMessages }, (_, at) => idAt(at))
-    assert((await index.find(ids)).every((place) => place === undefined))
+    assert((await index.find(ids)).every((position) => position === undefined))
     await index.add(entriesOfBlock(height, ids), (operations) => store.write(operations, { sync: true }))
     if (height % sampleEveryBlocks === 0) samples.set(idAt(0), height)
     const made = height * blockMessages
@@ -50,7 +51,7 @@ try {
     console.log(
       `${made} messages: ${cpuUs.toFixed(2)} µs and ${written.toFixed(0)} bytes each, ${memory.toFixed(0)} MiB`,
     )
-    const heights = (await index.find([...samples.keys()])).map((place) => place?.height)
+    const heights = (await index.find([...samples.keys()])).map((position) => position?.height)
     assert.deepEqual(heights, [...samples.values()])
     before = { made, ...usage() }
   }

@@ -1,4 +1,4 @@
-// Measures the size of proofs and the processor time of their verification, with 4, 21 and 100 validators of equal
+// Measures the size of proofs and the CPU time of their verification, with 4, 21 and 100 validators of equal
 // power. Prints a Markdown table for docs/proofs.md. Run: `node bench/proofs.ts`.
 import { sha256, verifySignature } from '../src/crypto/native/index.ts'
 import { type Trust, trustGenesis, verifyProof } from '../src/proofs/index.ts'
@@ -18,7 +18,7 @@ function messagesOf(block: number): Message[] {
   }))
 }
 
-/** Median processor time of one verification in milliseconds, after keys are known and the code is warm. */
+/** Median CPU time of one verification in milliseconds, after keys are known and the code is warm. */
 function measure(trust: Trust, proof: unknown): number {
   const times = Array.from({ length: repeats }, () => {
     const start = process.cpuUsage()

@@ -1,7 +1,7 @@
-// Measures larger networks, the gain of leaders by silence, and their influence by the choice of quorums, and writes
-// the figures, tables and plots of docs/scale.md. Run: node bench/scale.ts. With numbers of validators as arguments it
-// measures only those networks and keeps the other figures. Time is virtual, so a busy machine does not affect the
-// figures.
+// Measures larger networks, what leaders gain by withholding blocks, and their influence through the choice of quorums,
+// and writes the figures, tables and plots of docs/scale.md. Run: node bench/scale.ts. With numbers of validators as
+// arguments it measures only those networks and keeps the other figures. Time is virtual, so a busy machine does not
+// affect the figures.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { type BiasPoint, leaderBias } from './scale/leader-bias.ts'
 import { measureNetwork, type NetworkFigures } from './scale/networks.ts'

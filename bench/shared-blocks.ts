@@ -18,7 +18,7 @@ function generateScenario(busyPerSecond: number): Scenario {
   for (let atMs = 0; atMs < floodMs; atMs += everyMs) {
     for (let node = 0; node < nodes; node += 1) {
       const messageOf = () => ({ namespace: 'busy', data: busyData, timestamp: timestamp++ })
-      // One call for each message: a refused list would hide how much has room.
+      // One call for each message: a rejected list would hide how many messages fit.
       for (let at = 0; at < each; at += 1) submissions.push({ atMs, node, messages: [messageOf()] })
     }
     if (atMs % 260 !== 0) continue

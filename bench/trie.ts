@@ -1,5 +1,6 @@
 // Measures the cost of a message in the trie: key and leaf hash, the insertion, and its share of changed and written
-// pages. The store is in memory, so the figures contain no disk time. Run: node bench/trie.ts [--groups 100,1000] [leaves …]
+// pages. The store is in memory, so the figures contain no disk time. Run:
+// node bench/trie.ts [--groups 100,1000] [leaves …]
 
 import { parseArgs } from 'node:util'
 import { sha256 } from '../src/crypto/native/hash.ts'
@@ -8,7 +9,7 @@ import { MemoryPageLog } from '../test/support/memory-store.ts'
 
 const DATA_BYTES = 200
 
-/** Processor time of this process. On a shared machine elapsed time would include other work. */
+/** CPU time of this process. On a shared machine elapsed time would include other work. */
 function cpuMs(): number {
   return process.cpuUsage().user / 1000
 }

@@ -4,7 +4,7 @@ import { type FinalMessages, headBytes, type SubmitResult } from '../../src/benc
 import { HttpTarget } from './http-target.ts'
 import { jsonFrom } from './peer-processes.ts'
 
-/** A full mempool gives no time for the next attempt. A block takes about this long. */
+/** A full mempool gives no retry delay. A block takes about this long. */
 const retryAfterMs = 50
 const keyDigits = 2 * headBytes
 /** Base64 digits that contain the key. */
@@ -68,13 +68,13 @@ interface Block {
 export class CometbftTarget extends HttpTarget {
   readonly name = 'cometbft'
 
-  async submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
+  async submit(endpoint: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
     const calls = messages.map(
       (message, id) =>
         `{"jsonrpc":"2.0","id":${id},"method":"broadcast_tx_sync","params":{"tx":"${txOf(message).toString('base64')}"}}`,
     )
     const text = calls.length === 1 ? calls.join('') : `[${calls.join(',')}]`
-    const reply = await this.pool(entrance).request('/', Buffer.from(text))
+    const reply = await this.pool(endpoint).request('/', Buffer.from(text))
     // A single failed call has status 500, but the same form of reason.
     const body = JSON.parse(reply.body.toString()) as Reply | readonly Reply[]
     const replies = Array.isArray(body) ? body : [body]

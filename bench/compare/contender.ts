@@ -8,7 +8,7 @@ export type PortTo = (port: number) => Promise<number>
 
 export interface Contender {
   readonly name: string
-  /** Release and settings, for people. */
+  /** Human-readable version and settings. */
   readonly description: string
   /** Starts a new network on free ports of this machine. */
   start(portTo: PortTo): Promise<RunningContender>
@@ -18,12 +18,12 @@ export interface RunningContender {
   readonly target: Target
   /** Absent if new members of this system do not fetch a chain. */
   readonly syncing?: Syncing
-  /** Ends its processes and deletes their files. */
+  /** Stops its processes and deletes their files. */
   stop(): Promise<void>
 }
 
 export interface Syncing {
-  /** Height and messages that its nodes have final. */
+  /** Final height and message count of its nodes. */
   chain(): Promise<{ readonly height: number; readonly messages: number }>
   /** Starts an empty node beside the others. It ends with them. */
   join(): Promise<JoiningNode>
@@ -37,5 +37,5 @@ export interface JoiningNode {
   height(): Promise<number>
 }
 
-/** A contender, or a sentence that says why it is missing. */
+/** A contender, or the reason why it is unavailable. */
 export type Found = { readonly contender: Contender } | { readonly absent: string }

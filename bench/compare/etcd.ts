@@ -9,7 +9,7 @@ import { jsonFrom, outputOf, PeerProcesses } from './peer-processes.ts'
 
 const members = 3
 const host = '127.0.0.1'
-/** etcd answers "too many requests" without a time for the next attempt. */
+/** etcd answers "too many requests" without a retry delay. */
 const retryAfterMs = 50
 /** A key is this prefix and a message's first bytes. */
 const keyPrefix = 'm'
@@ -47,7 +47,7 @@ export function etcdArguments(member: {
     ['--initial-advertise-peer-urls', peer],
     ['--initial-cluster', member.cluster.join(',')],
     ['--initial-cluster-state', 'new'],
-    // Room for the load generator's groups and for a long run. The defaults are 128, 1.5 MB and 2 GB.
+    // Large enough for the load generator's groups and for a long run. The defaults are 128, 1.5 MB and 2 GB.
     ['--max-txn-ops', '10000'],
     ['--max-request-bytes', '16777216'],
     ['--quota-backend-bytes', '8589934592'],
@@ -121,9 +121,9 @@ async function isHealthy(node: string): Promise<boolean> {
 export class EtcdTarget extends HttpTarget {
   readonly name = 'etcd'
 
-  async submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
+  async submit(endpoint: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
     const { path, body } = writeOf(messages)
-    const reply = await this.pool(entrance).request(path, Buffer.from(body))
+    const reply = await this.pool(endpoint).request(path, Buffer.from(body))
     if (reply.status === 200) return { kind: 'accepted' }
     const text = reply.body.toString('utf8', 0, 300)
     if (text.includes('too many requests')) return { kind: 'refused', retryAfterMs }

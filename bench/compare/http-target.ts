@@ -9,7 +9,7 @@ import {
 
 export abstract class HttpTarget implements Target {
   abstract readonly name: string
-  readonly entranceCount: number
+  readonly endpointCount: number
   readonly processes: readonly MeasuredProcess[]
   /** Address of the node to read from. */
   protected readonly reader: string
@@ -22,11 +22,11 @@ export abstract class HttpTarget implements Target {
   }) {
     this.#pools = options.nodes.map((node) => new HttpPool(node))
     this.reader = options.reader
-    this.entranceCount = options.nodes.length
+    this.endpointCount = options.nodes.length
     this.processes = options.processes
   }
 
-  abstract submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult>
+  abstract submit(endpoint: number, messages: readonly Uint8Array[]): Promise<SubmitResult>
 
   abstract follow(
     onFinal: (block: FinalMessages) => void,
@@ -34,9 +34,9 @@ export abstract class HttpTarget implements Target {
   ): Promise<() => void>
 
   /** @throws RangeError if the peer has no such node. */
-  protected pool(entrance: number): HttpPool {
-    const pool = this.#pools[entrance]
-    if (pool === undefined) throw new RangeError(`no entrance ${entrance}`)
+  protected pool(endpoint: number): HttpPool {
+    const pool = this.#pools[endpoint]
+    if (pool === undefined) throw new RangeError(`no endpoint ${endpoint}`)
     return pool
   }
 

@@ -132,7 +132,7 @@ export class NatsConnection {
     }
   }
 
-  /** Resolves with the answer to a JSON question. Rejects if it is an error. */
+  /** Resolves with the answer to a JSON request. Rejects if it is an error. */
   async ask(subject: string, question: unknown): Promise<unknown> {
     const [answer] = await this.requestAll(subject, [Buffer.from(JSON.stringify(question))])
     const reply = JSON.parse(answer?.toString() ?? '') as {

@@ -60,15 +60,15 @@ cluster {
 `
 }
 
-/** Result of a stream's answers: a message has a place in the stream, or found it full. @throws Error for other
- *  answers. */
+/** Result of a stream's answers: each message was either stored or rejected because the stream is full. @throws Error
+ *  for other answers. */
 export function submitResultOf(answers: readonly Buffer[]): SubmitResult {
   const refused = new Set<number>()
-  for (const [place, answer] of answers.entries()) {
+  for (const [position, answer] of answers.entries()) {
     if (!answer.includes('"error"')) continue
     const { error } = JSON.parse(answer.toString()) as { error: { code: number; description: string } }
     if (error.code !== 503 && error.code !== 429) throw new Error(error.description)
-    refused.add(place)
+    refused.add(position)
   }
   if (refused.size === 0) return { kind: 'accepted' }
   return refused.size === answers.length
@@ -140,7 +140,7 @@ async function makeStream(port: number): Promise<boolean> {
 
 export class NatsTarget implements Target {
   readonly name = 'nats'
-  readonly entranceCount: number
+  readonly endpointCount: number
   readonly processes: readonly MeasuredProcess[]
   readonly #connections: readonly NatsConnection[]
   readonly #readerPort: number
@@ -152,13 +152,13 @@ export class NatsTarget implements Target {
   }) {
     this.#connections = options.connections
     this.#readerPort = options.readerPort
-    this.entranceCount = options.connections.length
+    this.endpointCount = options.connections.length
     this.processes = options.processes
   }
 
-  async submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
-    const connection = this.#connections[entrance]
-    if (connection === undefined) throw new RangeError(`no entrance ${entrance}`)
+  async submit(endpoint: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
+    const connection = this.#connections[endpoint]
+    if (connection === undefined) throw new RangeError(`no endpoint ${endpoint}`)
     return submitResultOf(await connection.requestAll(subject, messages))
   }
 

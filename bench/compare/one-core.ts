@@ -1,4 +1,4 @@
-// Keeps this process and all that it starts on one core, where processor time alone decides how fast a system is.
+// Keeps this process and all that it starts on one core, where CPU time alone decides how fast a system is.
 import { spawnSync } from 'node:child_process'
 import { Failure } from '../../src/cli/errors.ts'
 

@@ -1,4 +1,5 @@
-// The process with all flooding peers. flood.ts sends it a plan, waits for "ready", and sends "start". It ends with its parent.
+// The process with all flooding peers. flood.ts sends it a plan, waits for "ready", and sends "start". It ends with its
+// parent.
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -56,7 +57,7 @@ async function startPeer(): Promise<Libp2pNode> {
   await node.start()
   for (const channel of gossipChannels) {
     const topic = topicOf(genesis.chainId, channel)
-    // It takes all gossip, and forwards none.
+    // It accepts all gossip, and forwards none.
     node.services.pubsub.topicValidators.set(topic, () => TopicValidatorResult.Ignore)
     node.services.pubsub.subscribe(topic)
   }

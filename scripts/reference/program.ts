@@ -18,7 +18,7 @@ export async function commandReference(): Promise<string> {
       [Symbol.asyncIterator]: () => ({ next: async () => ({ done: true as const, value: undefined }) }),
     }),
     env: {},
-    untilStopped: () => ({ signal: new Promise<string>(silent), insisted: new Promise<void>(silent) }),
+    untilStopped: () => ({ signal: new Promise<string>(silent), forced: new Promise<void>(silent) }),
   }
   const program = await makeProgram({ terminal, exitCode: exitCodes.done })
   const sections = program.commands.flatMap((command) => sectionsOf(command, 'diseq'))

@@ -12,7 +12,7 @@ const openTimeoutMs = 30_000
 
 export class DiseqTarget implements Target {
   readonly name = 'diseq'
-  readonly entranceCount: number
+  readonly endpointCount: number
   readonly processes: readonly MeasuredProcess[]
   readonly #pools: readonly HttpPool[]
   readonly #reader: string
@@ -29,16 +29,16 @@ export class DiseqTarget implements Target {
     this.#pools = options.nodes.map((node) => new HttpPool(node))
     this.#reader = options.reader
     this.#form = options.form
-    this.entranceCount = options.nodes.length
+    this.endpointCount = options.nodes.length
     this.processes = options.processes ?? []
   }
 
-  async submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
+  async submit(endpoint: number, messages: readonly Uint8Array[]): Promise<SubmitResult> {
     const isStreamed = this.#form === 'ndjson'
     const items = messages.map((data) => `{"data":"${base64Of(data)}"}`)
     const text = this.#form === 'array' ? `[${items.join(',')}]` : items.join('\n')
     const type = isStreamed ? 'application/x-ndjson' : 'application/json'
-    const reply = await this.#poolOf(entrance).request('/v1/messages', Buffer.from(text), type)
+    const reply = await this.#poolOf(endpoint).request('/v1/messages', Buffer.from(text), type)
     if (reply.status === 202) return { kind: 'accepted' }
     if (reply.status === 503 || reply.status === 429)
       return { kind: 'refused', retryAfterMs: 1000 * (reply.retryAfterSeconds ?? 1) }
@@ -91,9 +91,9 @@ export class DiseqTarget implements Target {
     return sums
   }
 
-  #poolOf(entrance: number): HttpPool {
-    const pool = this.#pools[entrance]
-    if (pool === undefined) throw new RangeError(`unknown entry point ${entrance}`)
+  #poolOf(endpoint: number): HttpPool {
+    const pool = this.#pools[endpoint]
+    if (pool === undefined) throw new RangeError(`unknown entry point ${endpoint}`)
     return pool
   }
 }

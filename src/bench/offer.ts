@@ -30,7 +30,7 @@ export class Offer {
   readonly #options: OfferOptions
   #timer: NodeJS.Timeout | undefined
   #underWay = 0
-  #entrance = 0
+  #endpoint = 0
   #startedMs = 0
   #dueCount = 0
   #isStopped = false
@@ -81,15 +81,15 @@ export class Offer {
 
   async #send(group: readonly { number: number; data: Uint8Array }[]): Promise<void> {
     const { target, tally, onError, rate, nowMs } = this.#options
-    const entrance = this.#entrance
-    this.#entrance = (entrance + 1) % target.entranceCount
+    const endpoint = this.#endpoint
+    this.#endpoint = (endpoint + 1) % target.endpointCount
     this.#underWay += 1
     try {
       const result = await target.submit(
-        entrance,
+        endpoint,
         group.map(({ data }) => data),
       )
-      for (const [place, { number }] of group.entries()) tally.answered(number, outcomeOf(result, place))
+      for (const [index, { number }] of group.entries()) tally.answered(number, outcomeOf(result, index))
       // At a fixed rate there is no backoff, because the point is then to measure overload.
       if (result.kind !== 'accepted' && rate === 'max') this.#pausedUntilMs = nowMs() + result.retryAfterMs
     } catch (error) {
@@ -103,7 +103,7 @@ export class Offer {
   }
 }
 
-function outcomeOf(result: SubmitResult, place: number): 'accepted' | 'refused' {
-  if (result.kind === 'partly') return result.refused.has(place) ? 'refused' : 'accepted'
+function outcomeOf(result: SubmitResult, index: number): 'accepted' | 'refused' {
+  if (result.kind === 'partly') return result.refused.has(index) ? 'refused' : 'accepted'
   return result.kind
 }

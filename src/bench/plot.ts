@@ -99,14 +99,14 @@ function drawn(
   index: number,
   at: { x: (value: number) => number; y: (value: number) => number },
 ): string[] {
-  const places = points.map((point) => `${at.x(point.x).toFixed(1)},${at.y(point.y).toFixed(1)}`)
+  const coordinates = points.map((point) => `${at.x(point.x).toFixed(1)},${at.y(point.y).toFixed(1)}`)
   const dash = isDashed ? ' stroke-dasharray="5 4"' : ''
   const legendY = margin.top + 16 * index
   const legendX = width - margin.right + 12
   return [
-    `<polyline points="${places.join(' ')}" fill="none" stroke="${colour}" stroke-width="2"${dash}/>`,
-    ...places.map((place) => {
-      const [cx, cy] = place.split(',')
+    `<polyline points="${coordinates.join(' ')}" fill="none" stroke="${colour}" stroke-width="2"${dash}/>`,
+    ...coordinates.map((pair) => {
+      const [cx, cy] = pair.split(',')
       return `<circle cx="${cx}" cy="${cy}" r="3" fill="${colour}"/>`
     }),
     `<line x1="${legendX}" y1="${legendY}" x2="${legendX + 22}" y2="${legendY}" stroke="${colour}" stroke-width="2"${dash}/>`,

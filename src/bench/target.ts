@@ -21,10 +21,10 @@ export interface FinalMessages {
 export interface Target {
   readonly name: string
   /** Number of entry points. `submit` takes a zero-based index. */
-  readonly entranceCount: number
+  readonly endpointCount: number
   readonly processes: readonly MeasuredProcess[]
   /** Sends one request. Rejects if the entry point does not respond. */
-  submit(entrance: number, messages: readonly Uint8Array[]): Promise<SubmitResult>
+  submit(endpoint: number, messages: readonly Uint8Array[]): Promise<SubmitResult>
   /** Calls `onFinal` once for each block, or equivalent unit, that a reader sees from now on. Resolves once subscribed,
    *  with a function that unsubscribes. */
   follow(onFinal: (block: FinalMessages) => void, onLost: (error: Error) => void): Promise<() => void>

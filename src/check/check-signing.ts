@@ -60,9 +60,9 @@ function contradictionsIn(lines: readonly RecordedSignature[], faultModel: Fault
   const groups = new Map<string, RecordedSignature[]>()
   for (const line of lines) {
     const { subject } = line
-    const places = [`${subject.height}/${'view' in subject ? subject.view : ''}`]
-    if (subject.kind === 'finalize') places.push(`${subject.height}/finalize`)
-    for (const place of places) groups.set(place, [...(groups.get(place) ?? []), line])
+    const slots = [`${subject.height}/${'view' in subject ? subject.view : ''}`]
+    if (subject.kind === 'finalize') slots.push(`${subject.height}/finalize`)
+    for (const slot of slots) groups.set(slot, [...(groups.get(slot) ?? []), line])
   }
   const problems = [...groups.values()].flatMap((group) =>
     group.flatMap((line, at) =>

@@ -11,10 +11,10 @@ export function refusalOfArguments(
 ): string | undefined {
   if (!args.some((arg) => arg.includes('\ufffd'))) return undefined
   const words = wordsOf(commandLine() ?? new Uint8Array())
-  const place = words.slice(-args.length).findIndex((word) => !isUtf8(word))
-  return place < 0
+  const index = words.slice(-args.length).findIndex((word) => !isUtf8(word))
+  return index < 0
     ? undefined
-    : `${args[place]}: the argument is not valid UTF-8; use a UTF-8 locale, or "send --file" for raw bytes`
+    : `${args[index]}: the argument is not valid UTF-8; use a UTF-8 locale, or "send --file" for raw bytes`
 }
 
 function ownCommandLine(): Uint8Array | undefined {

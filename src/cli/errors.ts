@@ -101,28 +101,28 @@ function systemLine({
   path: string | undefined
   message: string | undefined
 }): string {
-  const place = path ?? oneLine(message ?? syscall)
+  const location = path ?? oneLine(message ?? syscall)
   switch (code) {
     case 'ENOENT':
-      return `${place}: no such file or directory`
+      return `${location}: no such file or directory`
     case 'EACCES':
     case 'EPERM':
-      return `${place}: permission denied; use another directory, or run as its owner`
+      return `${location}: permission denied; use another directory, or run as its owner`
     case 'EISDIR':
-      return `${place}: expected a file, but found a directory`
+      return `${location}: expected a file, but found a directory`
     case 'ENOTDIR':
-      return `${place}: expected a directory, but found a file`
+      return `${location}: expected a directory, but found a file`
     case 'EEXIST':
-      return `${place}: already exists; use another path`
+      return `${location}: already exists; use another path`
     case 'EROFS':
-      return `${place}: read-only file system; use another directory`
+      return `${location}: read-only file system; use another directory`
     case 'ENOSPC':
     case 'EDQUOT':
-      return `${place}: the disk is full`
+      return `${location}: the disk is full`
     case 'EFBIG':
-      return `${place}: file too large; check for a full disk or a file size limit (ulimit -f)`
+      return `${location}: file too large; check for a full disk or a file size limit (ulimit -f)`
     default:
-      return `${place}: ${code} (${syscall})`
+      return `${location}: ${code} (${syscall})`
   }
 }
 

@@ -1,7 +1,7 @@
 // Loads the user's trust root: the genesis file and any later validator set changes.
 import { readSentFile } from '../home/sent-json.ts'
 import { type Trust, trustCheckpoint, trustGenesis, verifySets } from '../proofs/index.ts'
-import { refusalSentences } from '../proofs/refusal-sentences.ts'
+import { refusalMessages } from '../proofs/refusal-messages.ts'
 import { Failure, UsageError } from './errors.ts'
 
 /** @throws UsageError if the file is not a genesis file; also throws read errors. */
@@ -21,7 +21,7 @@ export function addSets(trust: Trust, paths: readonly string[]): Trust {
     const verdict = isCheckpoint
       ? trustCheckpoint({ trust: known, checkpoint: text })
       : verifySets({ trust: known, proof: text })
-    if (!verdict.ok) throw new Failure(`${path}: ${verdict.reason}: ${refusalSentences[verdict.reason]}`)
+    if (!verdict.ok) throw new Failure(`${path}: ${verdict.reason}: ${refusalMessages[verdict.reason]}`)
     known = verdict.trust
   }
   return known

@@ -9,7 +9,7 @@ import { shellWord } from './format.ts'
 /** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
 export function requireHome(home: string, remedy = ''): void {
   if (isHome(home, isThere)) return
-  const meant = homeMeantBy(home)
+  const meant = intendedHome(home)
   const { movedTo } = homePaths(home)
   if (isThere(movedTo)) throw new UsageError(`${home}: not a node's home; ${readTextFile(movedTo).trim()}`)
   const hint = meant === undefined ? remedy : `; did you mean --home ${shellWord(meant)}?`
@@ -17,7 +17,7 @@ export function requireHome(home: string, remedy = ''): void {
 }
 
 /** The home that contains this file, or the first home inside this directory. */
-function homeMeantBy(path: string): string | undefined {
+function intendedHome(path: string): string | undefined {
   const there = statSync(path, { throwIfNoEntry: false })
   if (there === undefined) return undefined
   if (!there.isDirectory()) return [dirname(path)].find((folder) => isHome(folder))

@@ -40,8 +40,8 @@ export function addHomeOfNode(command: Command): Command {
  *  @param env empty by default, because a node runs with its service's environment, not this shell's. */
 export function addressOfHome(home: string, env: Readonly<Record<string, string | undefined>> = {}): string {
   const { address } = homePaths(home)
-  const told = existsSync(address) ? readFileSync(address, 'utf8').trim() : ''
-  const url = URL.canParse(told) ? told : `http://${formatHostPort(loadConfig({ home, env }).http)}`
+  const recorded = existsSync(address) ? readFileSync(address, 'utf8').trim() : ''
+  const url = URL.canParse(recorded) ? recorded : `http://${formatHostPort(loadConfig({ home, env }).http)}`
   return url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')
 }
 

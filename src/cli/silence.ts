@@ -16,14 +16,14 @@ export class Silence {
   #progress: string | undefined
 
   constructor(terminal: Terminal) {
-    const speaking = (say: (line: string) => void) => (line: string) => {
+    const tracked = (write: (line: string) => void) => (line: string) => {
       this.end()
-      say(line)
+      write(line)
     }
     this.terminal = {
       ...terminal,
-      print: speaking(terminal.print),
-      note: speaking(terminal.note),
+      print: tracked(terminal.print),
+      note: tracked(terminal.note),
       progress: (line) => {
         this.#progress = line
         terminal.progress(line)

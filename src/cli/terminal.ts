@@ -13,12 +13,12 @@ export interface Terminal {
   input(): AsyncIterable<Uint8Array>
   readonly env: Readonly<Record<string, string | undefined>>
   /** Installs signal handlers, so that Ctrl-C and SIGTERM no longer terminate the process. `signal` resolves with the
-   *  name of the first signal, or when the launching process exits. `insisted` resolves when a second signal arrives
+   *  name of the first signal, or when the launching process exits. `forced` resolves when a second signal arrives
    *  well after the first. */
   untilStopped(options?: {
     /** For supervised services: ignore SIGHUP, unless there is a terminal that may hang up. */
     readonly isService?: boolean
-  }): { readonly signal: Promise<string>; readonly insisted: Promise<void> }
+  }): { readonly signal: Promise<string>; readonly forced: Promise<void> }
   /** For finished commands whose output is not a result: exits even if the last lines are never read, so that a
    *  supervisor sees the exit. */
   endSoon?(): void
@@ -75,12 +75,12 @@ export function processTerminal(): Terminal {
     },
     untilStopped({ isService = false } = {}) {
       const signal = Promise.withResolvers<string>()
-      const insisted = Promise.withResolvers<void>()
+      const forced = Promise.withResolvers<void>()
       let firstAt: number | undefined
       const onSignal = (name: string) => {
         firstAt ??= performance.now()
         signal.resolve(name)
-        if (performance.now() - firstAt > echoMs) insisted.resolve()
+        if (performance.now() - firstAt > echoMs) forced.resolve()
       }
       for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, onSignal)
       if (isService && !hasTerminal()) {
@@ -93,7 +93,7 @@ export function processTerminal(): Terminal {
         })
       }
       void untilAbandoned(process.env).then(signal.resolve)
-      return { signal: signal.promise, insisted: insisted.promise }
+      return { signal: signal.promise, forced: forced.promise }
     },
     // Otherwise, unread output would keep the process alive.
     endSoon: () => void setTimeout(() => process.exit(), lastLinesMs).unref(),

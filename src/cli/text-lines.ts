@@ -80,7 +80,7 @@ class LineSplitter {
     const texts = text.split(/\r\n|\n|\r/)
     if (texts.at(-1) === '') texts.pop()
     // Editors and spreadsheets leave unintended trailing whitespace.
-    return texts.map((each) => ({ text: withoutBlanksAtEnd(each), line: ++this.#line }))
+    return texts.map((each) => ({ text: trimTrailingSpaces(each), line: ++this.#line }))
   }
 
   tooLong(): UsageError {
@@ -110,11 +110,11 @@ function lastLineEnd(chunk: Uint8Array, encoding: TextEncoding, before: number):
   return 0
 }
 
-const blanks = ' \t\u00a0'
+const spaces = ' \t\u00a0'
 
 /** Other whitespace, such as U+2028, may be part of a message. */
-function withoutBlanksAtEnd(text: string): string {
+function trimTrailingSpaces(text: string): string {
   let end = text.length
-  while (end > 0 && blanks.includes(text.charAt(end - 1))) end -= 1
+  while (end > 0 && spaces.includes(text.charAt(end - 1))) end -= 1
   return text.slice(0, end)
 }

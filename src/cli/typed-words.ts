@@ -27,8 +27,8 @@ export function mistakeIn(
 ): string | undefined {
   const words = wordsOf(args, command)
   const unknown = words.find(({ role }) => role === 'unknown')?.text
-  const { registeredArguments: places } = command
-  const takesMore = places.some(({ variadic }) => variadic)
+  const { registeredArguments: declared } = command
+  const takesMore = declared.some(({ variadic }) => variadic)
   if (error.code === 'commander.unknownOption')
     return takesMore && unknown !== undefined && !unknown.startsWith('--')
       ? `unknown option '${unknown}': put "--" before arguments that start with "-"`
@@ -36,18 +36,18 @@ export function mistakeIn(
   const isLacking = error.code === 'commander.missingMandatoryOptionValue'
   const flags = optionsOf(command).map(({ long }) => long ?? '')
   if (isLacking && unknown !== undefined) return `unknown option '${unknown}'${suggestion(unknown, flags)}`
-  const spare = words.filter(({ role }) => role === 'operand')[places.length]?.text
-  if (spare === undefined || takesMore) return undefined
-  const isOfNode = /^https?:/i.test(spare) && flags.includes('--node')
+  const excess = words.filter(({ role }) => role === 'operand')[declared.length]?.text
+  if (excess === undefined || takesMore) return undefined
+  const isOfNode = /^https?:/i.test(excess) && flags.includes('--node')
   const wanted = isLacking ? /--[\w-]+/.exec(error.message)?.[0] : isOfNode ? '--node' : undefined
   return wanted === undefined
     ? undefined
-    : `unexpected argument '${spare}': did you mean ${wanted} ${shellWord(spare)}?`
+    : `unexpected argument '${excess}': did you mean ${wanted} ${shellWord(excess)}?`
 }
 
 function wordsOf(args: readonly string[], command: Command): Word[] {
   const words: Word[] = []
-  const places = command.registeredArguments
+  const declared = command.registeredArguments
   /** The option whose values come next. The first value may itself look like an option. */
   let option: Option | undefined
   let isFirst = false
@@ -59,8 +59,8 @@ function wordsOf(args: readonly string[], command: Command): Word[] {
       if (!option.variadic) option = undefined
       isFirst = false
     } else if (isOver || !/^-./.test(text)) {
-      const place = places[Math.min(operandCount++, places.length - 1)]
-      const isOfPath = place !== undefined && isPath.test(place.name())
+      const argument = declared[Math.min(operandCount++, declared.length - 1)]
+      const isOfPath = argument !== undefined && isPath.test(argument.name())
       words.push({ text: isOfPath ? withHomeFolder(text) : text, role: 'operand' })
     } else {
       isOver = text === '--'

@@ -13,16 +13,16 @@ export function reportUnready(
   { everyMs = pollIntervalMs, statusOf = askStatus }: { everyMs?: number; statusOf?: typeof askStatus } = {},
 ): () => void {
   const seen = new Map<string, string>()
-  const told = new Map<string, string>()
+  const reported = new Map<string, string>()
   let isEnded = false
   const poll = async () => {
     const states = await Promise.all(nodes.map((node) => stateOf(node, statusOf)))
     if (isEnded) return
     for (const [at, node] of nodes.entries()) {
       const { code, text } = states[at] ?? ready
-      if (seen.get(node) === code && (told.get(node) ?? ready.code) !== code) {
+      if (seen.get(node) === code && (reported.get(node) ?? ready.code) !== code) {
         terminal.note(`${node}: ${text}`)
-        told.set(node, code)
+        reported.set(node, code)
       }
       seen.set(node, code)
     }

@@ -2,7 +2,7 @@
 // in hex, without `0x`.
 import type { BlockId } from '../types/index.ts'
 
-interface CardJson {
+interface AddressBindingJson {
   readonly validator: number
   readonly address: string
   /** The address binding: the voting key's signature over the address. */
@@ -13,7 +13,10 @@ interface Attested {
   /** The voting power that a contract requires. */
   readonly threshold: number
   /** Sorted by validator index. The node does not verify the signatures. */
-  readonly attestations: readonly (CardJson & { readonly power: number; readonly signature: string })[]
+  readonly attestations: readonly (AddressBindingJson & {
+    readonly power: number
+    readonly signature: string
+  })[]
   /** Validators that responded without a signature. */
   readonly declined: readonly number[]
   /** Validators that did not respond. */
@@ -44,15 +47,15 @@ interface SignedListJson {
   /** The list in the contracts' encoding, in base64. */
   readonly list: string
   /** The address bindings that the list was built from. */
-  readonly cards: readonly CardJson[]
-  readonly attestations: readonly (CardJson & { readonly signature: string })[]
+  readonly cards: readonly AddressBindingJson[]
+  readonly attestations: readonly (AddressBindingJson & { readonly signature: string })[]
 }
 
 /** The attester lists that a node retains. */
 export interface AttestersReply {
   /** The list for the latest validator set; absent until it is signed. */
   readonly newest?: SignedListJson
-  readonly cards: readonly CardJson[]
+  readonly cards: readonly AddressBindingJson[]
   /** Oldest first. */
   readonly changes: readonly SignedListJson[]
   /** Whether there are more lists above the last one's height. */

@@ -181,7 +181,8 @@ export class Client {
     return this.#getProof({ path: trieRangePath(key, range) })
   }
 
-  /** Consecutive headers starting at `from`, with the last one's finalization. Undefined if block `from` is not final. */
+  /** Consecutive headers starting at `from`, with the last one's finalization. Undefined if block `from` is not
+   *  final. */
   headerChain(range: { readonly from: number; readonly limit?: number }): Promise<unknown> {
     return this.#getProof({ path: headersPath(range) })
   }
@@ -250,7 +251,7 @@ export class Client {
     const node = this.#http.nodes[0] ?? ''
     // Rotate through the nodes, because one may be partitioned from the validators.
     let startAt = 0
-    const watch = watchdog(this.#http, { rescue: this.#outbox.rescueOf(id), deadline })
+    const watch = watchdog(this.#http, { resendHook: this.#outbox.resendHookOf(id), deadline })
     const state = await askUntil(this.#http, { deadline, hasAnswered: false }, async () => {
       const found = await this.#message(id, startAt++)
       if (found !== undefined && found.state !== 'pending') return found
@@ -272,7 +273,7 @@ export class Client {
     const { waitTimeoutMs = Infinity, onAccepted } = options
     const { isFinalAwaited, isGroup } = flagsOf(options)
     const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
-    const { answer, node, rescue, onSettled } = await this.#outbox.send(
+    const { answer, node, resendHook, onSettled } = await this.#outbox.send(
       listOf(messages),
       { isGroup },
       acknowledgementOf,
@@ -281,7 +282,7 @@ export class Client {
     const { ids, duplicates } = answer
     let states: readonly MessageState[]
     if (isFinalAwaited) {
-      states = await untilFinal(this.#http, ids, { node, timeoutMs, rescue })
+      states = await untilFinal(this.#http, ids, { node, timeoutMs, resendHook })
       onSettled()
     } else states = ids.map((id) => ({ id, state: 'pending' }))
     return states.map((state, at) => (duplicates.has(at) ? { ...state, isDuplicate: true } : state))

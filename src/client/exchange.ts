@@ -21,7 +21,7 @@ export interface Reply {
   readonly genesisHash: string | undefined
 }
 
-export interface HeardReply extends Reply {
+export interface ReceivedReply extends Reply {
   readonly retryAfter: string | null
   readonly statusText: string
 }
@@ -32,7 +32,7 @@ export const maxReplyBytes = 64 * 1024 * 1024
 const problemPrefix = 'urn:diseq:problem:'
 
 /** @throws ClientError if there is no response, or it cannot have come from a node. */
-export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange): Promise<HeardReply> {
+export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange): Promise<ReceivedReply> {
   const accept = 'application/json'
   const post = { method: 'POST', headers: { 'content-type': 'application/json', accept }, body: json ?? null }
   // Force revalidation: caches keep final blocks forever, but another network may now be at this address. In a browser
@@ -91,8 +91,8 @@ export function errorOfReply({
   body,
   node,
   path,
-}: Omit<HeardReply, 'retryAfter' | 'genesisHash'> & { readonly path: string }): ClientError {
-  const sentence = problemSentence(body) ?? `${status} ${statusText}`.trim()
+}: Omit<ReceivedReply, 'retryAfter' | 'genesisHash'> & { readonly path: string }): ClientError {
+  const sentence = problemDetail(body) ?? `${status} ${statusText}`.trim()
   if (status === 404) {
     const [route] = path.split('?')
     return new ClientError(
@@ -162,7 +162,7 @@ function parseBody(text: string, { ok, status, headers, url }: Response, node: s
 }
 
 /** The message of a problem details document (RFC 9457). */
-function problemSentence(body: unknown): string | undefined {
+function problemDetail(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined
   const { detail, title } = body as { detail?: unknown; title?: unknown }
   if (typeof detail === 'string' && detail !== '') return detail

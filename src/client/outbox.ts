@@ -12,7 +12,7 @@ import { resend, statusOf } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import { jsonOf, type Submission, submitTo } from './submission.ts'
 import { mayHaveArrived } from './unreachable.ts'
-import { overdueMs, type Rescue, statesOf } from './waiting.ts'
+import { overdueMs, type ResendHook, statesOf } from './waiting.ts'
 
 /** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and how long a failed node gets
  *  no extra copies. */
@@ -36,7 +36,7 @@ type Reader<T> = (reply: Reply, isRepeated: boolean) => T & { readonly ids: read
 interface Sent<T> {
   readonly answer: ReturnType<Reader<T>>
   readonly node: string
-  readonly rescue: Rescue | undefined
+  readonly resendHook: ResendHook | undefined
   /** Call once none of the messages is pending. */
   readonly onSettled: () => void
 }
@@ -72,21 +72,26 @@ export class Outbox {
       for (const [at, { namespace }] of messages.entries()) lastOf.set(namespace ?? undefined, at)
     const { answer, reply, lanes } = await this.#submit(submission, read)
     const { node, genesisHash } = reply
-    if (this.#lanes.length === 1) return { answer, node, rescue: undefined, onSettled: () => undefined }
+    if (this.#lanes.length === 1) return { answer, node, resendHook: undefined, onSettled: () => undefined }
     const holders = lanes.map((lane) => lane.node)
     const atMs = this.#http.now()
     const entry = this.#log.add({ ...submission, ids: answer.ids, lastOf, holders, genesisHash, atMs })
     if (!this.isSpread) for (const lane of lanes) lane.ahead.add(entry.at)
-    return { answer, node, rescue: this.#rescuer(entry), onSettled: () => this.#log.delete(entry) }
+    return {
+      answer,
+      node,
+      resendHook: this.#createResendHook(entry),
+      onSettled: () => this.#log.delete(entry),
+    }
   }
 
   /** The resend hook for `wait(id)`. It does nothing if this client did not send the message or no longer has it. */
-  rescueOf(id: string): Rescue {
-    let rescue: Rescue | undefined
+  resendHookOf(id: string): ResendHook {
+    let resendHook: ResendHook | undefined
     return async (ids, busyTimeoutMs) => {
-      const entry = rescue === undefined ? this.#log.find(id) : undefined
-      if (entry !== undefined) rescue = this.#rescuer(entry)
-      return (await rescue?.(ids, busyTimeoutMs)) ?? false
+      const entry = resendHook === undefined ? this.#log.find(id) : undefined
+      if (entry !== undefined) resendHook = this.#createResendHook(entry)
+      return (await resendHook?.(ids, busyTimeoutMs)) ?? false
     }
   }
 
@@ -121,8 +126,8 @@ export class Outbox {
       }
       if (acknowledged.length === 0) throw failure
     }
-    const rested = this.#lanes.filter(({ failedAtMs }) => http.now() - failedAtMs >= copyPauseMs)
-    const workers = Array.from({ length: Math.max(1, Math.min(this.#fanout, rested.length)) }, work)
+    const eligible = this.#lanes.filter(({ failedAtMs }) => http.now() - failedAtMs >= copyPauseMs)
+    const workers = Array.from({ length: Math.max(1, Math.min(this.#fanout, eligible.length)) }, work)
     if (this.isSpread) this.#lanes.push(...this.#lanes.splice(0, 1))
     await Promise.any(workers).catch(() => undefined)
     const [first] = acknowledged
@@ -173,7 +178,7 @@ export class Outbox {
   }
 
   /** Each call asks the next node whether it has seen the messages, and resends them there if not. */
-  #rescuer(entry: Entry): Rescue {
+  #createResendHook(entry: Entry): ResendHook {
     const { holders } = entry
     const others = this.#lanes.map(({ node }) => node).filter((node) => node !== holders[0])
     return async (ids, busyTimeoutMs) => {

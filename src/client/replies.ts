@@ -30,13 +30,13 @@ export interface MessageState {
 
 /** Indexes of messages that duplicate an earlier one in the call, or that the node already knew. */
 export function duplicatesOf(ids: readonly MessageId[], known: readonly number[]): ReadonlySet<number> {
-  const places = new Set(known)
+  const indexes = new Set(known)
   const seen = new Set<MessageId>()
   for (const [at, id] of ids.entries()) {
-    if (seen.has(id)) places.add(at)
+    if (seen.has(id)) indexes.add(at)
     seen.add(id)
   }
-  return places
+  return indexes
 }
 
 /** Whether a validator is signing, and if not, why. */
@@ -254,10 +254,10 @@ export interface PoolReply {
   /** Expected queueing delay for a message that arrives now; null if the next block or two will drain the pool.
    *  Undefined for an older node. */
   readonly expectedWaitMs?: number | null
-  readonly messages: readonly (Omit<BlockMessage, 'index'> & PoolPlace)[]
+  readonly messages: readonly (Omit<BlockMessage, 'index'> & PoolPosition)[]
 }
 
-export interface PoolPlace {
+export interface PoolPosition {
   /** When the node first received the message. */
   readonly receivedAt: number
   /** Validators whose pool commitments for this height list it. Undefined for an older node. */
@@ -265,7 +265,8 @@ export interface PoolPlace {
 }
 
 export interface PoolJson extends Omit<PoolReply, 'messages'> {
-  readonly messages: readonly (Omit<BlockMessage, 'index' | 'data'> & PoolPlace & { readonly data: string })[]
+  readonly messages: readonly (Omit<BlockMessage, 'index' | 'data'> &
+    PoolPosition & { readonly data: string })[]
 }
 
 export function poolFromJson(value: PoolJson): PoolReply {

@@ -88,10 +88,10 @@ async function submitPart(
 
 async function untilNonePending(http: HttpOptions, ids: readonly MessageId[]): Promise<void> {
   const [node = ''] = http.nodes
-  const patience = { deadline: http.now() + http.busyTimeoutMs, hasAnswered: false }
+  const retryBudget = { deadline: http.now() + http.busyTimeoutMs, hasAnswered: false }
   const ask = async () => ([...(await statesAt(http, ids)).values()].includes('pending') ? undefined : true)
   // The first request is not retried, so that a failing node causes an immediate failover.
-  if ((await ask()) ?? (await askUntil(http, patience, ask))) return
+  if ((await ask()) ?? (await askUntil(http, retryBudget, ask))) return
   throw new ClientError('busy', `${node} is busy: earlier messages of this client are still pending`, {
     node,
   })

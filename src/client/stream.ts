@@ -55,30 +55,30 @@ export async function* followBlocks(
     const node = nodes[turn % nodes.length] ?? ''
     let retryMs = retryDefaultMs
     /** Whether the stream has advanced since the last heartbeat. */
-    let hasNews = true
+    let hasAdvanced = true
     try {
-      for await (const told of toldBy(http, node, { signal, namespace, from: next, since, to })) {
+      for await (const update of readUpdates(http, node, { signal, namespace, from: next, since, to })) {
         failures = 0
         hasAnswered = true
-        if (told.kind === 'open') {
+        if (update.kind === 'open') {
           pruned = 0
-          requireChain(node, told.genesisHash, genesisHash)
-          genesisHash ??= told.genesisHash
-        } else if (told.kind === 'retry') retryMs = Math.min(told.ms, retryMaxMs)
-        else if (told.kind === 'heartbeat') {
-          const steps = hasNews ? 0 : await stepsToAhead(http, { at: turn, next, genesisHash })
-          hasNews = false
+          requireChain(node, update.genesisHash, genesisHash)
+          genesisHash ??= update.genesisHash
+        } else if (update.kind === 'retry') retryMs = Math.min(update.ms, retryMaxMs)
+        else if (update.kind === 'heartbeat') {
+          const steps = hasAdvanced ? 0 : await stepsToAhead(http, { at: turn, next, genesisHash })
+          hasAdvanced = false
           if (steps === 0) continue
           turn += steps - 1
           idle = -1
           break
-        } else if (told.kind === 'place') {
-          hasNews = true
-          next = Math.max(next ?? 0, told.height + 1)
+        } else if (update.kind === 'position') {
+          hasAdvanced = true
+          next = Math.max(next ?? 0, update.height + 1)
           if (next > to) return
         } else {
-          hasNews = true
-          const { height } = told.block
+          hasAdvanced = true
+          const { height } = update.block
           if (namespace === undefined && next !== undefined && height > next)
             throw unreadableEvent(node, `block ${next} is missing before block ${height}`)
           // A correct node never repeats a height, but nodes are not trusted here.
@@ -86,8 +86,10 @@ export async function* followBlocks(
           next = height + 1
           idle = 0
           unreadable = 0
-          if (since === undefined || told.block.time >= since)
-            yield genesisHash === undefined ? told.block : { ...told.block, genesisHash: genesisHash as Hash }
+          if (since === undefined || update.block.time >= since)
+            yield genesisHash === undefined
+              ? update.block
+              : { ...update.block, genesisHash: genesisHash as Hash }
           if (next > to) return
         }
       }
@@ -114,12 +116,12 @@ function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true
 }
 
-type Told =
+type StreamUpdate =
   | { readonly kind: 'open'; readonly genesisHash: string | undefined }
   | { readonly kind: 'retry'; readonly ms: number }
   | { readonly kind: 'heartbeat' }
   /** A progress marker: all blocks up to this height have been delivered. */
-  | { readonly kind: 'place'; readonly height: number }
+  | { readonly kind: 'position'; readonly height: number }
   | { readonly kind: 'block'; readonly block: FollowedBlock }
 
 interface Wanted {
@@ -131,7 +133,7 @@ interface Wanted {
 }
 
 /** Yields the events of one node's stream until it ends. */
-async function* toldBy(http: HttpOptions, node: string, options: Wanted): AsyncGenerator<Told> {
+async function* readUpdates(http: HttpOptions, node: string, options: Wanted): AsyncGenerator<StreamUpdate> {
   const controller = new AbortController()
   const end = (): void => controller.abort()
   options.signal?.addEventListener('abort', end)
@@ -139,7 +141,7 @@ async function* toldBy(http: HttpOptions, node: string, options: Wanted): AsyncG
   try {
     const response = await open(http, node, options, controller.signal)
     yield { kind: 'open', genesisHash: genesisHashOf(response) }
-    if (response.status === 204) yield { kind: 'place', height: options.to }
+    if (response.status === 204) yield { kind: 'position', height: options.to }
     if (response.body === null) return
     const events = new EventReader(maxReplyBytes, () => tooLarge(node))
     for await (const chunk of chunksOf(response.body)) {
@@ -183,12 +185,12 @@ async function open(
   return response
 }
 
-function* meaningOf({ id, name, data, retryMs }: ServerEvent, node: string): Generator<Told> {
+function* meaningOf({ id, name, data, retryMs }: ServerEvent, node: string): Generator<StreamUpdate> {
   if (retryMs !== undefined) yield { kind: 'retry', ms: retryMs }
   else if (id === undefined && data === undefined) yield { kind: 'heartbeat' }
   if (name === 'block' && data !== undefined) yield { kind: 'block', block: blockOf(data, node) }
   else if (data === undefined && id !== undefined && /^\d{1,15}$/.test(id))
-    yield { kind: 'place', height: Number(id) }
+    yield { kind: 'position', height: Number(id) }
 }
 
 function blockOf(data: string, node: string): FollowedBlock {

@@ -39,7 +39,8 @@ import { listOf } from './submission.ts'
 import { askUntil, watchdog } from './waiting.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
-  /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these nodes. */
+  /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these
+   *  nodes. */
   readonly trust: Trust
 }
 
@@ -112,16 +113,16 @@ export class VerifiedClient {
     ids: readonly string[],
     { height }: { readonly height?: number | undefined } = {},
   ): Promise<ProvenGroup | undefined> {
-    const places: Answer<ProvenMessage>[] = []
+    const found: Answer<ProvenMessage>[] = []
     for (const id of ids) {
       const proven = await this.message(id, { height })
       if (proven === undefined) return undefined
-      places.push(proven)
+      found.push(proven)
     }
     // Some of them may have been resent in a later era.
-    const oldest = Math.min(...places.map(({ block }) => block.header.height))
+    const oldest = Math.min(...found.map(({ block }) => block.header.height))
     const proofs: unknown[] = []
-    for (const { id, block, proof } of places)
+    for (const { id, block, proof } of found)
       proofs.push(block.header.height === oldest ? proof : ((await this.#proofAt(id, oldest)) ?? proof))
     const verdict = verifyGroup({ trust: this.trust, proofs, ids })
     if (verdict.ok) return verdict
@@ -135,7 +136,7 @@ export class VerifiedClient {
    *  @throws ClientError `timeout` */
   async wait(id: string, { timeoutMs = 60_000, withTrie = false } = {}): Promise<Answer<ProvenMessage>> {
     const deadline = this.#http.now() + requireDuration('timeoutMs', timeoutMs)
-    const watch = watchdog(this.#http, { rescue: this.#outbox.rescueOf(id), deadline })
+    const watch = watchdog(this.#http, { resendHook: this.#outbox.resendHookOf(id), deadline })
     const ask = async () => {
       const found = await this.message(id, { withTrie })
       if (found === undefined) await watch([id as MessageId], false)
@@ -206,15 +207,15 @@ export class VerifiedClient {
         break
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
-        failure = worse(failure, error)
+        failure = moreSevere(failure, error)
       }
     }
     if (heights.length === 0) throw failure
     return Math.max(...heights) + signedLifeBlocks / 2
   }
 
-  /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail are
-   *  skipped. */
+  /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail
+   *  are skipped. */
   async updateTrust(): Promise<Trust> {
     await Promise.all(this.nodes.map((node) => this.#sets.learn(node)))
     return this.trust
@@ -263,8 +264,8 @@ export class VerifiedClient {
     const isOfThese = verdict.ids.length === ids.length && verdict.ids.every((id, at) => id === ids[at])
     if (!isOfThese) throw refused(node, 'it is for other messages')
     const answer = { ...verdict, servedBy: node, proof: receipt }
-    const places = duplicatesOf(verdict.ids, isRepeated || !Array.isArray(duplicates) ? [] : duplicates)
-    return places.size === 0 ? answer : { ...answer, duplicates: [...places].sort((a, b) => a - b) }
+    const indexes = duplicatesOf(verdict.ids, isRepeated || !Array.isArray(duplicates) ? [] : duplicates)
+    return indexes.size === 0 ? answer : { ...answer, duplicates: [...indexes].sort((a, b) => a - b) }
   }
 
   /** Returns the first valid proof, skipping nodes that fail or send invalid proofs. Returns undefined only after
@@ -300,7 +301,7 @@ export class VerifiedClient {
         )
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
-        failure = worse(failure, error)
+        failure = moreSevere(failure, error)
       }
     }
     if (failure === undefined || (hasNothing && !isPruned(failure))) return undefined
@@ -318,7 +319,7 @@ const notBare: Refused = { ok: false, reason: 'malformed', detail: 'it is not th
 
 /** Picks the error to report. `other-chain` is permanent, so it takes precedence. A pruned block ranks last, because a
  *  node that failed may still have it. */
-export function worse(before: ClientError | undefined, error: ClientError): ClientError {
+export function moreSevere(before: ClientError | undefined, error: ClientError): ClientError {
   return before !== undefined && (before.code === 'other-chain' || isPruned(error)) ? before : error
 }
 

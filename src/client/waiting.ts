@@ -13,25 +13,25 @@ export const overdueMs = 5_000
 
 /** Resends messages to another node if it has not seen them. Resolves to whether another node now has them.
  *  @param busyTimeoutMs how long to retry a full node. */
-export type Rescue = (ids: readonly MessageId[], busyTimeoutMs: number) => Promise<boolean>
+export type ResendHook = (ids: readonly MessageId[], busyTimeoutMs: number) => Promise<boolean>
 
-/** Returns a function to call after each poll that leaves messages pending. It calls `rescue` every `overdueMs`, or
+/** Returns a function to call after each poll that leaves messages pending. It calls `resendHook` every `overdueMs`, or
  *  immediately if the messages are lost, and resolves to false if they are lost and no other node accepts them. */
 export function watchdog(
   { now, busyTimeoutMs }: HttpOptions,
-  { rescue, deadline }: { readonly rescue: Rescue | undefined; readonly deadline: number },
+  { resendHook, deadline }: { readonly resendHook: ResendHook | undefined; readonly deadline: number },
 ): (ids: readonly MessageId[], isLost: boolean) => Promise<boolean> {
   let checkedAt = now()
   return async (ids, isLost) => {
     const leftMs = Math.max(0, deadline - now())
     if (!isLost && (now() - checkedAt < overdueMs || leftMs === 0)) return true
-    const isRescued = await rescue?.(ids, isLost ? Math.min(busyTimeoutMs, leftMs) : 0)
+    const isResent = await resendHook?.(ids, isLost ? Math.min(busyTimeoutMs, leftMs) : 0)
     checkedAt = now()
-    return !isLost || isRescued === true
+    return !isLost || isResent === true
   }
 }
 
-interface Patience {
+interface RetryBudget {
   /** When to stop waiting, on the `now` clock of the options. */
   readonly deadline: number
   /** If a node has responded before, it is retried while unreachable. */
@@ -42,21 +42,21 @@ interface Patience {
  *  @throws ClientError */
 export async function askUntil<T>(
   { now, sleep, busyTimeoutMs }: HttpOptions,
-  { deadline, hasAnswered }: Patience,
+  { deadline, hasAnswered }: RetryBudget,
   ask: () => Promise<T | undefined>,
 ): Promise<T | undefined> {
   let isKnown = hasAnswered
-  let heardAt = now()
+  let respondedAt = now()
   for (;;) {
     const askedAt = now()
     try {
       const answer = await ask()
       if (answer !== undefined) return answer
       isKnown = true
-      heardAt = now()
+      respondedAt = now()
     } catch (error) {
       const mayPass = error instanceof ClientError && isPassing(error, isKnown)
-      if (!mayPass || now() - heardAt >= busyTimeoutMs || now() >= deadline) throw error
+      if (!mayPass || now() - respondedAt >= busyTimeoutMs || now() >= deadline) throw error
     }
     const leftMs = deadline - now()
     if (leftMs <= 0) return undefined
@@ -84,15 +84,15 @@ export async function untilFinal(
   {
     node,
     timeoutMs,
-    rescue,
-  }: { readonly node: string; readonly timeoutMs: number; readonly rescue: Rescue | undefined },
+    resendHook,
+  }: { readonly node: string; readonly timeoutMs: number; readonly resendHook: ResendHook | undefined },
 ): Promise<readonly MessageState[]> {
   const deadline = http.now() + timeoutMs
   const open = new Set(ids)
   const settled = new Map<MessageId, MessageState>()
   let startAt = Math.max(0, http.nodes.indexOf(node))
-  let longestMs = rescue === undefined ? waitRequestMs : overdueMs
-  const watch = watchdog(http, { rescue, deadline })
+  let longestMs = resendHook === undefined ? waitRequestMs : overdueMs
+  const watch = watchdog(http, { resendHook, deadline })
   const poll = async (): Promise<true | undefined> => {
     const waitMs = Math.round(Math.max(0, Math.min(longestMs, deadline - http.now())))
     // A proxy may have a shorter timeout, so each long-poll is shorter than the last until one succeeds.
@@ -101,9 +101,9 @@ export async function untilFinal(
     longestMs = waitMs
     // Poll the next node next time, because this one may be partitioned from the validators.
     startAt += 1
-    for (const { id, state, ...place } of reply.states) {
+    for (const { id, state, ...position } of reply.states) {
       if (state === 'pending' || state === 'unknown') continue
-      settled.set(id, { id, state, ...place })
+      settled.set(id, { id, state, ...position })
       open.delete(id)
     }
     if (open.size === 0) return true

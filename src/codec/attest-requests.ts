@@ -47,13 +47,13 @@ export interface BindingsAndLists {
   readonly lists: readonly SignedList[]
 }
 
-const cardBytes = 2 + ethereumAddressBytes + signatureBytes
+const bindingBytes = 2 + ethereumAddressBytes + signatureBytes
 /** Page size: a reply with this many lists may not be the last. */
 export const listsPerReply = 8
-export const maxAttestRequestBytes = 16 + 2 * maxRegistrySize * cardBytes
-export const maxAttestReplyBytes = 4 + maxRegistrySize * (cardBytes + signatureBytes + 2)
+export const maxAttestRequestBytes = 16 + 2 * maxRegistrySize * bindingBytes
+export const maxAttestReplyBytes = 4 + maxRegistrySize * (bindingBytes + signatureBytes + 2)
 export const maxKeptListsBytes =
-  maxAttestRequestBytes + listsPerReply * (18 + maxValidators * (cardBytes + 8) + maxAttestReplyBytes)
+  maxAttestRequestBytes + listsPerReply * (18 + maxValidators * (bindingBytes + 8) + maxAttestReplyBytes)
 
 const tags = { block: 1, batch: 2, attesters: 3 } as const
 
@@ -160,7 +160,7 @@ function readBinding(reader: ByteReader, validator: ValidatorIndex): AddressBind
 }
 
 function readBindings(reader: ByteReader): AddressBinding[] {
-  const size = { count: reader.u16(), maxCount: 2 * maxRegistrySize, itemBytes: cardBytes }
+  const size = { count: reader.u16(), maxCount: 2 * maxRegistrySize, itemBytes: bindingBytes }
   const cards = reader.list(size, () => readBinding(reader, reader.u16()))
   for (const [at, { validator, address }] of cards.entries()) {
     const before = cards[at - 1]

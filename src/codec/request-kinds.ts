@@ -92,7 +92,7 @@ export interface RequestKind<Request, Answer, Reply> extends RequestLimits {
   readonly records: (answer: Answer) => Records
   readonly read: (record: Uint8Array, verify: VerifyFrames, request: Request) => Decoded<Reply>
   /** Whether the record at this index of the reply was requested. If absent, a reply is a single record. */
-  readonly isAskedFor?: (reply: Reply, request: Request, place: number) => boolean
+  readonly isAskedFor?: (reply: Reply, request: Request, index: number) => boolean
   /** Estimated main-thread time to produce an answer, where its size is not a good proxy. */
   readonly answerCostMs?: (answer: Answer, request: Request) => number
   /** Frame kinds allowed in the request and the reply. */
@@ -213,7 +213,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       decode: decodeIdsRequest,
       records: (encoded: Records) => encoded,
       read: decodeHeaderWithIds,
-      isAskedFor: (_: HeaderWithIds, { count }: IdsRequest, place: number) => place < count,
+      isAskedFor: (_: HeaderWithIds, { count }: IdsRequest, index: number) => index < count,
     },
     /** Block sync: consecutive final blocks, ascending from a height; fewer if the peer runs out. The requester
      *  verifies them. */
@@ -229,8 +229,8 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       decode: decodeBlocksRequest,
       records: (encoded: Records) => encoded,
       read: (record: Uint8Array) => decodeFinalBlock(record, context),
-      isAskedFor: ({ block }: FinalBlock, { from, count }: BlocksRequest, place: number) =>
-        place < count && block.header.height === from + place,
+      isAskedFor: ({ block }: FinalBlock, { from, count }: BlocksRequest, index: number) =>
+        index < count && block.header.height === from + index,
     },
   }
 }

@@ -35,8 +35,8 @@ export function encodeSetRequest({ number, until, ...plan }: SetRequest): Uint8A
 
 export function decodeSetRequest(bytes: Uint8Array): Decoded<SetRequest> {
   return decodeAll(bytes, (reader) => {
-    const place = { number: reader.u32(), until: reader.u64() }
-    return { ...place, protocol: readProtocol(reader), ...readPlan(reader) }
+    const fields = { number: reader.u32(), until: reader.u64() }
+    return { ...fields, protocol: readProtocol(reader), ...readPlan(reader) }
   })
 }
 
@@ -48,9 +48,9 @@ export interface RequestHead extends Pick<SetRequest, 'number' | 'until'> {
 
 export function decodeRequestHead(bytes: Uint8Array): Decoded<RequestHead> {
   return decodeAll(bytes.subarray(0, requestHeadBytes), (reader) => {
-    const place = { number: reader.u32(), until: reader.u64() }
+    const fields = { number: reader.u32(), until: reader.u64() }
     reader.raw(2 + 4 + 4 * limitNames.length)
-    return { ...place, registrySize: reader.u16() }
+    return { ...fields, registrySize: reader.u16() }
   })
 }
 
@@ -83,8 +83,8 @@ export function decodeSignedRequest(bytes: Uint8Array): Decoded<SignedRequest> {
       signature: reader.raw(signatureBytes),
     }))
     const ready = readAscending(reader, registrySize, 114, (validator) => {
-      const place = { time: reader.u64(), height: reader.u64(), blockId: reader.hex<BlockId>(hashBytes) }
-      return { validator, ...place, signature: reader.raw(signatureBytes) }
+      const fields = { time: reader.u64(), height: reader.u64(), blockId: reader.hex<BlockId>(hashBytes) }
+      return { validator, ...fields, signature: reader.raw(signatureBytes) }
     })
     return { requestBytes, approvals, ready }
   })

@@ -119,7 +119,7 @@ export function endHeight(state: CoreState, finalization: Finalization, outputs:
 export function enterView(state: CoreState, view: View): void {
   if (view <= state.view) return
   beginView(state, view)
-  forgetOldViews(state)
+  pruneOldViews(state)
 }
 
 /** The block that a vote is for; undefined for nullify. */
@@ -168,7 +168,7 @@ export function contradictedIn(view: ViewState, vote: Vote): Vote | undefined {
 /** Prunes old views to bound memory when a height takes many views. Far below the current view, only certificates and
  *  our own votes are kept. A block is kept if it is recent, notarized or signed by us; in the last case it is also on
  *  disk. */
-function forgetOldViews(state: CoreState): void {
+function pruneOldViews(state: CoreState): void {
   for (const [number, view] of state.views) {
     if (number < state.view - viewsBehind) {
       for (const tally of [view.notarizes, view.nullifies, view.finalizes]) tally.clear()

@@ -1,5 +1,5 @@
 // Collects pool commitments and decides when this validator issues its own (K1, K3).
-import { exceedsLying, powerOf } from '../quorum/index.ts'
+import { exceedsByzantine, powerOf } from '../quorum/index.ts'
 import type { PoolCommitment, Verified } from '../types/index.ts'
 import { equalBytes } from '../util/bytes.ts'
 import type { Output } from './output.ts'
@@ -41,7 +41,7 @@ export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment):
  *  validators rejoining. */
 export function isBegun({ context, heardOf }: Pick<CoreState, 'context' | 'heardOf'>): boolean {
   const { powers, thresholds } = context.voters
-  return exceedsLying(thresholds, powerOf(powers, heardOf))
+  return exceedsByzantine(thresholds, powerOf(powers, heardOf))
 }
 
 /** K1, K3: issues one pool commitment per height, once the pool has work, other validators have started the height, or

@@ -1,6 +1,6 @@
 // Consensus timeouts: arms timers and handles their expiry (V6, V9, K3, P1). replica/voting/core-timers.ts sets their
 // durations.
-import { exceedsLying, isQuorum, powerOf } from '../quorum/index.ts'
+import { exceedsByzantine, isQuorum, powerOf } from '../quorum/index.ts'
 import { enterView } from './certificates.ts'
 import type { Timer } from './input.ts'
 import type { Output } from './output.ts'
@@ -51,5 +51,5 @@ function isViewUnderWay(state: CoreState): boolean {
   if (state.views.get(0)?.notarization !== undefined) return false
   const { powers, thresholds } = state.context.voters
   const isCollected = isQuorum(thresholds, powerOf(powers, state.commitments.keys()))
-  return isCollected || exceedsLying(thresholds, powerOf(powers, state.votersSeen))
+  return isCollected || exceedsByzantine(thresholds, powerOf(powers, state.votersSeen))
 }

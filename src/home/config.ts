@@ -142,23 +142,23 @@ function readFlags(flags: Flags): Values {
   return values
 }
 
-function fromText(key: OptionKey, text: string, place: string): unknown {
+function fromText(key: OptionKey, text: string, source: string): unknown {
   const given = plainValue(text)
-  return valueFrom(optionOf(key).type.fromText(given), given, place)
+  return valueFrom(optionOf(key).type.fromText(given), given, source)
 }
 
-function valueFrom(read: Read<unknown>, given: unknown, place: string): unknown {
+function valueFrom(read: Read<unknown>, given: unknown, source: string): unknown {
   if ('value' in read) return read.value
   const wrong = JSON.stringify('wrong' in read ? read.wrong : given)
-  throw new HomeError('wrong-config', `${place}: ${read.needed}, got ${wrong}`)
+  throw new HomeError('wrong-config', `${source}: ${read.needed}, got ${wrong}`)
 }
 
 function keyNamed(name: string): OptionKey | undefined {
   return optionKeys.find((key) => key === name)
 }
 
-function unknownOption(place: string, name: string, known: readonly string[]): HomeError {
-  return new HomeError('wrong-config', `${place}: unknown option${suggestion(name, known)}`)
+function unknownOption(source: string, name: string, known: readonly string[]): HomeError {
+  return new HomeError('wrong-config', `${source}: unknown option${suggestion(name, known)}`)
 }
 
 /** Validates constraints between options. */

@@ -19,20 +19,20 @@ export function genesisTimeProblem(
   { time }: Pick<Genesis, 'time'>,
   { nowMs, isUnused }: { readonly nowMs: number; readonly isUnused: boolean },
 ): GenesisTimeProblem | undefined {
-  const told = `the genesis time is ${dateText(time)}`
+  const statement = `the genesis time is ${dateText(time)}`
   if (time > nowMs + futureMaxMs) {
-    const wrong = `${told}, but the local clock says ${dateText(nowMs)}, so blocks will have future timestamps`
+    const wrong = `${statement}, but the local clock says ${dateText(nowMs)}, so blocks will have future timestamps`
     return {
       code: 'genesis-in-future',
       reason: `${wrong}; fix the clock, or regenerate the genesis file if the clock is correct`,
     }
   }
   if (time < earliestMs) {
-    const reason = `${told}, but it must be in milliseconds since the Unix epoch; regenerate the genesis file`
+    const reason = `${statement}, but it must be in milliseconds since the Unix epoch; regenerate the genesis file`
     return { code: 'genesis-in-past', reason }
   }
   if (!isUnused || nowMs - time <= unusedMaxMs) return undefined
-  const wrong = `${told} and the local clock says ${dateText(nowMs)}, but there are no blocks yet`
+  const wrong = `${statement} and the local clock says ${dateText(nowMs)}, but there are no blocks yet`
   return {
     code: 'genesis-in-past',
     reason: `${wrong}; check the clock, and that this is your network's genesis file`,

@@ -9,7 +9,7 @@ import type { PeerId, PublicKey, VrfPublicKey } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { readPassphrases } from './passphrase.ts'
-import { isSealed, newSalt, openKey, sealKey } from './sealed-key.ts'
+import { isEncrypted, newSalt, decryptKey, encryptKey } from './encrypted-key.ts'
 import { isThere, plainHex, readTextFile } from './text.ts'
 
 /** Secrets of 32 bytes each. */
@@ -158,7 +158,7 @@ export function sealKeys(home: string, passphrase: string | undefined): void {
   const seeds = [vrfSeed, votingSeed].filter(hasContent).map((path) => ({ path, seed: readSeed(path) }))
   for (const { path, seed } of seeds) {
     const text =
-      passphrase === undefined ? toHex(seed) : sealKey(seed, { name: basename(path), passphrase, salt })
+      passphrase === undefined ? toHex(seed) : encryptKey(seed, { name: basename(path), passphrase, salt })
     replaceFileSync(path, `${text}\n`, { mode: 0o600 })
   }
 }
@@ -188,7 +188,7 @@ function readSeed(path: string, remedy = restore): Uint8Array {
   requireDisk(path)
   if (!hasContent(path)) throw new HomeError('missing', `${path}: key file not found; ${remedy}`)
   const content = readTextFile(path)
-  if (isSealed(content)) return openSeed(path, content)
+  if (isEncrypted(content)) return openSeed(path, content)
   const text = plainHex(content)
   if (!/^[0-9a-f]{64}$/.test(text)) {
     throw new HomeError('wrong-keys', `${path}: expected 64 hex digits; ${restore}`)
@@ -197,9 +197,9 @@ function readSeed(path: string, remedy = restore): Uint8Array {
 }
 
 function openSeed(path: string, text: string): Uint8Array {
-  let opened: ReturnType<typeof openKey> = 'refused'
+  let opened: ReturnType<typeof decryptKey> = 'refused'
   for (const passphrase of readPassphrases(path))
-    if (opened === 'refused') opened = openKey(text, { name: basename(path), passphrase })
+    if (opened === 'refused') opened = decryptKey(text, { name: basename(path), passphrase })
   if (opened === 'damaged')
     throw new HomeError('wrong-keys', `${path}: the encrypted key is corrupted; ${restore}`)
   if (opened === 'refused') throw new HomeError('wrong-keys', `${path}: incorrect passphrase`)

@@ -59,11 +59,11 @@ function anchorLinks(home: string): void {
   for (const entry of readdirSync(home, { withFileTypes: true })) {
     const path = join(home, entry.name)
     const target = entry.isSymbolicLink() ? readlinkSync(path) : path
-    const place = resolve(home, target)
-    if (isAbsolute(target) || place.startsWith(home + sep)) continue
+    const resolved = resolve(home, target)
+    if (isAbsolute(target) || resolved.startsWith(home + sep)) continue
     const draft = `${path}.moving`
     rmSync(draft, { force: true })
-    symlinkSync(place, draft)
+    symlinkSync(resolved, draft)
     renameSync(draft, path)
   }
 }

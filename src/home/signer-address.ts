@@ -40,8 +40,8 @@ function readAddress(given: string): Read<SignerAddress | undefined> {
   // Otherwise `signer: true` would name a socket.
   if (keywordOf(text) === 'on') return { needed }
   if (text.toLowerCase().startsWith(scheme)) {
-    const [place = '', keyText = '', ...rest] = text.slice(scheme.length).split('/')
-    const read = hostPort.fromText(place)
+    const [addressText = '', keyText = '', ...rest] = text.slice(scheme.length).split('/')
+    const read = hostPort.fromText(addressText)
     const key = plainHex(keyText)
     const isGood = 'value' in read && read.value.port > 0 && /^[0-9a-f]{64}$/.test(key) && rest.length === 0
     return isGood ? { value: { ...read.value, key } } : { needed }

@@ -46,9 +46,9 @@ export async function withSigningRecord<T>(
   try {
     // The latest set lists every current and former validator.
     const sets = database === undefined ? [] : await readSets(database)
-    const roll = sets.at(-1)?.set.validators ?? genesis.validators
+    const registry = sets.at(-1)?.set.validators ?? genesis.validators
     const isKnown =
-      roll.some((validator) => validator.votingKey === votingKey) || existsSync(paths.signingRecord)
+      registry.some((validator) => validator.votingKey === votingKey) || existsSync(paths.signingRecord)
     if (!isKnown && !replacesDamaged)
       throw new HomeError(
         'wrong-keys',

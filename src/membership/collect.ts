@@ -80,7 +80,7 @@ export function approve(file: RequestFile, validator: ValidatorIndex, votingSeed
   return { kind: 'approval', requestHash: file.hash, approval: { validator, signature } }
 }
 
-export function sayReady(
+export function signReadiness(
   file: RequestFile,
   word: Omit<SetReady, 'signature'>,
   votingSeed: Uint8Array,

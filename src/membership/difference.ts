@@ -39,7 +39,7 @@ export function differenceOf(before: SetPlan, after: SetPlan, faultModel: FaultM
     after: strengthOf(after, faultModel),
   }
   const parameters = changedParameters(before, after)
-  const doubts = [...doubtsOf(changed, strengths), ...parameters.flatMap(doubtOfParameter)]
+  const doubts = [...warningsOf(changed, strengths), ...parameters.flatMap(warningOfParameter)]
   return { changed, parameters, ...strengths, doubts }
 }
 
@@ -57,7 +57,7 @@ function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultModel: Fau
 }
 
 /** Warns about irreversible changes. */
-function doubtOfParameter({ name, after }: ChangedParameter): string[] {
+function warningOfParameter({ name, after }: ChangedParameter): string[] {
   if (name === 'protocol')
     return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]
   if (name === 'eraBlocks')
@@ -67,7 +67,7 @@ function doubtOfParameter({ name, after }: ChangedParameter): string[] {
   return []
 }
 
-function doubtsOf(
+function warningsOf(
   changed: readonly ChangedValidator[],
   { before, after }: Pick<Difference, 'before' | 'after'>,
 ): string[] {

@@ -79,9 +79,9 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
   const requestHash = hexOf('request', 32) as Hash
   const signed = { validator: numberOf('validator'), signature: hexToBytes(hexOf('signature', 64)) }
   if (type === approvalType) return { kind: 'approval', requestHash, approval: signed }
-  const place = { time: numberOf('time'), height: numberOf('height') }
+  const tip = { time: numberOf('time'), height: numberOf('height') }
   const blockId = hexOf('blockId', 32) as SetReady['blockId']
-  return { kind: 'ready', requestHash, ready: { ...signed, ...place, blockId } }
+  return { kind: 'ready', requestHash, ready: { ...signed, ...tip, blockId } }
 }
 
 function jsonOf(text: string): unknown {

@@ -55,12 +55,12 @@ export function readFinalityProof(trust: Trust, value: unknown): ProvenMessage {
   const isThere = verifySequencePath({ root, messageId: id, index, count, path, sha256: trust.sha256 })
   ensure(isThere, 'not-in-sequence')
   const block = finalised(trust, proven, fields.finalization)
-  const place = { kind: 'finality', id, message, index, block } as const
-  if (!withTrie) return place
+  const inclusion = { kind: 'finality', id, message, index, block } as const
+  if (!withTrie) return inclusion
   const trie = readTrieProof(trust, (value as { trie: unknown }).trie)
   ensure(trie.key === dataKey(message.data), 'other-key', 'the trie proof is for other data')
   ensure(trie.data !== undefined, 'not-in-trie', "the message's data is absent from it")
-  return { ...place, trie }
+  return { ...inclusion, trie }
 }
 
 /** Reads a message from its exact bytes. */

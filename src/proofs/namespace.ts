@@ -70,10 +70,10 @@ export function readNamespaceProof(trust: Trust, value: unknown): ProvenNamespac
   ensure(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
   const blocks = headers.map((proven, index) => {
     const at = `blocks[${index}]`
-    const place = { trust, header: proven.header, namespace, at }
+    const scope = { trust, header: proven.header, namespace, at }
     const content = contents[index]
-    if (hasField(content, 'messages')) return { ...proven, messages: readPresent(place, content) }
-    requireAbsent(place, content)
+    if (hasField(content, 'messages')) return { ...proven, messages: readPresent(scope, content) }
+    requireAbsent(scope, content)
     return { ...proven, messages: [] }
   })
   const last = headers.at(-1) ?? headers[0]
@@ -81,14 +81,14 @@ export function readNamespaceProof(trust: Trust, value: unknown): ProvenNamespac
   return { kind: 'namespace', namespace, blocks, block }
 }
 
-interface Place {
+interface Scope {
   readonly trust: Trust
   readonly header: Header
   readonly namespace: string
   readonly at: string
 }
 
-function readPresent({ trust, header, namespace, at }: Place, value: unknown): NamespaceMessage[] {
+function readPresent({ trust, header, namespace, at }: Scope, value: unknown): NamespaceMessage[] {
   const fields = fieldsOf(value, ['position', 'messages', 'path'], at)
   const position = u32Of(fields.position, `${at}.position`)
   const path = pathOf(fields.path, `${at}.path`)
@@ -96,13 +96,13 @@ function readPresent({ trust, header, namespace, at }: Place, value: unknown): N
   ensure(items.length > 0, 'malformed', `${at}.messages is empty`)
   let previous = -1
   const messages = items.map((item, order) => {
-    const place = `${at}.messages[${order}]`
-    const read = fieldsOf(item, ['index', 'message'], place)
-    const index = u32Of(read.index, `${place}.index`)
-    ensure(index > previous, 'out-of-order', place)
+    const location = `${at}.messages[${order}]`
+    const read = fieldsOf(item, ['index', 'message'], location)
+    const index = u32Of(read.index, `${location}.index`)
+    ensure(index > previous, 'out-of-order', location)
     previous = index
-    const { id, message } = readMessage(trust, read.message, `${place}.message`)
-    ensure(message.namespace === namespace, 'other-namespace', place)
+    const { id, message } = readMessage(trust, read.message, `${location}.message`)
+    ensure(message.namespace === namespace, 'other-namespace', location)
     return { index, id, message }
   })
   const root = namespaceRoot(messages, trust.sha256)
@@ -111,7 +111,7 @@ function readPresent({ trust, header, namespace, at }: Place, value: unknown): N
   return messages
 }
 
-function requireAbsent({ trust, header, namespace, at }: Place, value: unknown): void {
+function requireAbsent({ trust, header, namespace, at }: Scope, value: unknown): void {
   const fields = fieldsOf(value, ['position', 'neighbours', 'path'], at)
   const position = u32Of(fields.position, `${at}.position`)
   const path = pathOf(fields.path, `${at}.path`)

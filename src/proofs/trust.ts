@@ -58,14 +58,14 @@ export interface TrustOptions {
 /** Trusts a genesis file, given as text, bytes or parsed JSON, or returns the reason why it is invalid. Never throws on
  *  any text. */
 export function trustGenesis(file: string | Uint8Array | object, options: TrustOptions = {}): Decoded<Trust> {
-  const hands = { sha256, verifySignature, ...options }
+  const primitives = { sha256, verifySignature, ...options }
   const keys: KeyRules = { isValidPublicKey, isValidVrfKey }
   const isText = typeof file === 'string' || isBytes(file)
-  const decoded = parseGenesis(isText ? file : JSON.stringify(file), { sha256: hands.sha256, keys })
+  const decoded = parseGenesis(isText ? file : JSON.stringify(file), { sha256: primitives.sha256, keys })
   if (!decoded.ok) return decoded
   const genesis = decoded.value
   const first = trustedSet(genesis, 1, setOfGenesis(genesis))
-  return { ok: true, value: withSets({ genesis, ...hands }, [first]) }
+  return { ok: true, value: withSets({ genesis, ...primitives }, [first]) }
 }
 
 /** Block 0. */

@@ -58,6 +58,6 @@ export function exceedsFaulty(thresholds: Thresholds, power: number): boolean {
 }
 
 /** Whether the power exceeds l, so that at least one of the validators is not Byzantine. */
-export function exceedsLying(thresholds: Thresholds, power: number): boolean {
+export function exceedsByzantine(thresholds: Thresholds, power: number): boolean {
   return power > thresholds.lyingMax
 }

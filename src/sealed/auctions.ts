@@ -1,5 +1,5 @@
-// A reader's state: the bids of one namespace by deadline, and the calls that they still need (docs/protocol.md, Z8 and Z9).
-// It does no I/O and reads no clock.
+// A reader's state: the bids of one namespace by deadline, and the calls that they still need (docs/protocol.md, Z8 and
+// Z9). It does no I/O and reads no clock.
 import { signedLifeBlocks } from '../client/index.ts'
 import {
   decodeAnswer,
@@ -42,7 +42,7 @@ interface Callable {
 }
 
 interface HeldBid extends Callable {
-  readonly place: Omit<Bid, keyof Outcome>
+  readonly origin: Omit<Bid, keyof Outcome>
   readonly message: Message
   readonly sizeBytes: number
   readonly tally: Tally
@@ -103,7 +103,7 @@ export class Auctions {
       const answer = decodeAnswer(data)
       if (answer !== undefined) {
         const bid = this.#bids.get(answer.id)
-        if (bid !== undefined && bid.place.height < header.height) bid.tally.add(answer)
+        if (bid !== undefined && bid.origin.height < header.height) bid.tally.add(answer)
       } else if (sealedKindOf(data) === 'call') this.#noteCall(trust, decodeCall(data), nowMs)
       else this.#addBid(trust, each, header)
     }
@@ -115,8 +115,8 @@ export class Auctions {
     if (auction === undefined || auction.opensAt > this.#time || auction.bids.some(isPending))
       return undefined
     this.#auctions.delete(auction.opensAt)
-    for (const { place, sizeBytes } of auction.bids) {
-      this.#bids.delete(place.id)
+    for (const { origin, sizeBytes } of auction.bids) {
+      this.#bids.delete(origin.id)
       this.#heldBytes -= sizeBytes + bookkeepingBytes
     }
     return roundOf(auction)
@@ -178,8 +178,8 @@ export class Auctions {
         'more than 256 MiB of sealed messages wait to be opened: accept only listed senders',
       )
     const auction = this.expect(opensAt)
-    const place = { id, height, index, ...(sender === undefined ? {} : { sender }) }
-    const bid = { place, message, sizeBytes, auction, tally: new Tally(trust, committee, sealed) }
+    const origin = { id, height, index, ...(sender === undefined ? {} : { sender }) }
+    const bid = { origin, message, sizeBytes, auction, tally: new Tally(trust, committee, sealed) }
     auction.bids.push(bid)
     this.#bids.set(id, bid)
   }
@@ -206,5 +206,5 @@ function isPending({ tally }: HeldBid): boolean {
 }
 
 function roundOf({ opensAt, bids }: Auction): Round {
-  return { opensAt, bids: bids.map(({ place, tally }) => ({ ...place, ...tally.outcome })) }
+  return { opensAt, bids: bids.map(({ origin, tally }) => ({ ...origin, ...tally.outcome })) }
 }

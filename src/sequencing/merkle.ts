@@ -21,7 +21,7 @@ export function merklePath(leaves: readonly Uint8Array[], index: number, sha256:
  *  and index require, so it proves those too. Accepts any input and never throws. */
 export function verifyMerklePath({
   leaf,
-  ...place
+  ...position
 }: {
   readonly root: Uint8Array
   readonly leaf: Uint8Array
@@ -30,7 +30,7 @@ export function verifyMerklePath({
   readonly path: readonly Uint8Array[]
   readonly sha256: Sha256
 }): boolean {
-  return verifyMerkleRange({ ...place, leaves: [leaf] })
+  return verifyMerkleRange({ ...position, leaves: [leaf] })
 }
 
 /** Range proof for leaves `index` to `index + count − 1`: the missing siblings bottom up, left before right on each
@@ -76,8 +76,8 @@ export function verifyMerkleRange({
   readonly path: readonly Uint8Array[]
   readonly sha256: Sha256
 }): boolean {
-  const isPlace = isU32(size) && isU32(index) && leaves.length >= 1 && index + leaves.length <= size
-  if (!isPlace || path.some((node) => node.length !== nodeSize)) return false
+  const isInRange = isU32(size) && isU32(index) && leaves.length >= 1 && index + leaves.length <= size
+  if (!isInRange || path.some((node) => node.length !== nodeSize)) return false
   let level = leaves.map((leaf) => hashLeaf(leaf, sha256))
   let first = index
   let used = 0

@@ -42,17 +42,19 @@ export function messageOfSetChange(change: SignedRequest, timestamp: number): Me
 
 /** Decodes the change request in a message. Does not verify signatures. */
 export function setChangeOfMessage(message: Message): Decoded<SetChange> {
-  const misfit = misfitOfRequest(message)
-  return misfit === undefined ? decodeSetChange(message.data) : { ok: false, reason: misfit }
+  const envelopeError = checkRequestEnvelope(message)
+  return envelopeError === undefined ? decodeSetChange(message.data) : { ok: false, reason: envelopeError }
 }
 
 /** Like `setChangeOfMessage`, but leaves the request undecoded, so it is cheap even on untrusted input. */
 export function signedRequestOfMessage(message: Message): Decoded<SignedRequest> {
-  const misfit = misfitOfRequest(message)
-  return misfit === undefined ? decodeSignedRequest(message.data) : { ok: false, reason: misfit }
+  const envelopeError = checkRequestEnvelope(message)
+  return envelopeError === undefined
+    ? decodeSignedRequest(message.data)
+    : { ok: false, reason: envelopeError }
 }
 
-function misfitOfRequest({ namespace, expiresAt }: Message): string | undefined {
+function checkRequestEnvelope({ namespace, expiresAt }: Message): string | undefined {
   if (namespace !== validatorsNamespace) return `namespace is not ${validatorsNamespace}`
   return expiresAt === undefined ? undefined : 'a request does not expire by height'
 }
@@ -60,23 +62,23 @@ function misfitOfRequest({ namespace, expiresAt }: Message): string | undefined 
 /** Returns why the next block may not include a message in a reserved namespace, or undefined if it may.
  *  @param message must satisfy `isReserved`.
  *  @param isConvicted whether the chain has evidence against the validator: only the first is valid.
- *  @param place the block that would include a change request. If absent, no change request is valid. */
+ *  @param changeContext the block that would include a change request. If absent, no change request is valid. */
 export function checkReservedMessage({
   message,
   genesis,
   isConvicted,
   verify,
-  place,
+  changeContext,
 }: {
   readonly message: Message
   readonly genesis: Pick<Genesis, 'validators' | 'faultModel'>
   readonly isConvicted: (validator: ValidatorIndex) => boolean
   readonly verify: VerifySigned
-  readonly place?: ChangeContext
+  readonly changeContext?: ChangeContext
 }): string | undefined {
-  if (message.namespace === validatorsNamespace && place !== undefined) {
+  if (message.namespace === validatorsNamespace && changeContext !== undefined) {
     const change = signedRequestOfMessage(message)
-    return change.ok ? checkSetChange({ change: change.value, place, verify }) : change.reason
+    return change.ok ? checkSetChange({ change: change.value, changeContext, verify }) : change.reason
   }
   if (message.namespace !== evidenceNamespace) return `${message.namespace} is reserved for the protocol`
   const evidence = evidenceOfMessage(message)

@@ -49,37 +49,41 @@ export interface ChangeContext {
  *  so approvals are verified before it is decoded, and its keys, the most expensive check, are validated last. */
 export function checkSetChange({
   change,
-  place,
+  changeContext,
   verify,
 }: {
   readonly change: SignedRequest
-  readonly place: ChangeContext
+  readonly changeContext: ChangeContext
   readonly verify: VerifySigned
 }): string | undefined {
-  const unwanted = checkWanted(change, place, verify)
+  const unwanted = checkWanted(change, changeContext, verify)
   if (unwanted !== undefined) return unwanted
   const request = decodeSetRequest(change.requestBytes)
   if (!request.ok) return request.reason
   const whole = { ...change, request: request.value }
   return (
-    checkPlan(whole.request, place) ??
-    checkReady(whole, place) ??
-    checkAlive(whole, place) ??
-    checkOtherSignatures(whole, place, verify) ??
-    checkNewKeys(whole.request, place)
+    checkPlan(whole.request, changeContext) ??
+    checkReady(whole, changeContext) ??
+    checkAlive(whole, changeContext) ??
+    checkOtherSignatures(whole, changeContext, verify) ??
+    checkNewKeys(whole.request, changeContext)
   )
 }
 
 /** Rules (a) and (b): whether a request is a valid successor to the current set. Ignores signatures. */
 export function checkRequest(
   request: SetRequest,
-  place: Pick<ChangeContext, 'set' | 'time' | 'fewestEraBlocks'>,
+  changeContext: Pick<ChangeContext, 'set' | 'time' | 'fewestEraBlocks'>,
 ): string | undefined {
-  return checkTurn(request, place) ?? checkPlan(request, place) ?? checkNewKeys(request, place)
+  return (
+    checkNumberAndExpiry(request, changeContext) ??
+    checkPlan(request, changeContext) ??
+    checkNewKeys(request, changeContext)
+  )
 }
 
 /** Rule (a). */
-function checkTurn(
+function checkNumberAndExpiry(
   { number, until }: Pick<SetRequest, 'number' | 'until'>,
   { set, time }: Pick<ChangeContext, 'set' | 'time'>,
 ): string | undefined {
@@ -93,8 +97,8 @@ function checkPlan(
   request: SetRequest,
   { set, fewestEraBlocks }: Pick<ChangeContext, 'set' | 'fewestEraBlocks'>,
 ): string | undefined {
-  const unfit = checkParameters(request, set, fewestEraBlocks)
-  if (unfit !== undefined) return unfit
+  const parameterError = checkParameters(request, set, fewestEraBlocks)
+  if (parameterError !== undefined) return parameterError
   if (request.validators.length < set.validators.length) return 'the request omits existing validator indexes'
   const changed = set.validators.findIndex((known, index) => {
     const wanted = request.validators[index]
@@ -125,8 +129,8 @@ function checkWanted(
 ): string | undefined {
   const head = decodeRequestHead(requestBytes)
   if (!head.ok) return head.reason
-  const untimely = checkTurn(head.value, { set, time })
-  if (untimely !== undefined) return untimely
+  const sequenceError = checkNumberAndExpiry(head.value, { set, time })
+  if (sequenceError !== undefined) return sequenceError
   const { powers, thresholds } = rulesOf({ ...set, faultModel })
   const signers = approvals.map(({ validator }) => validator)
   const power = powerOf(powers, signers)
@@ -149,21 +153,24 @@ function checkReady(
     if (blockIdAt(word.height) !== word.blockId)
       return `the ready confirmation of validator ${word.validator} refers to a block that is not in this chain`
   }
-  const said = new Set(ready.map(({ validator }) => validator))
+  const confirmed = new Set(ready.map(({ validator }) => validator))
   const missing = request.validators.findIndex(
-    ({ power }, index) => power > 0 && (set.validators[index]?.power ?? 0) === 0 && !said.has(index),
+    ({ power }, index) => power > 0 && (set.validators[index]?.power ?? 0) === 0 && !confirmed.has(index),
   )
   return missing === -1 ? undefined : `incoming validator ${missing} has not confirmed that it is ready`
 }
 
 /** Rule (e): a quorum of the new set is online. */
-function checkAlive({ request, ready, approvals }: SetChange, place: ChangeContext): string | undefined {
+function checkAlive(
+  { request, ready, approvals }: SetChange,
+  changeContext: ChangeContext,
+): string | undefined {
   // A protocol upgrade requires validators to run a release that supports it. An approval shows that; a commitment
   // does not.
-  const isNewer = request.protocol > place.set.protocol
-  const others = isNewer ? approvals.map(({ validator }) => validator) : place.attached
+  const isNewer = request.protocol > changeContext.set.protocol
+  const others = isNewer ? approvals.map(({ validator }) => validator) : changeContext.attached
   if (others === undefined) return undefined
-  const { powers, thresholds } = rulesOf({ ...request, faultModel: place.faultModel })
+  const { powers, thresholds } = rulesOf({ ...request, faultModel: changeContext.faultModel })
   const power = powerOf(powers, [...ready.map(({ validator }) => validator), ...others])
   if (isQuorum(thresholds, power)) return undefined
   return `only ${power} of the required ${thresholds.quorum} voting power of the new set is online`

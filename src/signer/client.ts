@@ -49,7 +49,7 @@ export class SignerClient {
     reject(new Error('too many requests are waiting for the signer')),
   )
   #stream: Duplex | undefined
-  #isGreeted = false
+  #isEstablished = false
   #lastId = 0
   #state: SignerState | undefined
   #introduction: Introduction | undefined
@@ -126,7 +126,7 @@ export class SignerClient {
   #connect(): void {
     const stream = this.#options.connect()
     this.#stream = stream
-    this.#isGreeted = false
+    this.#isEstablished = false
     let unanswered = 0
     let reason = 'it closed the connection'
     stream.on('error', (error) => {
@@ -137,9 +137,9 @@ export class SignerClient {
       unanswered = 0
       const { id, state, answer, error } = readReply(value)
       if (state !== undefined) this.#state = state
-      if (!this.#isGreeted) {
+      if (!this.#isEstablished) {
         if (error !== undefined) throw new Error(error)
-        this.#greeted(answer as Introduction)
+        this.#established(answer as Introduction)
         return
       }
       const asked = this.#asked.get(id)
@@ -155,13 +155,13 @@ export class SignerClient {
         stream.destroy(new Error('it is not responding'))
         return
       }
-      if (this.#isGreeted) this.#send(++this.#lastId, { ask: 'state' })
+      if (this.#isEstablished) this.#send(++this.#lastId, { ask: 'state' })
       this.#timer = setTimeout(beat, this.#times.beatMs)
     }
     this.#timer = setTimeout(beat, this.#times.beatMs)
   }
 
-  #greeted(introduction: Introduction): void {
+  #established(introduction: Introduction): void {
     const { log } = this.#options
     const known = this.#introduction
     if (known !== undefined && known.votingKey !== introduction.votingKey)
@@ -169,7 +169,7 @@ export class SignerClient {
         `its voting key has changed to ${introduction.votingKey}; restart this node if that is intended`,
       )
     this.#introduction = introduction
-    this.#isGreeted = true
+    this.#isEstablished = true
     this.#awayReason = undefined
     this.#warnedAt = Number.NEGATIVE_INFINITY
     log.info({ votingKey: introduction.votingKey }, 'connected to the signer')
@@ -180,7 +180,7 @@ export class SignerClient {
   #lost(reason: string): void {
     clearTimeout(this.#timer)
     this.#stream = undefined
-    this.#isGreeted = false
+    this.#isEstablished = false
     if (this.#isClosed) return
     this.#awayReason = reason
     const now = performance.now()
@@ -200,7 +200,7 @@ export class SignerClient {
       const id = ++this.#lastId
       const waiting = { question, height, resolve: resolve as (answer: unknown) => void, reject }
       this.#asked.set(id, waiting)
-      if (this.#isGreeted) this.#put(id, waiting)
+      if (this.#isEstablished) this.#put(id, waiting)
     })
   }
 

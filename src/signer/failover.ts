@@ -5,10 +5,10 @@
 
 /** Failover timeout: how long a standby's request waits for an active node that is connected but silent. Longer than a
  *  height's first view; otherwise a standby would abandon views that a busy active node is about to finish. */
-export const patienceMs = 3_000
+export const failoverDelayMs = 3_000
 
 export class Failover<Node extends object> {
-  readonly #patienceMs: number
+  readonly #failoverDelayMs: number
   readonly #schedule: (delayMs: number, action: () => void) => () => void
   #first: Node | undefined
   readonly #waiting = new Set<() => void>()
@@ -19,11 +19,11 @@ export class Failover<Node extends object> {
   /** @param options.schedule runs an action later and returns a cancel function. Defaults to `setTimeout`. */
   constructor(
     options: {
-      readonly patienceMs?: number
+      readonly failoverDelayMs?: number
       readonly schedule?: (delayMs: number, action: () => void) => () => void
     } = {},
   ) {
-    this.#patienceMs = options.patienceMs ?? patienceMs
+    this.#failoverDelayMs = options.failoverDelayMs ?? failoverDelayMs
     this.#schedule = options.schedule ?? timer
   }
 
@@ -83,7 +83,7 @@ export class Failover<Node extends object> {
       const poll = () => {
         if (this.#first === undefined || this.#first === node || !isOpen()) end()
       }
-      const cancel = this.#schedule(this.#patienceMs, end)
+      const cancel = this.#schedule(this.#failoverDelayMs, end)
       this.#waiting.add(poll)
     })
   }

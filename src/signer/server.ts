@@ -29,7 +29,7 @@ export class SignerServer {
     const { log } = this.#options
     const client: Client = { name, isKnown: false }
     let silentPolls = 0
-    const looks = setInterval(() => {
+    const pollTimer = setInterval(() => {
       if (++silentPolls > silentPollsMax) stream.destroy(new Error('idle timeout'))
     }, pollIntervalMs).unref()
     let reason = 'it closed the connection'
@@ -37,7 +37,7 @@ export class SignerServer {
       reason = error.message
     })
     stream.on('close', () => {
-      clearInterval(looks)
+      clearInterval(pollTimer)
       this.#service.leave(client)
       if (client.isKnown) log.info({ node: name, reason }, 'node disconnected')
     })

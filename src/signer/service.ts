@@ -94,11 +94,11 @@ export class SignerService {
   readonly #answers: {
     readonly [Q in MethodName]: (asked: MethodParams<Q>, client: Client) => Promise<Answer<Q>>
   } = {
-    hello: (asked, client) => this.#greet(asked, client),
+    hello: (asked, client) => this.#handshake(asked, client),
     sign: ({ requests }, client) => this.#sign(requests, client),
     prove: async ({ alpha }) => this.#options.prove(alpha),
     seen: async (asked) => {
-      await this.#judgeSeen(asked)
+      await this.#checkSeen(asked)
       return null
     },
     'close-gap': async (end) => {
@@ -122,7 +122,7 @@ export class SignerService {
     return attestingKey
   }
 
-  async #greet(hello: MethodParams<'hello'>, client: Client): Promise<Introduction> {
+  async #handshake(hello: MethodParams<'hello'>, client: Client): Promise<Introduction> {
     const { record, genesisHash, votingKey, vrfKey, log } = this.#options
     if (hello.protocol !== signerProtocol)
       throw new Error(
@@ -217,7 +217,7 @@ export class SignerService {
   }
 
   /** D4, across all nodes: a signature that is not in the record was made by another process. */
-  async #judgeSeen({ signed, isEvidence }: MethodParams<'seen'>): Promise<void> {
+  async #checkSeen({ signed, isEvidence }: MethodParams<'seen'>): Promise<void> {
     const { record, isOwn, log } = this.#options
     if (record.halted !== undefined) return
     const isContradiction = () => signed.every((each) => record.answersFor(subjectOf(each)?.height ?? -1))

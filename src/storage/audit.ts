@@ -98,7 +98,7 @@ class Audit {
       case 'evidence':
       case 'refusal':
       case 'refusalOrder':
-        return stored === undefined ? undefined : this.#faultOfSealed(kind, key, stored)
+        return stored === undefined ? undefined : this.#faultOfChecksummed(kind, key, stored)
       case 'namespaceCoverage':
       case 'namespaceHead':
       case 'namespaceSegment':
@@ -110,7 +110,7 @@ class Audit {
         // The version has already been read, using its checksummed copy.
         if (isEqual(metaKeys.format, key)) return faultOfFormat(stored)
         if (derivedMeta.some((derived) => isEqual(derived, key))) return this.#faultOfDerived(kind, entry)
-        return stored === undefined ? undefined : this.#faultOfSealed(kind, key, stored)
+        return stored === undefined ? undefined : this.#faultOfChecksummed(kind, key, stored)
       }
       default:
         return this.#faultOfDerived(kind, entry)
@@ -146,7 +146,7 @@ class Audit {
       case 'header':
       case 'blockIds':
         return heightIn(key.subarray(1)) >= kept.ids
-      case 'batchPlace':
+      case 'batchPosition':
       case 'blockHeight':
         return heightIn(stored ?? rebuilt ?? key) >= kept.ids
       case 'conviction':
@@ -173,7 +173,7 @@ class Audit {
       case 'setLink':
         // A set is determined by the block two heights earlier.
         return heightIn(key.subarray(1)) < haltedAt + 2
-      case 'batchPlace':
+      case 'batchPosition':
       case 'blockHeight':
       case 'conviction':
         // These values start with the height.
@@ -185,7 +185,7 @@ class Audit {
     }
   }
 
-  #faultOfSealed(kind: KeyKind, key: Uint8Array, checksummed: Uint8Array): string | undefined {
+  #faultOfChecksummed(kind: KeyKind, key: Uint8Array, checksummed: Uint8Array): string | undefined {
     const fault = checksumFault(key, checksummed)
     if (fault !== undefined) return fault
     try {

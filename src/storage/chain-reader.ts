@@ -97,8 +97,11 @@ export class ChainReader {
       if (bytes === undefined) return undefined
       const final = expect(`block ${height}`, decodeFinalBlock(bytes, this.context))
       // Corrupt bytes may still decode, but never to the same ids.
-      const places = await this.batchHeights(final.batches.map(({ id }) => id))
-      if (this.heightOfBlock(final.block.id) !== height || places.some((place) => isNotOf(place, height)))
+      const includedAt = await this.batchHeights(final.batches.map(({ id }) => id))
+      if (
+        this.heightOfBlock(final.block.id) !== height ||
+        includedAt.some((batchHeight) => isNotOf(batchHeight, height))
+      )
         throw corrupted(`block ${height}`, 'it does not match its stored hash')
       const skipped = this.store.get(heightKey('skipped', height))
       return { ...final, skipped: skipped === undefined ? [] : decodeSkipped(skipped) }
@@ -189,8 +192,8 @@ export class ChainReader {
       if (stored === undefined) throw corrupted(`block ${height}`, 'one of its batches is missing')
       return sha256Hex(openStoredBatch(stored).bytes) as string as BatchId
     })
-    const places = await this.batchHeights(batchIds)
-    if (places.some((place) => isNotOf(place, height)))
+    const includedAt = await this.batchHeights(batchIds)
+    if (includedAt.some((batchHeight) => isNotOf(batchHeight, height)))
       throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
     return { block, batchIds }
   }
@@ -384,9 +387,9 @@ export class ChainReader {
   }
 
   async #batchOfChain(id: BatchId): Promise<Batch | undefined> {
-    const place = this.store.get(batchPositionKey(id))
-    if (place === undefined) return undefined
-    const { height, position } = decodeBatchPosition(place)
+    const stored = this.store.get(batchPositionKey(id))
+    if (stored === undefined) return undefined
+    const { height, position } = decodeBatchPosition(stored)
     return this.#kept(height, async () => {
       const stored = this.store.get(blockBatchKey(height, position))
       const batch = stored === undefined ? undefined : this.openBatch(stored)
@@ -398,8 +401,8 @@ export class ChainReader {
 
 /** Whether a batch's indexed height rules out that it belongs to the block at `height`. With eras a batch may reappear
  *  in a later block, where its messages have expired. */
-function isNotOf(place: Height | undefined, height: Height): boolean {
-  return place === undefined || place < height
+function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
+  return batchHeight === undefined || batchHeight < height
 }
 
 function finalizationOf(height: Height, bytes: Uint8Array): Finalization {

@@ -240,9 +240,9 @@ export class ChainStore extends ChainReader {
     const skipped: SkippedMessage[] = []
     let next = 0
     for (const [batch, { messageIds }] of batches.entries()) {
-      const places = await this.messagePositions(messageIds, height)
-      for (const [message, place] of places.entries())
-        if (place?.height === height && place.index === next) next += 1
+      const positions = await this.messagePositions(messageIds, height)
+      for (const [message, position] of positions.entries())
+        if (position?.height === height && position.index === next) next += 1
         else skipped.push({ batch, message })
     }
     return skipped

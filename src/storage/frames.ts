@@ -31,7 +31,7 @@ const noSubject = '00'.repeat(32)
 export function positionOf(frame: HeightFrame): FramePosition {
   switch (frame.kind) {
     case 'block':
-      return placeOfBlock(frame.block.header.height, frame.block.id)
+      return positionOfBlock(frame.block.header.height, frame.block.id)
     case 'pool-commitment': {
       const { height, validator, bytes } = frame.commitment
       const subject = createHash('sha256').update(bytes).digest('hex')
@@ -56,7 +56,7 @@ export function positionOf(frame: HeightFrame): FramePosition {
   }
 }
 
-function placeOfBlock(height: Height, id: BlockId): FramePosition {
+function positionOfBlock(height: Height, id: BlockId): FramePosition {
   return { height, kind: frameKinds.block, view: 0, validator: 0, subject: id }
 }
 
@@ -66,7 +66,7 @@ export function keyOfFrame(frame: HeightFrame): Uint8Array {
 
 /** Key of a block that is not final yet. */
 export function keyOfBlock(height: Height, id: BlockId): Uint8Array {
-  return frameKey(placeOfBlock(height, id))
+  return frameKey(positionOfBlock(height, id))
 }
 
 /** The operation that stores a frame. */

@@ -13,9 +13,9 @@ const fields: Record<Exclude<KeyKind, 'meta'>, readonly (readonly [name: string,
   spans: [['height', 8]],
   skipped: [['height', 8]],
   blockIds: [['height', 8]],
-  batchPlace: [['batch', 32]],
+  batchPosition: [['batch', 32]],
   blockHeight: [['block', 32]],
-  messagePlace: [
+  messagePosition: [
     ['part', 4],
     ['message', 32],
   ],
@@ -68,12 +68,12 @@ export function describeKey(key: Uint8Array): string {
   if (kind === 'meta') return `meta (${nameOfMeta(key)})`
   if (kind.startsWith('namespace')) return `${wordsOf(kind)} (${bytesToHex(key)})`
   let at = 1
-  const places = fields[kind].map(([name, sizeBytes]) => {
+  const parts = fields[kind].map(([name, sizeBytes]) => {
     const field = bytesToHex(key.subarray(at, at + sizeBytes))
     at += sizeBytes
     return `${name} ${sizeBytes === 32 ? field : BigInt(`0x${field}`)}`
   })
-  return `${wordsOf(kind)} (${places.join(', ')})`
+  return `${wordsOf(kind)} (${parts.join(', ')})`
 }
 
 function nameOfMeta(key: Uint8Array): string {

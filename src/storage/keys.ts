@@ -30,14 +30,14 @@ export const kinds = {
    *  after the block is pruned. */
   blockIds: 0x15,
   /** batch id → height u64 · position u16. */
-  batchPlace: 0x18,
+  batchPosition: 0x18,
   /** block id → height u64. */
   blockHeight: 0x19,
   // 0x1a was used before format 4.
   /** validator u16 → height u64 of the block that convicted it. */
   conviction: 0x1b,
   /** Before format 8: part u32 · message id → height u64 · index u32, repeated for each earlier position. */
-  messagePlace: 0x1c,
+  messagePosition: 0x1c,
   /** Before format 8: part u32 → its Bloom filter, once it is full; checksummed. */
   messageFilter: 0x1d,
 
@@ -52,8 +52,8 @@ export const kinds = {
   // The current height's consensus state, and the mempool.
   /** batch id → receivedAt u64 · pinned u8 · the batch as in blockBatch; checksummed. */
   poolBatch: 0x30,
-  /** height u64 · kind u8 · view u32 · validator u16 · subject 32 → encoded frame, checksummed. Deleted when the height is
-   *  final. */
+  /** height u64 · kind u8 · view u32 · validator u16 · subject 32 → encoded frame, checksummed. Deleted when the height
+   *  is final. */
   frame: 0x31,
   /** validator u16 · height u64 → encoded evidence; checksummed. */
   evidence: 0x32,
@@ -119,7 +119,7 @@ export function blockBatchKey(height: Height, position: number): Uint8Array {
 }
 
 export function batchPositionKey(id: BatchId): Uint8Array {
-  return idKey(kinds.batchPlace, id)
+  return idKey(kinds.batchPosition, id)
 }
 
 export function blockHeightKey(id: BlockId): Uint8Array {
@@ -127,7 +127,7 @@ export function blockHeightKey(id: BlockId): Uint8Array {
 }
 
 export function messagePositionKey(part: number, id: MessageId): Uint8Array {
-  const key = newKey(kinds.messagePlace, 4 + 32)
+  const key = newKey(kinds.messagePosition, 4 + 32)
   key.writeUInt32BE(part, 1)
   writeId(key, 5, id)
   return key

@@ -67,7 +67,7 @@ export async function* deleteOlder(
     { gte: allOf('blockIds').gte, lt: heightKey('blockIds', ids) },
     allOf('indexPage'),
     // These keys are uniformly distributed, so compact the whole range.
-    allOf('batchPlace'),
+    allOf('batchPosition'),
     allOf('blockHeight'),
   ]) {
     await store.compact?.(range)
@@ -99,12 +99,12 @@ async function* inPieces(
 async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenerator<WriteOperation[], void> {
   for await (const [key, header] of store.iterate({ ...allOf('header'), lt: heightKey('header', ids) })) {
     const height = heightOfKey(key)
-    const places = (await batchIdsOf(store, height)).map(batchPositionKey)
-    const stored = await store.getMany(places)
+    const positionKeys = (await batchIdsOf(store, height)).map(batchPositionKey)
+    const stored = await store.getMany(positionKeys)
     // An expired batch may have been included again in a later block.
-    const own = places.filter((_, at) => {
-      const place = stored[at]
-      return place !== undefined && decodeBatchPosition(place).height === height
+    const own = positionKeys.filter((_, at) => {
+      const entry = stored[at]
+      return entry !== undefined && decodeBatchPosition(entry).height === height
     })
     yield [
       ...contentKeys(store, height),

@@ -90,7 +90,7 @@ export function decodeVersion(bytes: Uint8Array): number {
 /** A message's positions in formats 5 to 7, newest first. With eras a message can occur more than once. */
 export function decodeMessagePositions(bytes: Uint8Array): MessagePosition[] {
   const length = Math.max(1, Math.floor(bytes.length / messagePositionBytes))
-  return read('message place', bytes, (reader) =>
+  return read('message position', bytes, (reader) =>
     Array.from({ length }, () => ({ height: reader.u64(), index: reader.u32() })),
   )
 }
@@ -100,7 +100,7 @@ export function encodeBatchPosition({ height, position }: BatchPosition): Uint8A
 }
 
 export function decodeBatchPosition(bytes: Uint8Array): BatchPosition {
-  return read('batch place', bytes, (reader) => ({ height: reader.u64(), position: reader.u16() }))
+  return read('batch position', bytes, (reader) => ({ height: reader.u64(), position: reader.u16() }))
 }
 
 /** Encodes the spans of a block's sequence incrementally; there may be 100,000 of them. */

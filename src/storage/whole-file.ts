@@ -26,11 +26,11 @@ const linksMax = 40
 /** Resolves a symlink to its target, whether or not that exists; other paths are returned unchanged. Operators use
  *  symlinks to put data on another disk, so only the target may be renamed or replaced. */
 export function behindLinks(path: string): string {
-  let place = path
+  let current = path
   for (let links = 0; links < linksMax; links++) {
-    const target = linkAt(place)
-    if (target === undefined) return place
-    place = resolve(realFolderOf(place), target)
+    const target = linkAt(current)
+    if (target === undefined) return current
+    current = resolve(realFolderOf(current), target)
   }
   return path
 }

@@ -16,13 +16,13 @@ export class TrieError extends Error {
   readonly failure: TrieFailure
 
   constructor(failure: TrieFailure) {
-    super(sentenceOf(failure))
+    super(describeFailure(failure))
     this.code = failure.code
     this.failure = failure
   }
 }
 
-function sentenceOf(failure: TrieFailure): string {
+function describeFailure(failure: TrieFailure): string {
   switch (failure.code) {
     case 'missing-page':
       return `trie page ${failure.id} is missing`

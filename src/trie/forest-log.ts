@@ -23,7 +23,7 @@ import { dirtyPages, packPages, packRecords } from './log-pieces.ts'
 import type { Entry, Page } from './page.ts'
 import { copyHash, PAGE_ENTRIES_MAX, readU32, readU48, writeU32, writeU48 } from './page-layout.ts'
 import type { TriePages } from './pages.ts'
-import { PAGE_ROOM_BYTES, type PagePiece, type PageRange } from './ports.ts'
+import { PAGE_CAPACITY_BYTES, type PagePiece, type PageRange } from './ports.ts'
 import { EMPTY_TRIE, type TrieRoot, topOf } from './root.ts'
 import type { NewCheckpoint, StoredTrie, StoredTrieWrites } from './stored-trie.ts'
 
@@ -69,7 +69,7 @@ export class ForestLog {
       descriptors.push(descriptor)
       id = previous
     }
-    const leavesId = descriptorId + (descriptors[0]?.length ?? 0) + PAGE_ROOM_BYTES
+    const leavesId = descriptorId + (descriptors[0]?.length ?? 0) + PAGE_CAPACITY_BYTES
     const closed: ClosedTrie[] = []
     for (const descriptor of descriptors.reverse()) closed.push(closedTrie(descriptor, closed.at(-1), pages))
     const inserted = insertGroup(EMPTY_TRIE, readLeaves({ first: leavesId, next: nextId }, pages), pages)
@@ -148,7 +148,7 @@ export class ForestLog {
 
 /** Opens a closed trie with its own page cache, which is freed when the caller drops it. */
 export function readClosedTrie({ descriptor }: ClosedTrie, source: TriePages): PagedTrie {
-  const pages = source.anew()
+  const pages = source.emptyCopy()
   return { root: decodeCheckpoint(descriptor.subarray(RECORD_AT), pages).root, pages }
 }
 
@@ -156,7 +156,7 @@ export function readClosedTrie({ descriptor }: ClosedTrie, source: TriePages): P
 export function passesFilter({ descriptor }: ClosedTrie, key: Uint8Array, pages: TriePages): boolean {
   const blocks = readU48(descriptor, BLOCKS_AT)
   if (blocks === 0) return true
-  const offset = filterBlockOf(key, 0, blocks) * (FILTER_BLOCK_BYTES + PAGE_ROOM_BYTES)
+  const offset = filterBlockOf(key, 0, blocks) * (FILTER_BLOCK_BYTES + PAGE_CAPACITY_BYTES)
   return mayHave(pages.record(readU48(descriptor, FILTER_AT) + offset), key)
 }
 
@@ -196,7 +196,7 @@ function readLeaves({ first, next }: PageRange, pages: TriePages): LeafGroup {
         leafHash: bytes.subarray(at + HASH_BYTES, at + HEIGHT_AT),
         reference: { height: readU48(bytes, at + HEIGHT_AT), index: readU32(bytes, at + INDEX_AT) },
       })
-    id += bytes.length + PAGE_ROOM_BYTES
+    id += bytes.length + PAGE_CAPACITY_BYTES
   }
   return LeafGroup.of(leaves)
 }

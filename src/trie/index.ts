@@ -26,7 +26,7 @@ export { LeafGroup, type NewLeaf } from './leaf-group.ts'
 export { LocalStateTrie } from './local-state-trie.ts'
 export { TriePages, type TriePagesOptions } from './pages.ts'
 export type * from './ports.ts'
-export { nextPageId, PAGE_LENGTH_BYTES, PAGE_ROOM_BYTES, pagesOf } from './ports.ts'
+export { nextPageId, PAGE_LENGTH_BYTES, PAGE_CAPACITY_BYTES, pagesOf } from './ports.ts'
 export {
   absenceOf,
   inclusionOf,

@@ -76,14 +76,14 @@ export class LeafGroup {
     const ranks = Float64Array.from({ length: this.count }, (_, at) => this.#rank(at))
     const order = Uint32Array.from({ length: this.count }, (_, at) => at)
     order.sort((a, b) => (ranks[a] ?? 0) - (ranks[b] ?? 0) || this.#compare(a, b) || a - b)
-    const chosen = order.filter((at, place) => place === 0 || this.#compare(order[place - 1] ?? 0, at) !== 0)
+    const chosen = order.filter((at, slot) => slot === 0 || this.#compare(order[slot - 1] ?? 0, at) !== 0)
     const sorted = new LeafGroup(chosen.length)
-    for (let place = 0; place < chosen.length; place += 1) {
-      const at = chosen[place] ?? 0
-      copyHash(this.keys, at * HASH_BYTES, sorted.keys, place * HASH_BYTES)
-      copyHash(this.hashes, at * HASH_BYTES, sorted.hashes, place * HASH_BYTES)
-      sorted.#heights[place] = this.#heights[at] ?? 0
-      sorted.#indexes[place] = this.#indexes[at] ?? 0
+    for (let slot = 0; slot < chosen.length; slot += 1) {
+      const at = chosen[slot] ?? 0
+      copyHash(this.keys, at * HASH_BYTES, sorted.keys, slot * HASH_BYTES)
+      copyHash(this.hashes, at * HASH_BYTES, sorted.hashes, slot * HASH_BYTES)
+      sorted.#heights[slot] = this.#heights[at] ?? 0
+      sorted.#indexes[slot] = this.#indexes[at] ?? 0
     }
     return sorted
   }

@@ -79,7 +79,7 @@ export class LocalStateTrie implements StateTrie {
   #before: Snapshot | undefined
   #top: TrieTop
   /** Earlier roots of recently closed tries, by their last height. */
-  readonly #closedPasts = new Map<number, PastTries>()
+  readonly #closedHistories = new Map<number, PastTries>()
   /** Pages for the new trie, in case the next block starts one. */
   #nextPages: TriePages | undefined
   /** Candidate executions for the next height, oldest first. */
@@ -164,7 +164,7 @@ export class LocalStateTrie implements StateTrie {
     this.#before = this.#latest
     this.#latest = this.#snapshot(leaves === undefined ? undefined : leaves + inserted.added)
     this.#top = top
-    this.#closedPasts.delete(this.#oldestHeight - 1)
+    this.#closedHistories.delete(this.#oldestHeight - 1)
     this.#nextPages = undefined
     this.#executions.delete(execution)
     for (const other of this.#executions.values()) other.pages.discard(other.inserted)
@@ -201,8 +201,8 @@ export class LocalStateTrie implements StateTrie {
 
   #pastOf(closed: ClosedTrie | undefined): PastTries {
     if (closed === undefined) return this.#open.past
-    const past = this.#closedPasts.get(closed.last) ?? new PastTries(this.#pastMax)
-    this.#closedPasts.set(closed.last, past)
+    const past = this.#closedHistories.get(closed.last) ?? new PastTries(this.#pastMax)
+    this.#closedHistories.set(closed.last, past)
     return past
   }
 
@@ -212,20 +212,20 @@ export class LocalStateTrie implements StateTrie {
   }
 
   #emptyPages(base: number): TriePages {
-    if (base !== this.height) return this.#latest.pages.anew()
-    this.#nextPages ??= this.#latest.pages.anew()
+    if (base !== this.height) return this.#latest.pages.emptyCopy()
+    this.#nextPages ??= this.#latest.pages.emptyCopy()
     return this.#nextPages
   }
 
   #beginEra(pages: TriePages): void {
-    this.#open = this.#open.anew(pages, (this.#log ?? this.#open).pageRange, this.#rule)
+    this.#open = this.#open.emptyCopy(pages, (this.#log ?? this.#open).pageRange, this.#rule)
     this.#log = undefined
   }
 
   #beginNextTrie(pages: TriePages): void {
     const { height, past, liveRange } = this.#open
     this.#log ??= new ForestLog(liveRange)
-    this.#closedPasts.set(height, past)
+    this.#closedHistories.set(height, past)
     this.#open = this.#inMemory(emptyCheckpoint(height, liveRange.next), pages)
   }
 

@@ -2,7 +2,7 @@
 
 import type { Page, PageRef } from './page.ts'
 import { packPage } from './page-packing.ts'
-import { PAGE_LENGTH_BYTES, PAGE_ROOM_BYTES, type PagePiece } from './ports.ts'
+import { PAGE_LENGTH_BYTES, PAGE_CAPACITY_BYTES, type PagePiece } from './ports.ts'
 import type { TrieRoot } from './root.ts'
 
 /** Chunk size for serializing pages. A large block writes tens of megabytes, and a single array that large would stay
@@ -29,13 +29,13 @@ export function* packPages(pages: readonly Page[], firstId: number): Generator<P
 
 /** Packs records that are no larger than a page. The log stores and checks them like pages. */
 export function packRecords(records: readonly Uint8Array[], firstId: number): PagePiece {
-  const bytes = new Uint8Array(records.reduce((sum, { length }) => sum + length + PAGE_ROOM_BYTES, 0))
+  const bytes = new Uint8Array(records.reduce((sum, { length }) => sum + length + PAGE_CAPACITY_BYTES, 0))
   const view = new DataView(bytes.buffer)
   let at = 0
   for (const record of records) {
     view.setUint16(at, record.length)
     bytes.set(record, at + PAGE_LENGTH_BYTES)
-    at += record.length + PAGE_ROOM_BYTES
+    at += record.length + PAGE_CAPACITY_BYTES
   }
   return { firstId, bytes }
 }

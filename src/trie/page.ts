@@ -1,7 +1,7 @@
 // Trie pages, the unit of storage and caching. A page is a connected part of the trie: up to sixteen entries in key
 // order, each a leaf or a child page, and the branches that join them. The keys determine its shape: a range of entries
-// branches at the lowest bit index at which two adjacent keys differ, and that bit is unique. So a page of n entries has
-// n − 1 branches, and each is stored with the entry to its right.
+// branches at the lowest bit index at which two adjacent keys differ, and that bit is unique. So a page of n entries
+// has n − 1 branches, and each is stored with the entry to its right.
 //
 // The layout is the same in memory (in a `Slab`) and on disk, 110 bytes per entry:
 //
@@ -26,7 +26,7 @@ import {
   readU32,
   readU48,
 } from './page-layout.ts'
-import { PAGE_ROOM_BYTES } from './ports.ts'
+import { PAGE_CAPACITY_BYTES } from './ports.ts'
 
 /** A reference to an immutable page, which may be in memory, in the store or both. */
 export class PageRef {
@@ -73,7 +73,7 @@ export interface Entry {
   level: number
 }
 
-interface PagePlace {
+interface PageLocation {
   readonly start: number
   readonly count: number
   readonly slab: Slab | undefined
@@ -91,18 +91,18 @@ export class Page {
   readonly #slab: Slab | undefined
   readonly #use: number
 
-  /** @param place the entries' location, and the slab that holds them, if any. */
+  /** @param location the entries' location, and the slab that holds them, if any. */
   constructor(
     bytes: Uint8Array,
     below: readonly (PageRef | undefined)[] = NO_PAGES,
-    place: PagePlace = { start: 0, count: bytes.length / ENTRY_BYTES, slab: undefined },
+    location: PageLocation = { start: 0, count: bytes.length / ENTRY_BYTES, slab: undefined },
   ) {
     this.bytes = bytes
-    this.start = place.start
-    this.count = place.count
+    this.start = location.start
+    this.count = location.count
     this.below = below
-    this.#slab = place.slab
-    this.#use = place.slab?.uses ?? 0
+    this.#slab = location.slab
+    this.#use = location.slab?.uses ?? 0
   }
 
   /** Whether the page's memory has been reused, because it belonged to a discarded trie. */
@@ -128,7 +128,7 @@ export class Page {
 
   /** Size in the log, in bytes. */
   get storedBytes(): number {
-    return this.count * ENTRY_BYTES + PAGE_ROOM_BYTES
+    return this.count * ENTRY_BYTES + PAGE_CAPACITY_BYTES
   }
 
   /** First bit at which the page's leaves differ. Requires at least two entries. */
@@ -253,7 +253,7 @@ export class Slab {
 }
 
 /** Decodes a stored page; undefined if the bytes are not a valid page.
- *  @param place the bytes' offset and their slab. */
+ *  @param location the bytes' offset and their slab. */
 export function decodePage(
   bytes: Uint8Array,
   { start, sizeBytes, slab }: { start: number; sizeBytes: number; slab: Slab | undefined } = {

@@ -6,7 +6,7 @@ import { TrieError } from './errors.ts'
 import { decodePage, type Page, type PageRef, type Slab } from './page.ts'
 import { copyHash, ENTRY_BYTES } from './page-layout.ts'
 import type { BranchHasher, BranchTasks, Hasher, StoredPage, TriePageSource } from './ports.ts'
-import { SlabKeeper, type SlabRow } from './slab.ts'
+import { SlabAllocator, type SlabRow } from './slab.ts'
 
 const DEFAULT_CACHED_BYTES_MAX = 32 * 1024 * 1024
 /** Approximate per-page memory overhead: objects, and unused space in its slab (measured). */
@@ -36,7 +36,7 @@ export class TriePages {
   /** Clean pages, in a ring for CLOCK eviction: a page used since the hand last passed gets a second chance. This
    *  approximates LRU at the cost of one assignment per use. */
   readonly #ring: PageRef[] = []
-  readonly #slabs = new SlabKeeper()
+  readonly #slabs = new SlabAllocator()
   #hand = 0
   #heldBytes = 0
 
@@ -53,7 +53,7 @@ export class TriePages {
   }
 
   /** Returns an empty cache over the same store. */
-  anew(): TriePages {
+  emptyCopy(): TriePages {
     return new TriePages(this.#options)
   }
 
@@ -62,7 +62,7 @@ export class TriePages {
     return this.#heldBytes
   }
 
-  /** See `SlabKeeper.waitingBytes`. */
+  /** See `SlabAllocator.waitingBytes`. */
   get waitingBytes(): number {
     return this.#slabs.waitingBytes
   }
@@ -149,7 +149,7 @@ export class TriePages {
     const { id } = ref
     if (id === undefined) throw new RangeError('a page of a trie that is no longer kept')
     const bytes = this.record(id)
-    const { slab, start } = this.#slabs.roomForLoaded(bytes.length)
+    const { slab, start } = this.#slabs.allocateLoaded(bytes.length)
     slab.bytes.set(bytes, start)
     const page = decodePage(slab.bytes, { start, sizeBytes: bytes.length, slab })
     if (page === undefined) throw new TrieError({ code: 'bad-page', id })

@@ -24,7 +24,7 @@ export class PastTries {
   /** Undo records of consecutive blocks, oldest first. */
   readonly #notes: Note[] = []
   /** Hashes recomputed from the leaves because undo records were missing. */
-  readonly #remade = new Map<number, ReadonlyMap<number, Uint8Array | null>>()
+  readonly #rebuilt = new Map<number, ReadonlyMap<number, Uint8Array | null>>()
 
   /** @param blocksMax number of earlier blocks whose trie can be restored. */
   constructor(blocksMax: number) {
@@ -40,7 +40,7 @@ export class PastTries {
     // Until the block is stored, callers count from the previous one.
     const oldest = height - 1 - this.#blocksMax
     if (this.#notes.length > this.#blocksMax + 1) this.#notes.shift()
-    for (const each of this.#remade.keys()) if (each < oldest) this.#remade.delete(each)
+    for (const each of this.#rebuilt.keys()) if (each < oldest) this.#rebuilt.delete(each)
   }
 
   /** Returns the trie after block `height`, valid only for proofs of `key`.
@@ -76,7 +76,7 @@ export class PastTries {
     const hashes = new Map<number, Uint8Array | null>()
     const oldest = this.#notes[0]
     const isNoted = oldest !== undefined && oldest.height <= height + 1
-    if (!isNoted) return this.#remadeAt(height, latest)
+    if (!isNoted) return this.#rebuiltAt(height, latest)
     for (let bucket = 0; bucket < BUCKETS; bucket += 1) hashes.set(bucket, hashOf(partOf(latest, bucket)))
     // Apply newest first, so that the earliest block above `height` wins: it recorded the hash as of `height`.
     for (const note of this.#notes.toReversed()) {
@@ -86,8 +86,8 @@ export class PastTries {
     return hashes
   }
 
-  #remadeAt(height: number, latest: PagedTrie): ReadonlyMap<number, Uint8Array | null> {
-    const known = this.#remade.get(height)
+  #rebuiltAt(height: number, latest: PagedTrie): ReadonlyMap<number, Uint8Array | null> {
+    const known = this.#rebuilt.get(height)
     if (known !== undefined) return known
     const hashes = new Map<number, Uint8Array | null>()
     for (let bucket = 0; bucket < BUCKETS; bucket += 1) {
@@ -97,7 +97,7 @@ export class PastTries {
       builder.hash()
       hashes.set(bucket, part === undefined ? null : sideOf(part).hash)
     }
-    this.#remade.set(height, hashes)
+    this.#rebuilt.set(height, hashes)
     return hashes
   }
 

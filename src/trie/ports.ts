@@ -29,7 +29,7 @@ export interface LeafReference {
 }
 
 /** The log's per-page overhead: a page's number + its size + this overhead is the next page's number. */
-export const PAGE_ROOM_BYTES = 6
+export const PAGE_CAPACITY_BYTES = 6
 /** The part of the overhead that precedes the page and holds its length (big-endian). The rest follows the page and is
  *  reserved for the log. */
 export const PAGE_LENGTH_BYTES = 2
@@ -56,7 +56,7 @@ export interface StoredPage {
 
 /** Number of the page after this one. */
 export function nextPageId({ id, bytes }: StoredPage): number {
-  return id + bytes.length + PAGE_ROOM_BYTES
+  return id + bytes.length + PAGE_CAPACITY_BYTES
 }
 
 /** Stored pages by their number. */
@@ -76,7 +76,7 @@ export function pagesOf({ firstId, bytes }: PagePiece): StoredPage[] {
     const start = at + PAGE_LENGTH_BYTES
     const end = start + view.getUint16(at)
     pages.push({ id: firstId + at, bytes: bytes.subarray(start, end) })
-    at += end - start + PAGE_ROOM_BYTES
+    at += end - start + PAGE_CAPACITY_BYTES
     if (at > bytes.length) throw new RangeError('a piece of the log ends within a page')
   }
   return pages

@@ -52,7 +52,7 @@ export class SlabRow {
 }
 
 /** Tracks the slabs that hold a trie's pages, and compacts the sparse ones. */
-export class SlabKeeper {
+export class SlabAllocator {
   readonly #spares: Slab[] = []
   readonly #row = new SlabRow(this.#spares)
   /** A separate row for loaded pages: most are replaced soon, which frees their whole slab at once. */
@@ -79,7 +79,7 @@ export class SlabKeeper {
   }
 
   /** Allocates space for a page loaded from the store. */
-  roomForLoaded(sizeBytes: number): { readonly slab: Slab; readonly start: number } {
+  allocateLoaded(sizeBytes: number): { readonly slab: Slab; readonly start: number } {
     return this.#loaded.room(sizeBytes)
   }
 

@@ -141,7 +141,7 @@ export class StoredTrie {
 
   /** Returns an empty trie for the next block that continues the same log. This trie must not be appended to
    *  afterwards. The new trie's first checkpoint deletes all pages in `log`. */
-  anew(pages: TriePages, log: PageRange, rule: CheckpointRule): StoredTrie {
+  emptyCopy(pages: TriePages, log: PageRange, rule: CheckpointRule): StoredTrie {
     const checkpoint = emptyCheckpoint(this.#height, log.next)
     const next = new StoredTrie({ pages, checkpoint, pastMax: this.#pastMax, rule })
     next.#firstId = log.first
@@ -302,7 +302,7 @@ export class StoredTrie {
     if (height === this.#height && firstId > this.#firstId) return { pages, checkpoint: undefined }
     this.#writing = undefined
     this.#firstId = firstId
-    this.#dead.forgetBefore(firstId)
+    this.#dead.pruneBefore(firstId)
     const bytes = encodeCheckpoint({ ...checkpoint, nextId: this.#nextId })
     return { pages, checkpoint: { bytes, firstPageId: firstId } }
   }

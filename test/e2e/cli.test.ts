@@ -16,7 +16,7 @@ async function run(...args: string[]): Promise<{ code: number; out: string[]; er
     note: (line) => err.push(line),
     progress: () => undefined,
     async *input() {},
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   return { code, out, err }
 }

@@ -1,4 +1,4 @@
-// Bugs that `--bug` puts into every node: any mutant, or a leak that only real processes show.
+// Bugs that `--bug` injects into every node: any mutant, or a leak that only real processes show.
 import { mutants } from '../mutants/index.ts'
 import type { Patch } from '../mutants/patch.ts'
 

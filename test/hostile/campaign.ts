@@ -1,5 +1,5 @@
 // One hostile run: a network under load and faults in rounds. After each round the network has to continue. At the end
-// no message may be lost or duplicated, and nothing signed twice.
+// no message may be lost or duplicated, and no validator may have double-signed.
 import assert from 'node:assert/strict'
 import { assertOneSequence, isSettled, sequenceOf, statusOf } from '../support/chains.ts'
 import { Random } from '../support/random.ts'
@@ -7,7 +7,7 @@ import { waitFor } from '../support/wait.ts'
 import { WireListener } from '../support/wire-listener.ts'
 import { Faults, isReady } from './faults.ts'
 import { Finals } from './finals.ts'
-import type { Ground } from './ground.ts'
+import type { Testbed } from './testbed.ts'
 import { Load } from './load.ts'
 import { type FaultKind, faultKinds, type Manifest } from './manifest.ts'
 import { Watch } from './watch.ts'
@@ -19,10 +19,10 @@ export interface Outcome {
   readonly rounds: number
   readonly roundsPlanned: number
   readonly faults: Partial<Record<FaultKind, number>>
-  /** Kinds of faults that this machine cannot make, with the reason. */
+  /** Kinds of faults that this machine cannot inject, with the reason. */
   readonly leftOut: Partial<Record<FaultKind, string>>
   readonly messages: number
-  /** Messages that only one node had promised when it lost its disk. */
+  /** Messages that only one node had acknowledged when it lost its disk. */
   readonly messagesLostWithDisks: number
   readonly blocks: number
   /** Number of different signed statements in records and on the wire. */
@@ -41,24 +41,24 @@ const lookedUp = 60
 
 export async function runCampaign(options: {
   manifest: Manifest
-  ground: Ground
+  testbed: Testbed
   note: (line: string) => void
 }): Promise<Outcome> {
-  const { manifest, ground, note } = options
-  const { nodes } = ground
+  const { manifest, testbed, note } = options
+  const { nodes } = testbed
   const random = new Random(manifest.seed ^ 0x10ad)
   const load = new Load({ nodes, random, ...manifest.load })
   const finals = new Finals(nodes)
   const watch = new Watch(nodes)
-  const faults = new Faults({ ground, load, finals, watch, note })
+  const faults = new Faults({ testbed, load, finals, watch, note })
   const closing: (() => Promise<void>)[] = []
   try {
     await Promise.all(nodes.map((node) => node.start()))
     const allReady = async () => (await Promise.all(nodes.map(isReady))).every(Boolean)
     await waitFor('all nodes are ready', allReady, { timeoutMs: recoveryTimeoutMs })
-    await listen(ground, watch, closing)
+    await listen(testbed, watch, closing)
     load.start()
-    await goOn(ground)
+    await awaitProgress(testbed)
 
     const recoveries: number[] = []
     const startedAt = performance.now()
@@ -71,11 +71,11 @@ export async function runCampaign(options: {
       await Promise.all(round.faults.map((fault) => faults.perform(fault)))
       await faults.heal()
       const healedAt = performance.now()
-      await goOn(ground)
+      await awaitProgress(testbed)
       const seconds = (performance.now() - healedAt) / 1_000
       recoveries.push(seconds)
       await finals.update()
-      await checkRound({ ground, load, finals, watch })
+      await checkRound({ testbed, load, finals, watch })
       note(
         `all go on after ${seconds.toFixed(1)} s; block ${finals.height}, ${load.promisedCount} messages promised`,
       )
@@ -85,24 +85,24 @@ export async function runCampaign(options: {
     await waitFor('all nodes have one tip and nothing is pending', () => isSettled(nodes, 1), {
       timeoutMs: settleTimeoutMs,
     })
-    const blocks = await checkSequence(ground, load)
+    const blocks = await checkSequence(testbed, load)
     await finals.update()
-    await checkRound({ ground, load, finals, watch })
+    await checkRound({ testbed, load, finals, watch })
     const growth = watch.growth(manifest.witness.node)
     assert.deepEqual(growth.problems, [])
-    const droppedPackets = await ground.droppedPackets()
+    const droppedPackets = await testbed.droppedPackets()
 
     // The nodes' data has to agree with the chain.
     for (const index of nodes.keys()) watch.mayEnd.add(index)
     await Promise.all(nodes.map((node) => node.stop()))
-    watch.look()
+    watch.poll()
     assert.deepEqual(watch.problems, [])
     for (const node of nodes) {
       const { code, output } = await node.diseq('check')
       assert.equal(code, 0, `diseq check of ${node.name}:\n${output}`)
     }
 
-    const leftOut = Object.fromEntries(ground.missing)
+    const leftOut = Object.fromEntries(testbed.missing)
     const counts = Object.fromEntries(faults.counts)
     const rounds = manifest.rounds.slice(0, recoveries.length)
     checkSomethingHappened({ rounds, counts, leftOut, droppedPackets, blocks, load, watch })
@@ -129,8 +129,8 @@ export async function runCampaign(options: {
 }
 
 /** Listens to the network's gossip, which would show a signature that no record has. */
-async function listen(ground: Ground, watch: Watch, closing: (() => Promise<void>)[]): Promise<void> {
-  const { genesis, nodes, p2pAddresses } = ground
+async function listen(testbed: Testbed, watch: Watch, closing: (() => Promise<void>)[]): Promise<void> {
+  const { genesis, nodes, p2pAddresses } = testbed
   const network = {
     genesis,
     nodes: p2pAddresses.map((p2pAddress) => ({ p2pAddress })),
@@ -140,8 +140,8 @@ async function listen(ground: Ground, watch: Watch, closing: (() => Promise<void
 }
 
 /** Resolves when every node is ready and has a block that no node has now. */
-async function goOn(ground: Ground): Promise<void> {
-  const { nodes } = ground
+async function awaitProgress(testbed: Testbed): Promise<void> {
+  const { nodes } = testbed
   const heights = async () => (await Promise.all(nodes.map(statusOf))).map(({ finalHeight }) => finalHeight)
   let now = await waitFor('all nodes answer', heights, { timeoutMs: recoveryTimeoutMs })
   const highest = Math.max(...now)
@@ -151,7 +151,7 @@ async function goOn(ground: Ground): Promise<void> {
     const ready = await Promise.all(nodes.map(isReady))
     return ready.every(Boolean) && now.every((height) => height > highest)
   }
-  // A node that lost its database fetches the chain. This takes as long as the chain is long and is not a standstill.
+  // A node that lost its database fetches the chain. This takes as long as the chain is long and is not a stall.
   const comesCloser = () => {
     const before = lowest
     lowest = Math.max(lowest, Math.min(...now, highest + 1))
@@ -163,23 +163,23 @@ async function goOn(ground: Ground): Promise<void> {
 
 /** Checks that have to pass after every round. */
 async function checkRound(parts: {
-  ground: Ground
+  testbed: Testbed
   load: Load
   finals: Finals
   watch: Watch
 }): Promise<void> {
-  const { ground, load, finals, watch } = parts
-  watch.look()
+  const { testbed, load, finals, watch } = parts
+  watch.poll()
   assert.deepEqual([...watch.problems, ...load.problems, ...finals.problems], [])
-  for (const node of ground.nodes) {
+  for (const node of testbed.nodes) {
     const { evidence } = await node.json<{ evidence: readonly unknown[] }>('/v1/evidence')
     assert.deepEqual(evidence, [], `${node.name} holds evidence, and nobody lied`)
   }
 }
 
-/** Checks that all nodes have one sequence, with every promised message in it once, at the place that a client was
- *  told. Returns the number of blocks. */
-async function checkSequence({ nodes }: Ground, load: Load): Promise<number> {
+/** Checks that all nodes have one sequence, with every acknowledged message in it once, at the position reported to
+ *  its client. Returns the number of blocks. */
+async function checkSequence({ nodes }: Testbed, load: Load): Promise<number> {
   const blocks = await assertOneSequence(nodes, [])
   const sequence = new Set(sequenceOf(blocks))
   const lost = [...load.promised].filter((id) => !sequence.has(id))

@@ -10,7 +10,7 @@ import { attempt, type CommandEnd, finish, isThere, run } from './command.ts'
 import { buildImage, composeCommand, image, nodeNames, Project, root, validators } from './compose-project.ts'
 import { fakeTimeLibrary, writeOffset } from './fake-time.ts'
 import { fill, free } from './filler.ts'
-import type { Ground, GroundNode, LinkRule, MakeGround } from './ground.ts'
+import type { Testbed, TestbedNode, LinkRule, CreateTestbed } from './testbed.ts'
 import type { FaultKind, Manifest } from './manifest.ts'
 
 const [httpPort, p2pPort] = [8080, 9080]
@@ -32,7 +32,7 @@ export function whatIsMissing(): string | undefined {
   return isHere ? undefined : `the image ${base} is out of reach`
 }
 
-export const makeCompose: MakeGround = async ({ manifest, folder }) => {
+export const makeCompose: CreateTestbed = async ({ manifest, folder }) => {
   if (manifest.validators !== validators) throw new Error(`compose.yaml has ${validators} validators`)
   buildImage()
   const compose = new Project(folder, manifest)
@@ -47,8 +47,8 @@ export const makeCompose: MakeGround = async ({ manifest, folder }) => {
   }
 }
 
-class Containers implements Ground {
-  readonly genesis: Ground['genesis']
+class Containers implements Testbed {
+  readonly genesis: Testbed['genesis']
   readonly nodes: readonly ContainerNode[]
   readonly p2pAddresses: readonly string[]
   readonly missing = new Map<FaultKind, string>()
@@ -78,7 +78,7 @@ class Containers implements Ground {
     )
     if (fakeTimeLibrary() === undefined) this.missing.set('clock', 'libfaketime is not installed')
     this.#timer = setInterval(() => {
-      for (const node of this.nodes) node.look()
+      for (const node of this.nodes) node.poll()
     }, pollIntervalMs)
   }
 
@@ -112,18 +112,18 @@ class Containers implements Ground {
         const chance = lossPercent < 100 ? `numgen random mod 100 < ${lossPercent} ` : ''
         return `ip saddr ${addressOf(this.#project, from)} ${chance}counter drop`
       })
-    const strangers = ['sport', 'dport'].map(
+    const outsiders = ['sport', 'dport'].map(
       (end) => `ip saddr != { ${addresses} } tcp ${end} ${p2pPort} drop`,
     )
     const rows = [
       'type filter hook input priority 0',
       ...lines,
-      ...(this.#rules.length === 0 ? [] : strangers),
+      ...(this.#rules.length === 0 ? [] : outsiders),
     ]
     const text = `table inet ${table}\ndelete table inet ${table}\ntable inet ${table} {\nchain input {\n${rows.join('\n')}\n}\n}\n`
     const { status, stderr } = attempt('nsenter', [...enter(node), 'nft', '-f', '-'], text)
     // The container may be ending.
-    if (status !== 0 && node.look().isRunning) throw new Error(`nft in ${node.name}: ${stderr}`)
+    if (status !== 0 && node.poll().isRunning) throw new Error(`nft in ${node.name}: ${stderr}`)
   }
 }
 
@@ -134,7 +134,7 @@ interface State {
   readonly startedAt: string
 }
 
-class ContainerNode extends NodeHttp implements GroundNode {
+class ContainerNode extends NodeHttp implements TestbedNode {
   readonly home: string
   readonly #container: string
   readonly #address: string
@@ -176,7 +176,7 @@ class ContainerNode extends NodeHttp implements GroundNode {
   }
 
   /** Asks the engine for the container's state. */
-  look(): ContainerNode {
+  poll(): ContainerNode {
     const format = '{{.State.Running}} {{.State.Pid}} {{.State.ExitCode}} {{.State.StartedAt}}'
     const [isRunning, pid, exitCode, startedAt = ''] = engine(
       'inspect',
@@ -197,12 +197,12 @@ class ContainerNode extends NodeHttp implements GroundNode {
 
   async start(): Promise<void> {
     engine('start', this.#container)
-    this.look()
+    this.poll()
     this.#onStart()
     await waitFor(
       `${this.name} serves`,
       async () => {
-        if (!this.look().isRunning) return true
+        if (!this.poll().isRunning) return true
         return (await this.get('/health/live')).status === 200
       },
       { timeoutMs: startTimeoutMs },
@@ -211,19 +211,19 @@ class ContainerNode extends NodeHttp implements GroundNode {
   }
 
   async stop(): Promise<void> {
-    if (!this.look().isRunning) return
+    if (!this.poll().isRunning) return
     await engineLater('stop', '--time', String(stopTimeoutS), this.#container)
-    const { ending } = this.look()
+    const { ending } = this.poll()
     if (ending !== 0) throw new Error(`${this.name} did not stop cleanly: ${ending}\n${this.tail(40)}`)
   }
 
   async kill(): Promise<void> {
-    if (this.look().isRunning) await engineLater('kill', this.#container)
-    await waitFor(`${this.name} is gone`, () => !this.look().isRunning, { timeoutMs: startTimeoutMs })
+    if (this.poll().isRunning) await engineLater('kill', this.#container)
+    await waitFor(`${this.name} is gone`, () => !this.poll().isRunning, { timeoutMs: startTimeoutMs })
   }
 
   async pause(): Promise<void> {
-    if (!this.look().isRunning) return
+    if (!this.poll().isRunning) return
     engine('pause', this.#container)
     this.#isPaused = true
   }
@@ -266,8 +266,8 @@ class ContainerNode extends NodeHttp implements GroundNode {
   }
 
   diseq(command: string): Promise<CommandEnd> {
-    const place = ['--volumes-from', this.#container, '--network', 'none']
-    return finish('docker', ['run', '--rm', ...place, image, command, '--home', '/data'])
+    const isolation = ['--volumes-from', this.#container, '--network', 'none']
+    return finish('docker', ['run', '--rm', ...isolation, image, command, '--home', '/data'])
   }
 
   tail(lines: number): string {

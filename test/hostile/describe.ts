@@ -1,4 +1,4 @@
-// Describes a fault in one line, for people.
+// Describes a fault in one human-readable line.
 import type { Fault, Link } from './manifest.ts'
 
 export function describe(fault: Fault): string {

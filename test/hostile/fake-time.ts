@@ -6,10 +6,10 @@ import { join } from 'node:path'
 /** Undefined if it is not installed. */
 export function fakeTimeLibrary(): string | undefined {
   const folders = ['/usr/lib', '/usr/lib64', '/usr/local/lib']
-  const places = folders
+  const candidates = folders
     .filter(existsSync)
     .flatMap((folder) => [folder, ...readdirSync(folder).map((name) => join(folder, name))])
-  return places.map((place) => join(place, 'faketime', 'libfaketime.so.1')).find(existsSync)
+  return candidates.map((candidate) => join(candidate, 'faketime', 'libfaketime.so.1')).find(existsSync)
 }
 
 /** Environment of a process whose clock is off by the value in the file.

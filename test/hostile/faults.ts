@@ -1,4 +1,4 @@
-// Carries out the faults of a manifest and undoes them. Also checks that each had an effect: a full disk, a clock that
+// Injects and reverts the faults of a manifest. Also checks that each had an effect: a full disk, a clock that
 // jumped, dropped packets.
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { homePaths } from '../../src/home/home.ts'
 import { waitFor } from '../support/wait.ts'
 import { describe } from './describe.ts'
 import type { Finals } from './finals.ts'
-import type { Ground, GroundNode, LinkRule } from './ground.ts'
+import type { Testbed, TestbedNode, LinkRule } from './testbed.ts'
 import type { Load } from './load.ts'
 import { allLinks, type Fault, type FaultKind, type Link } from './manifest.ts'
 import type { Watch } from './watch.ts'
@@ -18,7 +18,7 @@ const clockTimeoutMs = 15_000
 /** Replies have their date in whole seconds and may arrive over a slow link. */
 const clockSlackMs = 3_000
 const refillEveryMs = 500
-const noRoom = /disk (is )?full|no space left/i
+const diskFull = /disk (is )?full|no space left/i
 /** A line of a stack trace, which operators must not see. */
 const stackLine = /^\s+at .+:\d+:\d+\)?$/m
 
@@ -34,8 +34,8 @@ export class Faults {
 
   /** Resolves when the fault is over and undone. @throws if the node did not handle it as required. */
   async perform(fault: Fault): Promise<void> {
-    const { ground, note } = this.#parts
-    const reason = ground.missing.get(fault.kind)
+    const { testbed, note } = this.#parts
+    const reason = testbed.missing.get(fault.kind)
     if (reason !== undefined) return
     await pause(fault.atMs)
     note(describe(fault))
@@ -45,17 +45,17 @@ export class Faults {
 
   /** Undoes all remaining faults. All nodes run when it resolves. */
   async heal(): Promise<void> {
-    const { ground, watch } = this.#parts
+    const { testbed, watch } = this.#parts
     this.#linkRules.clear()
-    await ground.setLinks([])
-    for (const node of ground.nodes) {
+    await testbed.setLinks([])
+    for (const node of testbed.nodes) {
       await node.resume()
       await node.setPlugged(true)
       await node.setRate(undefined)
     }
-    const ended = ground.nodes.filter(({ isRunning }) => !isRunning)
+    const ended = testbed.nodes.filter(({ isRunning }) => !isRunning)
     await Promise.all(ended.map((node) => node.start()))
-    watch.look()
+    watch.poll()
     watch.mayEnd.clear()
   }
 
@@ -90,7 +90,7 @@ export class Faults {
         return
       case 'partition': {
         const groupOf = (node: number) => fault.groups.findIndex((group) => group.includes(node))
-        const all = allLinks(this.#parts.ground.nodes.length)
+        const all = allLinks(this.#parts.testbed.nodes.length)
         const cut = all.filter(({ from, to }) => groupOf(from) !== groupOf(to))
         return this.#withLinks(fault, cut, 100)
       }
@@ -119,23 +119,23 @@ export class Faults {
 
   /** Adds packet loss on these links for a time, besides the cuts of other faults. */
   async #withLinks(fault: Fault, links: readonly Link[], lossPercent: number): Promise<void> {
-    const { ground, note } = this.#parts
+    const { testbed, note } = this.#parts
     this.#linkRules.set(
       fault,
       links.map(({ from, to }) => ({ from, to, lossPercent })),
     )
-    const before = await ground.droppedPackets()
-    await ground.setLinks([...this.#linkRules.values()].flat())
+    const before = await testbed.droppedPackets()
+    await testbed.setLinks([...this.#linkRules.values()].flat())
     await pause(fault.forMs)
     // Perhaps no node sent anything on these links.
-    if ((await ground.droppedPackets()) === before) note(`${describe(fault)}: dropped nothing`)
+    if ((await testbed.droppedPackets()) === before) note(`${describe(fault)}: dropped nothing`)
     this.#linkRules.delete(fault)
-    await ground.setLinks([...this.#linkRules.values()].flat())
+    await testbed.setLinks([...this.#linkRules.values()].flat())
   }
 
   /** A node that cannot write stops by itself and gives the reason. The run starts it once while the disk is full,
-   *  which the node has to handle too, and again when there is room. */
-  async #fillDisk(node: GroundNode, forMs: number): Promise<void> {
+   *  which the node has to handle too, and again when there is free space. */
+  async #fillDisk(node: TestbedNode, forMs: number): Promise<void> {
     const { note } = this.#parts
     this.#parts.watch.mayEnd.add(this.#indexOf(node))
     const deadline = performance.now() + forMs
@@ -144,7 +144,7 @@ export class Faults {
       await node.fillDisk()
       await pause(refillEveryMs)
     }
-    // With room again, a node that still runs either accepts a message or ends because of an earlier failed write.
+    // Once space is free, a node that still runs either accepts a message or ends because of an earlier failed write.
     let refusal: string | undefined
     if (node.isRunning) {
       await node.freeDisk()
@@ -155,14 +155,14 @@ export class Faults {
         note(`${node.name} had nothing to write`)
         return
       }
-      expectPlainEnd(node, noRoom)
+      expectPlainEnd(node, diskFull)
     } else {
-      expectPlainEnd(node, noRoom)
+      expectPlainEnd(node, diskFull)
       refusal = await node.start().then(
         () => undefined,
         () => node.logOfLastRun(),
       )
-      if (refusal !== undefined) expectPlainEnd(node, noRoom)
+      if (refusal !== undefined) expectPlainEnd(node, diskFull)
       await node.freeDisk()
     }
     note(
@@ -176,37 +176,37 @@ export class Faults {
     if (!node.isRunning) await this.#start(node)
   }
 
-  async #corrupt(node: GroundNode, fault: Fault & { kind: 'corrupt-database' }): Promise<void> {
+  async #corrupt(node: TestbedNode, fault: Fault & { kind: 'corrupt-database' }): Promise<void> {
     const { note, watch } = this.#parts
     await this.#end(node, () => node.kill())
-    await this.#forgetPromisesOf(node)
+    await this.#waiveMessagesOf(node)
     const { database } = homePaths(node.home)
     const flipped = flipBytes(database, fault)
     const problem = await this.#problemOf(node, fault.forMs)
     note(`${node.name}, ${flipped}: ${problem ?? 'OK: verified'}`)
     if (problem !== undefined) {
       // Messages that the node accepted meanwhile are lost too.
-      await this.#forgetPromisesOf(node)
+      await this.#waiveMessagesOf(node)
       // As docs/run/backup.md says: delete the database, keep the signing record.
       rmSync(database, { recursive: true })
     }
-    watch.look()
+    watch.poll()
     await this.#start(node)
   }
 
-  /** Messages that only this node had promised may be lost with its disk, but final ones may not. The node has
+  /** Messages that only this node had acknowledged may be lost with its disk, but final ones may not. The node has
    *  ended. */
-  async #forgetPromisesOf(node: GroundNode): Promise<void> {
+  async #waiveMessagesOf(node: TestbedNode): Promise<void> {
     const { load, finals } = this.#parts
     const index = this.#indexOf(node)
     await load.settled(index)
     await finals.update()
-    load.forgetPromisesOf(index, (id) => finals.has(id))
+    load.waiveMessagesOf(index, (id) => finals.has(id))
   }
 
   /** Returns how a node with a damaged database showed the damage: it did not start, it stopped, or `diseq check` found
    *  it. Undefined if no data that it keeps is damaged. */
-  async #problemOf(node: GroundNode, forMs: number): Promise<string | undefined> {
+  async #problemOf(node: TestbedNode, forMs: number): Promise<string | undefined> {
     try {
       await node.start()
     } catch {
@@ -225,55 +225,55 @@ export class Faults {
     return code === 0 ? undefined : `diseq check: ${output.split('\n', 1)[0]}`
   }
 
-  async #end(node: GroundNode, end: () => Promise<void>): Promise<void> {
+  async #end(node: TestbedNode, end: () => Promise<void>): Promise<void> {
     const { watch } = this.#parts
     watch.mayEnd.add(this.#indexOf(node))
     await end()
-    watch.look()
+    watch.poll()
   }
 
-  async #start(node: GroundNode): Promise<void> {
+  async #start(node: TestbedNode): Promise<void> {
     await node.start()
     this.#parts.watch.mayEnd.delete(this.#indexOf(node))
   }
 
-  async #each(nodes: readonly number[], act: (node: GroundNode) => Promise<void>): Promise<void> {
+  async #each(nodes: readonly number[], act: (node: TestbedNode) => Promise<void>): Promise<void> {
     await Promise.all(nodes.map((index) => act(this.#node(index))))
   }
 
-  #node(index: number): GroundNode {
-    const node = this.#parts.ground.nodes[index]
+  #node(index: number): TestbedNode {
+    const node = this.#parts.testbed.nodes[index]
     if (node === undefined) throw new RangeError(`no node ${index}`)
     return node
   }
 
-  #indexOf(node: GroundNode): number {
-    return this.#parts.ground.nodes.indexOf(node)
+  #indexOf(node: TestbedNode): number {
+    return this.#parts.testbed.nodes.indexOf(node)
   }
 }
 
 export interface FaultParts {
-  readonly ground: Ground
+  readonly testbed: Testbed
   readonly load: Load
   readonly finals: Finals
   readonly watch: Watch
-  /** Called with a line for people. */
+  /** Called with a human-readable line. */
   readonly note: (line: string) => void
 }
 
-export async function isReady(node: GroundNode): Promise<boolean> {
+export async function isReady(node: TestbedNode): Promise<boolean> {
   return (await node.get('/health/ready')).status === 200
 }
 
 /** Whether the node accepts a message or ends. An accepted message is on its disk. */
-async function takesOrEnds(node: GroundNode): Promise<boolean> {
+async function takesOrEnds(node: TestbedNode): Promise<boolean> {
   if (!node.isRunning) return true
   const data = Buffer.from(`is there room, ${performance.now()}`).toString('base64')
   return (await node.post('/v1/messages', { data })).status === 202
 }
 
-/** Checks that the node gave the reason of its end in a sentence without a stack trace. @throws if it did not. */
-function expectPlainEnd(node: GroundNode, reason: RegExp): void {
+/** Checks that the node reported why it exited, without a stack trace. @throws if it did not. */
+function expectPlainEnd(node: TestbedNode, reason: RegExp): void {
   const log = node.logOfLastRun()
   const plain = log.split('\n').filter((line) => !line.startsWith('{'))
   if (!reason.test(log)) throw new Error(`${node.name} ended, and not with ${reason}:\n${log.slice(-4_000)}`)
@@ -282,7 +282,7 @@ function expectPlainEnd(node: GroundNode, reason: RegExp): void {
 }
 
 /** Resolves when the dates of the node's replies show the new clock. */
-async function setClock(node: GroundNode, offsetMs: number): Promise<void> {
+async function setClock(node: TestbedNode, offsetMs: number): Promise<void> {
   await node.setClock(offsetMs)
   const isSet = async () => {
     const date = Date.parse((await node.get('/health/live')).headers.get('date') ?? '')
@@ -291,7 +291,7 @@ async function setClock(node: GroundNode, offsetMs: number): Promise<void> {
   await waitFor(`the clock of ${node.name} is ${offsetMs} ms off`, isSet, { timeoutMs: clockTimeoutMs })
 }
 
-/** Flips a byte at each place of the newest file of that kind. Returns a description. */
+/** Flips a byte at each offset of the newest file of that kind. Returns a description. */
 function flipBytes(database: string, { file, places }: Fault & { kind: 'corrupt-database' }): string {
   const namesOf = (ending: string) =>
     readdirSync(database)
@@ -304,8 +304,8 @@ function flipBytes(database: string, { file, places }: Fault & { kind: 'corrupt-
   if (name === undefined || !existsSync(database)) return 'an empty database'
   const path = join(database, name)
   const bytes = readFileSync(path)
-  for (const place of places) {
-    const at = Math.floor(place * bytes.length)
+  for (const offset of places) {
+    const at = Math.floor(offset * bytes.length)
     bytes[at] = (bytes[at] ?? 0) ^ 0xff
   }
   writeFileSync(path, bytes)

@@ -6,7 +6,7 @@ import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 export function fill(path: string): void {
   const file = openSync(path, 'a')
   try {
-    for (const size of [2 ** 20, 2 ** 12, 1]) writeWhileRoom(file, Buffer.alloc(size))
+    for (const size of [2 ** 20, 2 ** 12, 1]) writeUntilFull(file, Buffer.alloc(size))
   } finally {
     closeSync(file)
   }
@@ -16,7 +16,7 @@ export function free(path: string): void {
   rmSync(path, { force: true })
 }
 
-function writeWhileRoom(file: number, piece: Uint8Array): void {
+function writeUntilFull(file: number, piece: Uint8Array): void {
   for (;;) {
     try {
       if (writeSync(file, piece) < piece.length) return

@@ -1,14 +1,14 @@
 // Reads the sequence from the nodes during a run: every block once, from the first node that has it.
 import { blocksOf } from '../support/chains.ts'
-import type { GroundNode } from './ground.ts'
+import type { TestbedNode } from './testbed.ts'
 
 export class Finals {
-  readonly #nodes: readonly GroundNode[]
+  readonly #nodes: readonly TestbedNode[]
   readonly #ids = new Set<string>()
   readonly #blockIds: string[] = []
   readonly #problems: string[] = []
 
-  constructor(nodes: readonly GroundNode[]) {
+  constructor(nodes: readonly TestbedNode[]) {
     this.#nodes = nodes
   }
 

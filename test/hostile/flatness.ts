@@ -42,7 +42,7 @@ export function flatnessOf(samples: readonly Sample[], runMs: number): Flatness 
   return { memoryBytes: both((sample) => sample.memoryBytes), openFiles: both((sample) => sample.openFiles) }
 }
 
-/** A sentence for each value that grew beyond its bound. */
+/** A message for each value that grew beyond its bound. */
 export function growthOf({ memoryBytes, openFiles }: Flatness, runMs: number): string[] {
   const found: string[] = []
   const { factor, bytes } = memoryGrowthMax

@@ -1,4 +1,5 @@
-// Plays the kubelet for config/kubernetes/diseq.yaml: gives pods the manifest's variables, and runs its init container's script.
+// Emulates the kubelet for config/kubernetes/diseq.yaml: gives pods the manifest's variables, and runs its init
+// container's script.
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

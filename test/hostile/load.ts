@@ -1,12 +1,12 @@
 // Clients of a hostile run. They send messages of many sizes in every possible way, some of them twice, to all running
-// nodes, and remember every promise.
+// nodes, and record every acknowledgement.
 import { AssertionError } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { encodeMessage } from '../../src/codec/index.ts'
 import type { Random } from '../support/random.ts'
-import type { GroundNode } from './ground.ts'
+import type { TestbedNode } from './testbed.ts'
 
-/** A node's answer that a message is final, with its place. */
+/** A node's answer that a message is final, with its position. */
 export interface Claim {
   readonly id: string
   readonly height: number
@@ -26,11 +26,11 @@ const namespaces = ['rollup-a', 'rollup-b', 'orders']
 const recentMax = 200
 
 export class Load {
-  readonly #nodes: readonly GroundNode[]
+  readonly #nodes: readonly TestbedNode[]
   readonly #random: Random
   readonly #periodMs: number
   readonly #open: Set<Promise<void>>[]
-  /** Nodes that promised a message, and the time of the first promise. */
+  /** Nodes that acknowledged a message, and when the first did. */
   readonly #promised = new Map<string, { readonly holders: Set<number>; readonly at: Date }>()
   readonly #claims: Claim[] = []
   readonly #recent: Draft[] = []
@@ -38,7 +38,7 @@ export class Load {
   #timer: NodeJS.Timeout | undefined
   #lostCount = 0
 
-  constructor(options: { nodes: readonly GroundNode[]; random: Random; requestsPerSecond: number }) {
+  constructor(options: { nodes: readonly TestbedNode[]; random: Random; requestsPerSecond: number }) {
     this.#nodes = options.nodes
     this.#random = options.random
     this.#periodMs = 1_000 / options.requestsPerSecond
@@ -50,7 +50,7 @@ export class Load {
     return new Set(this.#promised.keys())
   }
 
-  /** Nodes that promised a message, and the time of the first promise, for people. */
+  /** Describes which nodes acknowledged a message, and when the first did. */
   describe(id: string): string {
     const promise = this.#promised.get(id)
     if (promise === undefined) return `${id}, not promised`
@@ -65,7 +65,7 @@ export class Load {
     return this.#claims
   }
 
-  /** Number of messages that only nodes with a lost disk had promised. */
+  /** Number of messages that only nodes with a lost disk had acknowledged. */
   get lostCount(): number {
     return this.#lostCount
   }
@@ -91,9 +91,9 @@ export class Load {
     await Promise.all(this.#open[node] ?? [])
   }
 
-  /** Call when a node's disk is gone. Drops the messages that only this node had promised and that are not final. Call
-   *  `settled` before. */
-  forgetPromisesOf(node: number, isFinal: (id: string) => boolean): void {
+  /** Call when a node's disk is gone. Drops the messages that only this node had acknowledged and that are not final.
+   *  Call `settled` before. */
+  waiveMessagesOf(node: number, isFinal: (id: string) => boolean): void {
     for (const [id, { holders }] of this.#promised) {
       if (isFinal(id) || !holders.delete(node) || holders.size > 0) continue
       this.#promised.delete(id)
@@ -137,7 +137,7 @@ export class Load {
     const open = this.#open[node]
     if (open === undefined || open.size >= openRequestsMax || this.#nodes[node]?.isRunning !== true) return
     const request = ask()
-      // A node that is down, disconnected or paused answers nothing and promises nothing.
+      // A node that is down, disconnected or paused acknowledges nothing.
       .catch((error: unknown) => {
         if (error instanceof AssertionError) this.#problems.push(`node${node}: ${error.message}`)
       })

@@ -1,4 +1,4 @@
-// Plan of the faults of a run: rounds drawn from a seed, which every ground can carry out. Seed and length determine
+// Plan of the faults of a run: rounds drawn from a seed, which every testbed can execute. Seed and length determine
 // the plan, and its JSON contains all of it.
 import { Random } from '../support/random.ts'
 
@@ -41,7 +41,7 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
       readonly kind: 'corrupt-database'
       readonly nodes: readonly number[]
       readonly file: 'log' | 'table'
-      /** Places in the file as shares of its size, from 0 to below 1. */
+      /** Offsets in the file as fractions of its size, from 0 to below 1. */
       readonly places: readonly number[]
     }
   | { readonly kind: 'clock'; readonly nodes: readonly number[]; readonly offsetMs: number }
@@ -135,11 +135,11 @@ interface Cast {
   readonly clocked: number
 }
 
-/** Draws faults like cards: each kind comes once before any comes again. */
+/** Draws faults without replacement: each kind comes once before any comes again. */
 class Draw {
   readonly #random: Random
   readonly #cast: Cast
-  #deck: FaultKind[] = []
+  #remainingKinds: FaultKind[] = []
 
   constructor(random: Random, cast: Cast) {
     this.#random = random
@@ -162,13 +162,13 @@ class Draw {
       faults.push(fault)
       for (const node of nodesOf(fault)) free.delete(node)
     }
-    this.#deck.push(...passedOver)
+    this.#remainingKinds.push(...passedOver)
     return faults
   }
 
   #nextKind(): FaultKind {
-    if (this.#deck.length === 0) this.#deck = this.#random.shuffled(faultKinds)
-    return this.#deck.pop() ?? 'kill'
+    if (this.#remainingKinds.length === 0) this.#remainingKinds = this.#random.shuffled(faultKinds)
+    return this.#remainingKinds.pop() ?? 'kill'
   }
 
   /** Undefined if another fault affects the nodes that it needs. */
@@ -180,12 +180,12 @@ class Draw {
     const { validators, witness, small, clocked } = this.#cast
     const times = { atMs: random.below(3_000), forMs: this.#duration() }
     // Nodes whose process may end.
-    const mortal = [...free].filter((node) => isFirstThird || node !== witness)
-    const [one] = random.shuffled(mortal)
+    const killable = [...free].filter((node) => isFirstThird || node !== witness)
+    const [one] = random.shuffled(killable)
     switch (kind) {
       case 'kill': {
         const isEverybody = isFirstThird && free.size === validators && random.chance(0.4)
-        const nodes = isEverybody ? indexes(validators) : some(random, mortal)
+        const nodes = isEverybody ? indexes(validators) : some(random, killable)
         return nodes.length === 0 ? undefined : { kind, ...times, nodes }
       }
       case 'pause':
@@ -197,7 +197,7 @@ class Draw {
         return one === undefined ? undefined : { kind, ...times, forMs: 0, nodes: [one] }
       case 'rolling-restart':
         if (free.size < validators) return undefined
-        return { kind, ...times, forMs: 0, nodes: random.shuffled(mortal) }
+        return { kind, ...times, forMs: 0, nodes: random.shuffled(killable) }
       case 'partition':
         return { kind, ...times, groups: this.#groups() }
       case 'partial-partition': {
@@ -221,7 +221,7 @@ class Draw {
       case 'full-disk':
         return free.has(small) ? { kind, ...times, nodes: [small] } : undefined
       case 'corrupt-database': {
-        const victims = mortal.filter((node) => node !== witness)
+        const victims = killable.filter((node) => node !== witness)
         const victim = random.pick(victims)
         if (victim === undefined) return undefined
         const places = Array.from({ length: 1 + random.below(3) }, () => random.next())
@@ -247,7 +247,7 @@ class Draw {
     return [order.slice(0, cut), order.slice(cut)]
   }
 
-  /** So many different pairs, each in one direction. */
+  /** The given number of distinct pairs, each in one direction. */
   #pairs(count: number): Link[] {
     const pairs = allLinks(this.#cast.validators).filter(({ from, to }) => from < to)
     const chosen = this.#random.shuffled(pairs).slice(0, count)

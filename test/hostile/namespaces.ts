@@ -13,7 +13,7 @@ import { attempt, type CommandEnd, finish, isThere, run } from './command.ts'
 import { fakeTimeLibrary, fakeTimeVariables, writeOffset } from './fake-time.ts'
 import { fill, free } from './filler.ts'
 import { patchOf } from './bugs.ts'
-import type { Ground, GroundNode, LinkRule, MakeGround } from './ground.ts'
+import type { Testbed, TestbedNode, LinkRule, CreateTestbed } from './testbed.ts'
 import type { FaultKind } from './manifest.ts'
 
 const httpPort = 8080
@@ -51,7 +51,7 @@ export function freshNamespaces(command: readonly string[]): readonly string[] {
 }
 
 /** Call only in new namespaces. */
-export const makeNamespaces: MakeGround = async ({ manifest, folder, bug }) => {
+export const makeNamespaces: CreateTestbed = async ({ manifest, folder, bug }) => {
   const { validators, smallDisk, ownClock, seed } = manifest
   run('mount', ['-t', 'tmpfs', 'none', '/run'])
   run('ip', ['link', 'set', 'lo', 'up'])
@@ -71,12 +71,12 @@ export const makeNamespaces: MakeGround = async ({ manifest, folder, bug }) => {
   )
   const library = fakeTimeLibrary()
   const nodes = keys.map((own, index) => {
-    const place = join(folder, `node${index}`)
-    mkdirSync(place)
+    const nodeFolder = join(folder, `node${index}`)
+    mkdirSync(nodeFolder)
     if (index === smallDisk.node) {
-      run('mount', ['-t', 'tmpfs', '-o', `size=${smallDisk.mebibytes * mebibyte}`, 'none', place])
+      run('mount', ['-t', 'tmpfs', '-o', `size=${smallDisk.mebibytes * mebibyte}`, 'none', nodeFolder])
     }
-    const home = join(place, 'home')
+    const home = join(nodeFolder, 'home')
     writeKeys(home, own)
     makeHome({
       home,
@@ -91,16 +91,18 @@ export const makeNamespaces: MakeGround = async ({ manifest, folder, bug }) => {
     })
     addHost(index)
     const clock =
-      index === ownClock.node && library !== undefined ? { file: join(place, 'clock'), library } : undefined
-    return new NamespaceNode({ index, place, home, p2pAddress: p2pAddresses[index] ?? '', clock, bug })
+      index === ownClock.node && library !== undefined
+        ? { file: join(nodeFolder, 'clock'), library }
+        : undefined
+    return new NamespaceNode({ index, nodeFolder, home, p2pAddress: p2pAddresses[index] ?? '', clock, bug })
   })
   const missing = new Map<FaultKind, string>()
   if (library === undefined) missing.set('clock', 'libfaketime is not installed')
   return new Namespaces({ genesis, nodes, p2pAddresses, missing })
 }
 
-class Namespaces implements Ground {
-  readonly genesis: Ground['genesis']
+class Namespaces implements Testbed {
+  readonly genesis: Testbed['genesis']
   readonly nodes: readonly NamespaceNode[]
   readonly p2pAddresses: readonly string[]
   readonly missing: ReadonlyMap<FaultKind, string>
@@ -129,20 +131,20 @@ class Namespaces implements Ground {
   }
 }
 
-class NamespaceNode extends NodeProcess implements GroundNode {
+class NamespaceNode extends NodeProcess implements TestbedNode {
   readonly #index: number
-  readonly #place: string
+  readonly #nodeFolder: string
   readonly #clockFile: string | undefined
 
   constructor(options: {
     index: number
-    place: string
+    nodeFolder: string
     home: string
     p2pAddress: string
     clock: { readonly file: string; readonly library: string } | undefined
     bug: string | undefined
   }) {
-    const { index, place, home, p2pAddress, clock, bug } = options
+    const { index, nodeFolder, home, p2pAddress, clock, bug } = options
     super({
       name: `node${index}`,
       home,
@@ -156,7 +158,7 @@ class NamespaceNode extends NodeProcess implements GroundNode {
       },
     })
     this.#index = index
-    this.#place = place
+    this.#nodeFolder = nodeFolder
     this.#clockFile = clock?.file
     if (clock !== undefined) writeOffset(clock.file, 0)
   }
@@ -189,11 +191,11 @@ class NamespaceNode extends NodeProcess implements GroundNode {
   }
 
   async fillDisk(): Promise<void> {
-    fill(join(this.#place, 'filler'))
+    fill(join(this.#nodeFolder, 'filler'))
   }
 
   async freeDisk(): Promise<void> {
-    free(join(this.#place, 'filler'))
+    free(join(this.#nodeFolder, 'filler'))
   }
 
   async setClock(offsetMs: number): Promise<void> {
@@ -208,7 +210,7 @@ class NamespaceNode extends NodeProcess implements GroundNode {
   async discard(): Promise<void> {
     await this.kill()
     // Only if the node has its own disk.
-    attempt('umount', ['--lazy', this.#place])
+    attempt('umount', ['--lazy', this.#nodeFolder])
   }
 
   #signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
@@ -217,18 +219,18 @@ class NamespaceNode extends NodeProcess implements GroundNode {
 }
 
 /** The rules as a table of nft. They drop packets from one node's port of the bridge to another's. While there are any,
- *  strangers on this machine reach no peer, because they would carry gossip from one side to the other. */
+ *  outside peers on this machine cannot connect, because they would carry gossip from one side to the other. */
 function tableText(rules: readonly LinkRule[]): string {
   const lines = rules.map(({ from, to, lossPercent }) => {
     const chance = lossPercent < 100 ? `numgen random mod 100 < ${lossPercent} ` : ''
     return `iifname "${portOf(from)}" oifname "${portOf(to)}" ${chance}counter drop`
   })
-  const strangers = (direction: 'sport' | 'dport') =>
+  const outsiders = (direction: 'sport' | 'dport') =>
     rules.length === 0 ? [] : [`ether type ip tcp ${direction} ${p2pPort} drop`]
   const chains = {
     forward: lines,
-    input: strangers('sport'),
-    output: strangers('dport'),
+    input: outsiders('sport'),
+    output: outsiders('dport'),
   }
   const texts = Object.entries(chains).map(
     ([hook, rows]) => `chain ${hook} {\n${[`type filter hook ${hook} priority 0`, ...rows].join('\n')}\n}\n`,

@@ -3,7 +3,7 @@
 //   node test/hostile/run.ts --seed 7 --minutes 4 --print    # only prints it
 //   node test/hostile/run.ts --manifest FILE                 # carries out a manifest that was printed
 //   … --ground compose                                       # in containers instead of network namespaces
-//   … --bug memory-leak                                      # with a bug planted, which it has to find (bugs.ts)
+//   … --bug memory-leak                                      # with an injected bug, which it has to find (bugs.ts)
 // The outcome goes to standard output as JSON, what happens meanwhile to standard error. Exit code 0: nothing was
 // wrong; 1: something was; 2: wrong usage; 3: this machine cannot do it, and why.
 import { spawn } from 'node:child_process'
@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util'
 import { patchOf } from './bugs.ts'
 import { runCampaign } from './campaign.ts'
 import { makeCompose, whatIsMissing as whatComposeLacks } from './compose.ts'
-import type { Ground, MakeGround } from './ground.ts'
+import type { Testbed, CreateTestbed } from './testbed.ts'
 import { type Manifest, makeManifest } from './manifest.ts'
 import { freshNamespaces, makeNamespaces, whatIsMissing } from './namespaces.ts'
 
@@ -80,16 +80,16 @@ function inFreshNamespaces(seed: number): Promise<number> {
   })
 }
 
-async function carryOut(manifest: Manifest, makeGround: MakeGround): Promise<number> {
+async function carryOut(manifest: Manifest, createTestbed: CreateTestbed): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'diseq-hostile-'))
   const startedAt = performance.now()
   const note = (line: string) => {
     const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1)
     console.error(`${new Date().toISOString().slice(11, 19)} ${seconds.padStart(7)} s  ${line}`)
   }
-  let ground: Ground | undefined
+  let testbed: Testbed | undefined
   const abandon = async () => {
-    await ground?.close()
+    await testbed?.close()
     rmSync(folder, { recursive: true, force: true })
     process.exit(1)
   }
@@ -97,24 +97,24 @@ async function carryOut(manifest: Manifest, makeGround: MakeGround): Promise<num
   process.once('disconnect', abandon)
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, abandon)
   try {
-    ground = await makeGround({ manifest, folder, bug: values.bug })
-    for (const [kind, reason] of ground.missing) note(`left out: ${kind}: ${reason}`)
-    console.log(JSON.stringify(await runCampaign({ manifest, ground, note }), null, 2))
-    await ground.close()
+    testbed = await createTestbed({ manifest, folder, bug: values.bug })
+    for (const [kind, reason] of testbed.missing) note(`left out: ${kind}: ${reason}`)
+    console.log(JSON.stringify(await runCampaign({ manifest, testbed, note }), null, 2))
+    await testbed.close()
     rmSync(folder, { recursive: true, force: true })
     return 0
   } catch (error) {
     console.error(error)
-    keepLogs(folder, manifest, ground)
+    keepLogs(folder, manifest, testbed)
     console.error(
       `seed ${manifest.seed}, ${manifest.minutes} minutes; the homes, logs and the manifest are in ${folder}`,
     )
-    await ground?.close()
+    await testbed?.close()
     return 1
   }
 }
 
-function keepLogs(folder: string, manifest: Manifest, ground: Ground | undefined): void {
+function keepLogs(folder: string, manifest: Manifest, testbed: Testbed | undefined): void {
   writeFileSync(join(folder, 'manifest.json'), JSON.stringify(manifest, null, 2))
-  for (const node of ground?.nodes ?? []) writeFileSync(join(folder, `${node.name}.log`), node.tail(100_000))
+  for (const node of testbed?.nodes ?? []) writeFileSync(join(folder, `${node.name}.log`), node.tail(100_000))
 }

@@ -1,5 +1,5 @@
-// The topologies of docs/run/topologies.md, with real processes. Addresses of 203.0.113.0/24 and 2001:db8::/32 play the public
-// internet. test/soak/topologies.test.ts runs each in namespaces of its own.
+// The topologies of docs/run/topologies.md, with real processes. Addresses of 203.0.113.0/24 and 2001:db8::/32 play the
+// public internet. test/soak/topologies.test.ts runs each in namespaces of its own.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -168,7 +168,7 @@ async function allWell(nodes: readonly NodeProcess[], timeoutMs = recoveryMs): P
   await waitFor('every node is ready and has no alarm', isWell, { timeoutMs })
 }
 
-/** Starts the nodes, and checks that they become well and stay so while the chain is idle. */
+/** Starts the nodes, and checks that they become healthy and stay so while the chain is idle. */
 async function started(nodes: readonly NodeProcess[]): Promise<readonly NodeProcess[]> {
   await Promise.all(nodes.map((node) => node.start()))
   await allWell(nodes)

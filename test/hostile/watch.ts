@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { homePaths } from '../../src/home/home.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'
 import { flatnessOf, growthOf, inMebibytes, memoryMaxBytes, memoryRunMinMs, type Sample } from './flatness.ts'
-import type { GroundNode } from './ground.ts'
+import type { TestbedNode } from './testbed.ts'
 
 /** Shorter than a signing record keeps its lines: it is rewritten after some hundred signatures. */
 const periodMs = 1_000
@@ -13,16 +13,16 @@ export class Watch {
   readonly ledger = new SignatureLedger()
   /** Nodes that a fault may end at present. */
   readonly mayEnd = new Set<number>()
-  readonly #nodes: readonly GroundNode[]
+  readonly #nodes: readonly TestbedNode[]
   readonly #samples: Sample[][]
   readonly #problems: string[] = []
   readonly #startedAt = performance.now()
   readonly #timer: NodeJS.Timeout
 
-  constructor(nodes: readonly GroundNode[]) {
+  constructor(nodes: readonly TestbedNode[]) {
     this.#nodes = nodes
     this.#samples = nodes.map(() => [])
-    this.#timer = setInterval(() => this.look(), periodMs)
+    this.#timer = setInterval(() => this.poll(), periodMs)
   }
 
   stop(): void {
@@ -33,8 +33,8 @@ export class Watch {
     return [...this.#problems, ...this.ledger.conflicts.map((conflict) => `signed twice: ${conflict}`)]
   }
 
-  /** Looks once more now: before another process uses a record, and at the end. */
-  look(): void {
+  /** Polls immediately: before another process uses a record, and at the end. */
+  poll(): void {
     for (const [index, node] of this.#nodes.entries()) {
       if (existsSync(homePaths(node.home).signingRecord)) this.ledger.addRecordOf(node.home, index)
       this.#sample(index, node)
@@ -70,7 +70,7 @@ export class Watch {
     return { problems, lines }
   }
 
-  #sample(index: number, { pid, isRunning }: GroundNode): void {
+  #sample(index: number, { pid, isRunning }: TestbedNode): void {
     if (pid === undefined || !isRunning) return
     try {
       const status = readFileSync(`/proc/${pid}/status`, 'utf8')
@@ -80,7 +80,7 @@ export class Watch {
       const atMs = performance.now() - this.#startedAt
       this.#samples[index]?.push({ atMs, pid, memoryBytes: kibibytes * 1_024, openFiles })
     } catch (error) {
-      // The process ended between two looks.
+      // The process ended between two polls.
       if (!(error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ESRCH')))
         throw error
     }

@@ -1,5 +1,5 @@
-// Protocol §8: the rules of the synchronous fault model, one by one with a clock of the test's own, and then all of them
-// against liars that plan every hand-over. D is 1,000 ms. Five validators: f is 2, a quorum 3, a strong one 4.
+// Protocol §8: the rules of the synchronous fault model, one by one with a clock of the test's own, and then all of
+// them against liars that plan every hand-over. D is 1,000 ms. Five validators: f is 2, a quorum 3, a strong one 4.
 // To repeat one schedule: SCHEDULE=17 node --test test/protocol/synchronous.test.ts
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -115,22 +115,22 @@ describe('V1s', () => {
   })
 
   test('votes for nothing below the highest notarization that had come by then', () => {
-    for (const [cameMs, expected] of [
+    for (const [arrivedMs, expected] of [
       [2_000, []],
       [2_001, ['notarize 1 B']],
     ]) {
       const core = atView1()
       core.getsCertificate({ kind: 'nullification' })
-      if (cameMs <= 2_000) core.at(cameMs - 1)
-      if (cameMs <= 2_000) core.getsCertificate({ signers: plain })
+      if (arrivedMs <= 2_000) core.at(arrivedMs - 1)
+      if (arrivedMs <= 2_000) core.getsCertificate({ signers: plain })
       core.getsProposal({ name: 'B', view: 1 })
       core.at(2_000)
-      if (cameMs > 2_000) core.at(cameMs)
-      if (cameMs > 2_000) core.getsCertificate({ signers: plain })
+      if (arrivedMs > 2_000) core.at(arrivedMs)
+      if (arrivedMs > 2_000) core.getsCertificate({ signers: plain })
       assert.deepEqual(
         votes(core).filter((vote) => vote.startsWith('notarize')),
         expected,
-        `${cameMs} ms`,
+        `${arrivedMs} ms`,
       )
     }
   })
@@ -235,17 +235,17 @@ describe('V1c', () => {
   })
 
   test('refuses a block without a commitment that had come at the roll-call', () => {
-    for (const [cameMs, expected] of [
+    for (const [arrivedMs, expected] of [
       [2_000, []],
       [2_001, ['notarize 0 A']],
     ]) {
       const core = new SynchronousCore()
       core.getsCommitments([0, 1, 4])
-      core.at(cameMs - 1)
-      core.at(cameMs)
+      core.at(arrivedMs - 1)
+      core.at(arrivedMs)
       core.getsCommitments([3])
       core.getsProposal({ attached: [0, 1, 4] })
-      assert.deepEqual(votes(core), expected, `${cameMs} ms`)
+      assert.deepEqual(votes(core), expected, `${arrivedMs} ms`)
     }
   })
 })

@@ -23,7 +23,7 @@ export async function diseq(args: readonly string[], { input = '' } = {}): Promi
     async *input() {
       yield new TextEncoder().encode(input)
     },
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   return { code, out: `${out.join('\n')}\n`, err: err.join('\n') }
 }

@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url'
 const source = fileURLToPath(new URL('../../src', import.meta.url))
 const architecture = readFileSync(new URL('../../docs/architecture.md', import.meta.url), 'utf8')
 
-/** Allowed imports of each module besides itself, `types` and `util`: a module with its index and entries, `module/folder` for
- *  entries in that folder only, or `module/file` for one entry. */
+/** Allowed imports of each module besides itself, `types` and `util`: a module with its index and entries,
+ *  `module/folder` for entries in that folder only, or `module/file` for one entry. */
 const core = codesIn(/\*The core\* is ([^.]*)\./.exec(architecture)?.[1])
 const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   rowsOf('module').map(([module, , imports = '']) => [
@@ -18,8 +18,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
     [...(imports.includes('the core') ? core : []), ...codesIn(imports)],
   ]),
 )
-/** Files and folders of `replica/`, in levels. Each imports only levels above its own, and files of one folder import each
- *  other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
+/** Files and folders of `replica/`, in levels. Each imports only levels above its own, and files of one folder import
+ *  each other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
 const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) => name.replace(/\/$/, '')))
 /** Modules that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
  *  and LevelDB. */
@@ -33,7 +33,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
   sequencing: /^(eras|evidence|header|merkle|order|roots)\.ts$/,
-  proofs: /^(attach-sets|make|refusal-sentences)\.ts$/,
+  proofs: /^(attach-sets|make|refusal-messages)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
 }
@@ -58,8 +58,8 @@ const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
 const importsByFile = new Map(files.map((path) => [path, importsOf(path)]))
 const imports = [...importsByFile.values()].flat()
 
-/** Exports of `src/` without a user in another file. It may only fall. `isAbandoned` is one of them: scripts/run.mjs has it
- *  from the build. */
+/** Exports of `src/` without a user in another file. It may only fall. `isAbandoned` is one of them: scripts/run.mjs
+ *  has it from the build. */
 const unusedExportsMax = 139
 /** Names that other files import from each file, or pass on, by path under src. */
 const usedNames = namesUsed(['src', 'test', 'bench', 'scripts', 'examples'])

@@ -41,9 +41,9 @@ async function printBlock(
   }
   terminal.print(table(rowsOf(block)))
   for (const [at, { index, id, namespace, data }] of block.messages.entries()) {
-    const place = formatNamespace(namespace)
+    const namespaceColumn = formatNamespace(namespace)
     terminal.print(
-      `  ${String(index).padStart(4)}  ${id}${place}  ${formatData(data)}${senderColumns(senders[at])}`,
+      `  ${String(index).padStart(4)}  ${id}${namespaceColumn}  ${formatData(data)}${senderColumns(senders[at])}`,
     )
   }
 }

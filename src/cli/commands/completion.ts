@@ -19,7 +19,7 @@ export function addCompletionCommand(program: Command, { terminal }: Context): v
 }
 
 /** A command path (`signing import`) and the subcommands and options that can follow it. */
-interface Place {
+interface CommandLevel {
   readonly words: string
   readonly commands: readonly string[]
   readonly options: readonly ShownOption[]
@@ -31,11 +31,11 @@ interface ShownOption {
   readonly values: readonly string[] | undefined
 }
 
-function placesOf(command: Command, words = ''): Place[] {
+function levelsOf(command: Command, words = ''): CommandLevel[] {
   const shown = shownCommands(command)
   const names = shown.map((child) => child.name())
   const options = command.createHelp().visibleOptions(command).flatMap(shownOption)
-  const below = shown.flatMap((child) => placesOf(child, `${words} ${child.name()}`.trim()))
+  const below = shown.flatMap((child) => levelsOf(child, `${words} ${child.name()}`.trim()))
   return [{ words, commands: names, options }, ...below]
 }
 
@@ -45,25 +45,25 @@ function shownOption({ long, required, optional, argChoices = [] }: Option): Sho
 }
 
 function scriptFor(shell: Shell, program: Command): string {
-  const places = placesOf(program)
+  const levels = levelsOf(program)
   switch (shell) {
     case 'bash':
-      return bashScript(places)
+      return bashScript(levels)
     case 'zsh':
-      return `#compdef diseq\nautoload -U +X bashcompinit && bashcompinit\n${bashScript(places)}`
+      return `#compdef diseq\nautoload -U +X bashcompinit && bashcompinit\n${bashScript(levels)}`
     case 'fish':
-      return fishScript(places)
+      return fishScript(levels)
   }
 }
 
 /** When there are no candidates, the shell falls back to its own file name completion, which handles spaces and
  *  quotes. */
-function bashScript(places: readonly Place[]): string {
-  const next = places.map(({ words, commands, options }) => {
+function bashScript(levels: readonly CommandLevel[]): string {
+  const next = levels.map(({ words, commands, options }) => {
     const following = [...commands, ...options.map(({ flag }) => flag)]
     return `    '${words}') next='${following.join(' ')}' ;;`
   })
-  const values = places.flatMap(({ words, options }) =>
+  const values = levels.flatMap(({ words, options }) =>
     options.flatMap(({ flag, values: choices }) =>
       choices === undefined ? [] : [`    '${words} ${flag}') printf '%s' '${choices.join(' ')}' ;;`],
     ),
@@ -92,8 +92,8 @@ ${next.join('\n')}
 complete -o default -F _diseq diseq`
 }
 
-function fishScript(places: readonly Place[]): string {
-  return places
+function fishScript(levels: readonly CommandLevel[]): string {
+  return levels
     .flatMap(({ words, commands, options }) => {
       const condition =
         words === ''

@@ -43,7 +43,7 @@ export function addDevnetCommand(program: Command, context: Context): void {
 
 async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<void> {
   const isJson = flags.json === true
-  const { signal, insisted } = terminal.untilStopped()
+  const { signal, forced } = terminal.untilStopped()
   const nodeFlags = flagsGiven(flags)
   // Validate the options before creating anything, so that the user gets one error instead of one per node.
   loadConfig({ home: flags.output, flags: nodeFlags, env: {} })
@@ -52,7 +52,7 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
   const stopping = new AbortController()
   const allEnded = Promise.withResolvers<'all ended'>()
   const children = new ChildNodes({
-    onTrouble: (node, line) => terminal.note(`${node.name} | ${line}`),
+    onProblem: (node, line) => terminal.note(`${node.name} | ${line}`),
     onEnd: (node, how) => {
       const { length } = network.nodes
       terminal.note(
@@ -70,16 +70,16 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
   } finally {
     stopping.abort()
     // Let the watcher report the last final blocks, unless a second signal forces the shutdown.
-    await Promise.race([watched.catch(() => undefined), insisted])
-    if (children.count > 0) await stopNodes(children, insisted, terminal)
+    await Promise.race([watched.catch(() => undefined), forced])
+    if (children.count > 0) await stopNodes(children, forced, terminal)
     terminal.endSoon?.()
   }
   terminal.note(`Stopped. Data is kept in ${flags.output}; the next start resumes the chain.`)
 }
 
-async function stopNodes(children: ChildNodes, insisted: Promise<void>, terminal: Terminal): Promise<void> {
+async function stopNodes(children: ChildNodes, forced: Promise<void>, terminal: Terminal): Promise<void> {
   terminal.note(`Stopping ${plural(children.count, 'node')} …`)
-  void insisted.then(() => children.kill())
+  void forced.then(() => children.kill())
   const late = await children.stop()
   for (const { name } of late)
     terminal.note(`${name} did not stop in time and was killed; it will recover on its next start.`)

@@ -187,8 +187,8 @@ async function noteWhereFar(client: Client, from: number, terminal: Terminal): P
 type Message = FollowedBlock['messages'][number]
 
 function lineOf({ height, time }: FollowedBlock, { index, namespace }: Message, columns: string): string {
-  const place = formatNamespace(namespace)
-  return `${formatClock(time)}  ${height}/${index}${place}  ${columns}`
+  const namespaceColumn = formatNamespace(namespace)
+  return `${formatClock(time)}  ${height}/${index}${namespaceColumn}  ${columns}`
 }
 
 function jsonOf({ height, time, genesisHash }: FollowedBlock, message: Message, sender: object): string {

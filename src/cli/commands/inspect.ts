@@ -113,7 +113,7 @@ async function printBlock(
     ]),
   )
   for (const [index, { id, message }] of found.messages.entries()) {
-    const place = formatNamespace(message.namespace)
-    terminal.print(`  ${String(index).padStart(4)}  ${id}${place}  ${formatData(message.data)}`)
+    const namespaceColumn = formatNamespace(message.namespace)
+    terminal.print(`  ${String(index).padStart(4)}  ${id}${namespaceColumn}  ${formatData(message.data)}`)
   }
 }

@@ -40,7 +40,7 @@ async function printMessage(id: string, { node, json }: Options, { terminal }: C
   terminal.print(
     table([
       ['state', await stateText(state, node)],
-      ...(height === undefined ? [] : [['place', `message ${index} of block ${height}`] as const]),
+      ...(height === undefined ? [] : [['position', `message ${index} of block ${height}`] as const]),
       ...(shown === '' ? [] : [['data', shown.trim()] as const]),
       ...senderRows(verdict),
     ]),

@@ -27,7 +27,7 @@ async function printPool({ node, limit, json }: Options, { terminal }: Context):
   const more = messageCount > messages.length ? `; the oldest ${messages.length}:` : ''
   terminal.print(`${plural(messageCount, 'message')}, ${formatBytes(sizeBytes)}${more}`)
   for (const { id, receivedAt, namespace, data } of messages) {
-    const place = formatNamespace(namespace)
-    terminal.print(`  ${formatClock(receivedAt)}  ${id}${place}  ${formatData(data)}`)
+    const namespaceColumn = formatNamespace(namespace)
+    terminal.print(`  ${formatClock(receivedAt)}  ${id}${namespaceColumn}  ${formatData(data)}`)
   }
 }

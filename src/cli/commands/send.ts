@@ -16,7 +16,7 @@ import { exitCodes, UsageError } from '../errors.ts'
 import { formatText, plural } from '../format.ts'
 import { reportUnready } from '../unready-notes.ts'
 import { arrivalsOf, groupsOf } from './send/message-input.ts'
-import { Named, PatientClient } from './send/patient-client.ts'
+import { Named, RetryingClient } from './send/retrying-client.ts'
 
 interface Options extends CommonOptions {
   readonly node?: readonly string[]
@@ -111,7 +111,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   const { fanout = 1, sign, opensAt } = options
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
-  const client = new PatientClient({ nodes, fanout, isSpread: options.spread === true })
+  const client = new RetryingClient({ nodes, fanout, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
   const unsigned = groupsOf(
     arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal),

@@ -43,13 +43,13 @@ async function runNode(options: Options, context: Context): Promise<void> {
     log.warn({ path }, 'this key file is readable by other users: chmod 600')
 
   // Install the handlers first: startup may take minutes, and a signal during it must also stop the node.
-  const { signal, insisted } = terminal.untilStopped({ isService: true })
+  const { signal, forced } = terminal.untilStopped({ isService: true })
   const stopping = new AbortController()
   void signal.then((cause) => {
     log.info({ signal: cause }, 'stopping')
     stopping.abort()
   })
-  void insisted.then(() => {
+  void forced.then(() => {
     log.warn('forced shutdown on a second signal; the node will recover on the next start')
     process.exit(exitCodes.failed)
   })

@@ -157,7 +157,7 @@ async function propose(
 ) {
   if (add.length + remove.length + power.length + parameters.length === 0)
     throw new UsageError('one of --add, --remove, --power or --set is required')
-  const added = add.map(readNewcomer)
+  const added = add.map(readIncoming)
   const own = await retryWhileLagging(node, terminal, () => askOwnNode(node))
   const powers = [...remove.map((who) => ({ who, power: 0 })), ...power]
   const until = Date.now() + days * dayMs
@@ -205,7 +205,7 @@ function explain(
 }
 
 /** Reads RECORD or RECORD=POWER; the default power is 1. The name of an existing file is never split at `=`. */
-function readNewcomer(given: string): Validator {
+function readIncoming(given: string): Validator {
   const [, path = given, power = '1'] = existsSync(given) ? [] : (/^(.*)=(\d+)$/s.exec(given) ?? [])
   if (Number(power) < 1 || Number(power) > u32Max)
     throw new UsageError(`--add ${given}: expected a voting power from 1 to ${u32Max}`)

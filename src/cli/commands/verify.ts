@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { originalJson, wrongKindOf } from '../../home/sent-json.ts'
 import { decodeText } from '../../home/text.ts'
 import { isOutgrown, type Refused, type Trust, trustOfProof, verifyProof } from '../../proofs/index.ts'
-import { isOtherGenesis, refusalSentences } from '../../proofs/refusal-sentences.ts'
+import { isOtherGenesis, refusalMessages } from '../../proofs/refusal-messages.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { exitCodes } from '../errors.ts'
 import { formatText } from '../format.ts'
@@ -48,10 +48,10 @@ async function verify(path: string, { genesis, sets = [], json }: Options, conte
   }
   context.exitCode = exitCodes.failed
   if (json) terminal.print(JSON.stringify(verdict))
-  terminal.note(`diseq: ${path}: refused, ${verdict.reason}: ${sentenceOf(verdict, { trust, genesis })}`)
+  terminal.note(`diseq: ${path}: refused, ${verdict.reason}: ${describeRefusal(verdict, { trust, genesis })}`)
 }
 
-function sentenceOf(refused: Refused, { trust, genesis }: { trust: Trust; genesis: string }): string {
+function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; genesis: string }): string {
   const { reason, detail } = refused
   const isUnknownSet = reason === 'other-validators'
   if (isOtherGenesis(refused)) {
@@ -63,7 +63,7 @@ function sentenceOf(refused: Refused, { trust, genesis }: { trust: Trust; genesi
   const remedy = isUnknownSet
     ? '; fetch it again with "diseq proof", which includes validator set changes, or pass them with --sets'
     : ''
-  return `${refusalSentences[reason]}${where}${remedy}`
+  return `${refusalMessages[reason]}${where}${remedy}`
 }
 
 function proofTextOf(bytes: Uint8Array): string | Refused {

@@ -35,7 +35,7 @@ export function noteVote(state: SynchronousCore, vote: Verified<Vote>, outputs: 
   if (!isCounted) return
   const { synchrony } = state
   // A certificate completed by this vote counts as arriving now, even if the vote was buffered, so it is forwarded.
-  synchrony.cameMs = synchrony.nowMs
+  synchrony.arrivedMs = synchrony.nowMs
   const certificate = certificateOf(state, vote) ?? heldFor(viewOf(state, vote.view), vote)
   if (certificate !== undefined) noteCertificate(state, certificate, outputs)
 }
@@ -53,7 +53,7 @@ export function noteCertificate(
     case 'nullification':
       if (view.nullification !== undefined) return
       view.nullification = certificate
-      view.synchronous.heardMs ??= synchrony.cameMs
+      view.synchronous.heardMs ??= synchrony.arrivedMs
       announce(synchrony, certificate, outputs)
       enterView(state, certificate.view + 1)
       return
@@ -97,9 +97,9 @@ export function joinedWith(certificate: Notarization, others: readonly Certifica
 }
 
 /** V8s: a buffered certificate was already forwarded on arrival. */
-function announce({ cameMs, nowMs }: Synchrony, certificate: Certificate, outputs: Output[]): void {
+function announce({ arrivedMs, nowMs }: Synchrony, certificate: Certificate, outputs: Output[]): void {
   outputs.push({ kind: 'save-certificate', certificate })
-  if (cameMs === nowMs) outputs.push({ kind: 'forward-certificate', certificate })
+  if (arrivedMs === nowMs) outputs.push({ kind: 'forward-certificate', certificate })
 }
 
 /** V8s: the existing notarization that this vote may make strong. */
@@ -129,14 +129,14 @@ function joinNotarization(
   if (held?.strongMs !== undefined) return undefined
   const votes = [...notarizes.values()].filter(({ blockId }) => blockId === certificate.blockId)
   const joined = joinedWith(certificate, [...(held?.certificate.signatures ?? []), ...votes])
-  const { cameMs, nowMs } = synchrony
-  synchronous.firstMs ??= cameMs
-  synchronous.heardMs ??= cameMs
-  const known = { certificate: joined, cameMs: held?.cameMs ?? cameMs }
+  const { arrivedMs, nowMs } = synchrony
+  synchronous.firstMs ??= arrivedMs
+  synchronous.heardMs ??= arrivedMs
+  const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs }
   const isJoinedStrong = isStrongBy(context.voters, joined)
   // It only became strong by merging with known signatures, so it must be forwarded now.
-  if (isJoinedStrong && !isStrongBy(context.voters, certificate)) synchrony.cameMs = nowMs
-  const strong = isJoinedStrong ? { strongMs: synchrony.cameMs } : {}
+  if (isJoinedStrong && !isStrongBy(context.voters, certificate)) synchrony.arrivedMs = nowMs
+  const strong = isJoinedStrong ? { strongMs: synchrony.arrivedMs } : {}
   synchronous.notarizations.set(certificate.blockId, { ...known, ...strong })
   notarized.add(certificate.blockId)
   return held === undefined || isJoinedStrong ? joined : undefined

@@ -39,8 +39,8 @@ export function noteProposal(state: SynchronousCore, proposal: Verified<Proposal
 
 /** Whether the block's proposal arrived before the current view was entered. */
 export function isEarly({ views, view, synchrony }: SynchronousCore, blockId: BlockId): boolean {
-  const cameMs = views.get(view)?.synchronous.proposed.get(blockId)?.cameMs
-  return cameMs !== undefined && cameMs < synchrony.enteredMs
+  const arrivedMs = views.get(view)?.synchronous.proposed.get(blockId)?.arrivedMs
+  return arrivedMs !== undefined && arrivedMs < synchrony.enteredMs
 }
 
 /** Forwards a stripped copy of a proposal to all validators. */
@@ -54,25 +54,25 @@ function noteCommitmentTime(
   commitment: PoolCommitment,
   outputs: Output[],
 ): void {
-  const { commitmentsMs, contradicted, cameMs, nowMs } = synchrony
+  const { commitmentsMs, contradicted, arrivedMs, nowMs } = synchrony
   const { validator } = commitment
   if (contradicted.has(validator)) return
   if (commitmentsMs.has(validator)) contradicted.add(validator)
-  else commitmentsMs.set(validator, cameMs)
-  if (cameMs === nowMs && validator !== context.voters.self)
+  else commitmentsMs.set(validator, arrivedMs)
+  if (arrivedMs === nowMs && validator !== context.voters.self)
     outputs.push({ kind: 'forward-statement', statement: { kind: 'pool-commitment', commitment } })
 }
 
 /** Records a block proposed by the view's leader, and forwards the proposal if it is one of the first two. */
 function noteProposed(
-  { cameMs, nowMs }: Synchrony,
+  { arrivedMs, nowMs }: Synchrony,
   { synchronous, proposal }: { readonly synchronous: SynchronousView; readonly proposal: Proposal },
   outputs: Output[],
 ): void {
   if (synchronous.proposed.has(proposal.blockId) || synchronous.proposed.size === proposalsMax) return
-  synchronous.proposed.set(proposal.blockId, { proposal: alone(proposal), cameMs })
-  synchronous.heardMs ??= cameMs
-  if (cameMs === nowMs) outputs.push(passedOn(proposal))
+  synchronous.proposed.set(proposal.blockId, { proposal: alone(proposal), arrivedMs })
+  synchronous.heardMs ??= arrivedMs
+  if (arrivedMs === nowMs) outputs.push(passedOn(proposal))
 }
 
 function alone({ block: _, ...proposal }: Proposal): Proposal {

@@ -49,8 +49,8 @@ function add(
   { input, isNext }: { readonly input: Input; readonly isNext: boolean },
   outputs: Output[],
 ): boolean {
-  const cameMs = state.synchrony.nowMs
-  const keep = (kept_: Input) => kept.inputs.push({ input: kept_, cameMs }) > 0
+  const arrivedMs = state.synchrony.nowMs
+  const keep = (kept_: Input) => kept.inputs.push({ input: kept_, arrivedMs }) > 0
   switch (input.kind) {
     case 'certificate': {
       const certificate = newCertificate(state, kept, input.certificate)

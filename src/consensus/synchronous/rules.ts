@@ -107,8 +107,8 @@ function isRollCalled({ view, context, synchrony }: SynchronousCore, block: Bloc
     return true
   const atMs = view === 0 ? rollCallMs(synchrony) : lockMs(synchrony)
   if (synchrony.nowMs < atMs) return false
-  for (const [validator, cameMs] of synchrony.commitmentsMs)
-    if (cameMs <= atMs && !attached.has(validator)) return false
+  for (const [validator, arrivedMs] of synchrony.commitmentsMs)
+    if (arrivedMs <= atMs && !attached.has(validator)) return false
   return true
 }
 
@@ -148,8 +148,12 @@ function highestBelow(state: SynchronousCore): Notarization | undefined {
 }
 
 /** @param byMs ignores anything that arrived after this time. */
-function rankAt(view: View, { cameMs, strongMs }: HeldNotarization, byMs = Number.POSITIVE_INFINITY): number {
-  if (cameMs > byMs) return 0
+function rankAt(
+  view: View,
+  { arrivedMs, strongMs }: HeldNotarization,
+  byMs = Number.POSITIVE_INFINITY,
+): number {
+  if (arrivedMs > byMs) return 0
   return 2 * view + (strongMs !== undefined && strongMs <= byMs ? 2 : 1)
 }
 
@@ -162,7 +166,7 @@ function finalizableOf(state: SynchronousCore): BlockId | undefined {
   if (!isPresent(state) || (synchronous.heardMs ?? 0) <= presentFromMs) return undefined
   const overMs = synchronous.firstMs + 2 * deltaMs
   if (overMs <= enteredMs) return undefined
-  const blockId = nowMs < overMs ? strongOf(synchronous) : loneOf(synchronous)
+  const blockId = nowMs < overMs ? strongOf(synchronous) : soleBlockOf(synchronous)
   return blockId !== undefined && mayFinalize(state, blockId) ? blockId : undefined
 }
 
@@ -180,7 +184,7 @@ function strongOf({ notarizations }: SynchronousView): BlockId | undefined {
 }
 
 /** V2s (b): the only block of the view that was notarized or proposed. */
-function loneOf({ notarizations, proposed }: SynchronousView): BlockId | undefined {
+function soleBlockOf({ notarizations, proposed }: SynchronousView): BlockId | undefined {
   const [blockId] = notarizations.keys()
   if (blockId === undefined || notarizations.size > 1) return undefined
   for (const other of proposed.keys()) if (other !== blockId) return undefined

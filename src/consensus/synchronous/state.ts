@@ -8,7 +8,7 @@ export const heightsBehind = 32
 /** A notarization with its arrival times. */
 export interface HeldNotarization {
   readonly certificate: Notarization
-  readonly cameMs: number
+  readonly arrivedMs: number
   /** When it became strong, i.e. reached power S. */
   readonly strongMs?: number
 }
@@ -18,7 +18,7 @@ export interface SynchronousView {
   /** Keyed by block, because several blocks may be notarized in one view. */
   readonly notarizations: Map<BlockId, HeldNotarization>
   /** The leader's first two conflicting proposals, stripped of their blocks, with their arrival times. */
-  readonly proposed: Map<BlockId, { readonly proposal: Proposal; readonly cameMs: number }>
+  readonly proposed: Map<BlockId, { readonly proposal: Proposal; readonly arrivedMs: number }>
   /** Arrival time of the first notarization of any block. */
   firstMs?: number
   /** Arrival time of the first proposal or certificate. */
@@ -28,7 +28,7 @@ export interface SynchronousView {
 /** Buffered frames for a height that has not started (V8t). */
 export interface KeptHeight {
   /** In order of arrival. */
-  readonly inputs: { readonly input: Input; readonly cameMs: number }[]
+  readonly inputs: { readonly input: Input; readonly arrivedMs: number }[]
   /** Number of versions of each statement. */
   readonly versions: Map<string, number>
   readonly notarizations: Map<string, Notarization>
@@ -42,7 +42,7 @@ export interface Synchrony {
   /** Time of the current step. */
   nowMs: number
   /** Arrival time of the input being processed; earlier than the step if the input was buffered. */
-  cameMs: number
+  arrivedMs: number
   /** When the current view was entered. */
   enteredMs: number
   /** A1: no notarize, finalize or proposal is signed before this time. Infinite while the validator is away. */
@@ -70,7 +70,7 @@ export function createSynchrony(deltaMs: number): Synchrony {
   return {
     deltaMs,
     nowMs: 0,
-    cameMs: 0,
+    arrivedMs: 0,
     enteredMs: 0,
     presentFromMs: Number.POSITIVE_INFINITY,
     commitmentsMs: new Map(),

@@ -12,7 +12,7 @@ import { noteAfterFinal, noteCertificate, noteVote } from './certificates.ts'
 import { noteCommitment, noteProposal } from './forwarding.ts'
 import { keepForLater, takeKept } from './later-heights.ts'
 import { armTimer, finalize, leaveView, notarize, nullify, propose } from './rules.ts'
-import { askToBeWoken, beginTimes, comeBack, goAway, noteCollected, setClock } from './waits.ts'
+import { scheduleWakeUp, beginTimes, comeBack, goAway, noteCollected, setClock } from './waits.ts'
 
 const rules: readonly ((state: SynchronousCore, outputs: Output[]) => boolean)[] = [
   commitPool, // K1, K3s
@@ -33,7 +33,7 @@ export function stepInTime(state: SynchronousCore, input: Input, nowMs: number):
     noteCollected(state)
     isActing = rules.some((rule) => rule(state, outputs))
   }
-  askToBeWoken(state, outputs)
+  scheduleWakeUp(state, outputs)
   return outputs
 }
 
@@ -103,9 +103,9 @@ function startHeight(
     goAway(synchrony)
     outputs.push({ kind: 'away', reason: 'far-behind' })
   }
-  for (const { input, cameMs } of takeKept(synchrony, context.height)) {
-    synchrony.cameMs = cameMs
+  for (const { input, arrivedMs } of takeKept(synchrony, context.height)) {
+    synchrony.arrivedMs = arrivedMs
     note(state, input, outputs)
   }
-  synchrony.cameMs = synchrony.nowMs
+  synchrony.arrivedMs = synchrony.nowMs
 }

@@ -12,7 +12,7 @@ const lateness = 1 / 4
 /** Advances the clock. A1: a timer that fires too late indicates a process pause. */
 export function setClock(synchrony: Synchrony, nowMs: number, outputs: Output[]): void {
   synchrony.nowMs = nowMs
-  synchrony.cameMs = nowMs
+  synchrony.arrivedMs = nowMs
   const { wakeMs, deltaMs } = synchrony
   if (wakeMs === undefined || nowMs < wakeMs) return
   delete synchrony.wakeMs
@@ -66,7 +66,7 @@ export function noteCollected({ context, commitments, synchrony }: SynchronousCo
 }
 
 /** Schedules a wake-up for when the passage of time alone can enable a rule. */
-export function askToBeWoken(state: SynchronousCore, outputs: Output[]): void {
+export function scheduleWakeUp(state: SynchronousCore, outputs: Output[]): void {
   const { synchrony } = state
   const atMs = state.finalization === undefined ? nextMomentOf(state) : undefined
   if (atMs === synchrony.wakeMs) return

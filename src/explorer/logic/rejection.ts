@@ -1,5 +1,5 @@
 // Describes why verification failed.
-import { refusalSentences } from '../../proofs/refusal-sentences.ts'
+import { refusalMessages } from '../../proofs/refusal-messages.ts'
 
 export interface Rejection {
   readonly ok: false
@@ -10,8 +10,8 @@ export interface Rejection {
 
 /** Returns a clause without a full stop. */
 export function describeRejection({ reason, detail = '' }: Rejection): string {
-  const sentence = Object.hasOwn(refusalSentences, reason)
-    ? refusalSentences[reason as keyof typeof refusalSentences]
+  const sentence = Object.hasOwn(refusalMessages, reason)
+    ? refusalMessages[reason as keyof typeof refusalMessages]
     : reason
   return detail === '' ? sentence : `${sentence} (${detail})`
 }

@@ -8,7 +8,7 @@ import {
   comparePositions,
   corrupted,
   findPositions,
-  lastPlace,
+  lastPosition,
   listNamespaces,
   type MessagePosition,
   type NamespaceIndex,
@@ -60,7 +60,7 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
   const tip = sources.tipHeight()
   const found = await sources.index.query(async (view) => {
     const isComplete = view.height >= Math.min(tip, query.high.height)
-    const end = { height: view.height, index: lastPlace.index }
+    const end = { height: view.height, index: lastPosition.index }
     const high = comparePositions(query.high, end) < 0 ? query.high : end
     if (isReverse && !isComplete) return undefined
     const search = { namespace, low, high, isReverse, limit: limit + 1 }

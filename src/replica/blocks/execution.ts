@@ -153,7 +153,7 @@ export class BlockExecution {
       ordered.map(({ batchId }) => batchId),
       oldest,
     )
-    const place = {
+    const changeContext = {
       set: nextSet,
       faultModel,
       height,
@@ -196,7 +196,7 @@ export class BlockExecution {
               isConvicted: (validator) => chain.convicted.has(validator),
               verify: this.#options.verifySigned,
               genesis: { validators: nextSet.validators, faultModel },
-              ...(takesRequests(faultModel) ? { place } : {}),
+              ...(takesRequests(faultModel) ? { changeContext } : {}),
             }) === undefined,
         })
     if (selection.kind === 'missing') return selection

@@ -1,7 +1,7 @@
 // Tracks each peer's latest status, in particular its height. Only validators' claims determine whether this node is
 // behind. Otherwise an untrusted peer could report a fake height and make every node appear to lag forever.
 import type { PeerStatus } from '../../codec/index.ts'
-import { exceedsLying } from '../../quorum/index.ts'
+import { exceedsByzantine } from '../../quorum/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
@@ -68,7 +68,7 @@ export class PeerHeights {
     let claimed = 0
     for (const { power, height } of this.#claims.sort((a, b) => b.height - a.height)) {
       claimed += power
-      if (exceedsLying(newest.thresholds, claimed)) return Math.max(proven, height)
+      if (exceedsByzantine(newest.thresholds, claimed)) return Math.max(proven, height)
     }
     return proven
   }

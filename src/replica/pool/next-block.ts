@@ -20,12 +20,12 @@ export function nextBlockOf({
   clock,
   store,
   fewestEraBlocks,
-}: AdmissionContext): Pick<Parameters<typeof checkReservedMessage>[0], 'genesis' | 'place'> {
+}: AdmissionContext): Pick<Parameters<typeof checkReservedMessage>[0], 'genesis' | 'changeContext'> {
   const { height, nextSet } = head.state
   const { faultModel } = genesis
   const roll = { validators: nextSet.validators, faultModel }
   if (!takesRequests(faultModel)) return { genesis: roll }
-  const place = {
+  const changeContext = {
     set: nextSet,
     faultModel,
     height: height + 1,
@@ -33,5 +33,5 @@ export function nextBlockOf({
     blockIdAt: (at: Height) => store.blockIdAt(at),
     fewestEraBlocks,
   }
-  return { genesis: roll, place }
+  return { genesis: roll, changeContext }
 }

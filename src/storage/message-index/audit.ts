@@ -16,7 +16,7 @@ import { oldEntries } from './migration.ts'
 import { runOf } from './run.ts'
 
 /** Key kinds that this file audits, besides the manifest. */
-export const indexKinds: readonly KeyKind[] = ['messagePlace', 'messageFilter', 'indexPage']
+export const indexKinds: readonly KeyKind[] = ['messagePosition', 'messageFilter', 'indexPage']
 
 export interface IndexAuditOptions {
   readonly stored: KeyValueStore
@@ -39,7 +39,7 @@ export async function auditIndex(options: IndexAuditOptions): Promise<void> {
   const [own, due] = [await MessageIndex.open(stored), await MessageIndex.open(rebuilt)]
   const report = ({ id, height }: Entry, fault: string) => {
     if (height >= heights.from && height <= heights.to)
-      onProblem(`message place (message ${id}, height ${height}): ${fault}`)
+      onProblem(`message position (message ${id}, height ${height}): ${fault}`)
   }
   for await (const entries of allEntries(stored, own))
     for (const entry of await absentFrom(due, entries)) report(entry, 'not of this chain')
@@ -98,8 +98,8 @@ async function absentFrom(index: MessageIndex, entries: readonly Entry[]): Promi
   const absent: Entry[] = []
   for (const [at, entry] of entries.entries()) {
     const isRepeated = (newest[at]?.height ?? 0) > entry.height
-    const [place] = isRepeated ? await index.find([entry.id], entry.height) : [newest[at]]
-    if (place?.height !== entry.height || place.index !== entry.index) absent.push(entry)
+    const [position] = isRepeated ? await index.find([entry.id], entry.height) : [newest[at]]
+    if (position?.height !== entry.height || position.index !== entry.index) absent.push(entry)
   }
   return absent
 }
@@ -108,7 +108,7 @@ async function absentFrom(index: MessageIndex, entries: readonly Entry[]): Promi
 async function oldLookup(store: CheckedStore): Promise<(entry: Entry) => boolean> {
   const newestOf = (value: Uint8Array | undefined) => (value && decodeMessagePositions(value)[0]?.height) ?? 0
   const lastHeights = new Map<number, Height>()
-  for await (const [key, value] of store.iterate(allOf('messagePlace'))) {
+  for await (const [key, value] of store.iterate(allOf('messagePosition'))) {
     const part = Buffer.from(key).readUInt32BE(1)
     lastHeights.set(part, Math.max(lastHeights.get(part) ?? 0, newestOf(value)))
   }

@@ -59,7 +59,7 @@ export function decodeEntries(entries: Entries): Entry[] {
   return Array.from({ length: countOf(entries) }, (_, number) => {
     const at = number * entryBytes
     const id = Buffer.from(entries.buffer, entries.byteOffset + at, idBytes).toString('hex') as MessageId
-    return { id, ...placeAt(entries, at) }
+    return { id, ...positionAt(entries, at) }
   })
 }
 
@@ -67,7 +67,7 @@ export function heightAt(entries: Entries, at: number): Height {
   return entries.getUint32(at + idBytes) * 2 ** 8 + entries.getUint8(at + idBytes + 4)
 }
 
-export function placeAt(entries: Entries, at: number): MessagePosition {
+export function positionAt(entries: Entries, at: number): MessagePosition {
   return { height: heightAt(entries, at), index: entries.getUint32(at + idBytes + 4) % 2 ** 24 }
 }
 

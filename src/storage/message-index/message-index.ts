@@ -24,7 +24,7 @@ import {
   idBytes,
   isSameId,
   joinEntries,
-  placeAt,
+  positionAt,
   prefixAt,
   viewOf,
 } from './entries.ts'
@@ -131,11 +131,11 @@ export class MessageIndex {
     upTo: Height = Number.MAX_SAFE_INTEGER,
   ): Promise<(MessagePosition | undefined)[]> {
     const wanted = decodeIds(ids)
-    const places: (MessagePosition | undefined)[] = ids.map(() => undefined)
+    const positions: (MessagePosition | undefined)[] = ids.map(() => undefined)
     const onFound = (idAt: number, entries: Entries, at: number) => {
       const height = heightAt(entries, at)
-      if (height <= upTo && height > (places[idAt / idBytes]?.height ?? -1))
-        places[idAt / idBytes] = placeAt(entries, at)
+      if (height <= upTo && height > (positions[idAt / idBytes]?.height ?? -1))
+        positions[idAt / idBytes] = positionAt(entries, at)
     }
     for (let idAt = 0; idAt < wanted.byteLength; idAt += idBytes) this.#table.find(wanted, idAt, onFound)
     const candidates = this.#runs.flatMap((run) => candidatesIn(run, wanted))
@@ -149,7 +149,7 @@ export class MessageIndex {
         searchPage(this.#ensure(key, page), { wanted, idsAt, onFound })
       }
     } while (candidates.length > 0)
-    return places
+    return positions
   }
 
   /** All entries, page by page, in no particular order. The index must not change during iteration. */

@@ -16,10 +16,10 @@ export async function* oldEntries(
   store: CheckedStore,
 ): AsyncGenerator<{ readonly keys: readonly Uint8Array[]; readonly entries: readonly Entry[] }, void> {
   let piece = { keys: [] as Uint8Array[], entries: [] as Entry[] }
-  for await (const [key, value] of store.iterate(allOf('messagePlace'))) {
+  for await (const [key, value] of store.iterate(allOf('messagePosition'))) {
     const id = Buffer.from(key.subarray(-idBytes)).toString('hex') as MessageId
     piece.keys.push(key)
-    for (const place of decodeMessagePositions(value)) piece.entries.push({ id, ...place })
+    for (const position of decodeMessagePositions(value)) piece.entries.push({ id, ...position })
     if (piece.keys.length < pieceKeys) continue
     yield piece
     piece = { keys: [], entries: [] }
@@ -52,12 +52,12 @@ export async function migrateIndex(
     if (percent > reported && percent < 100) onProgress(percent)
     reported = percent
   }
-  await store.compact({ gte: allOf('messagePlace').gte, lt: allOf('messageFilter').lt })
+  await store.compact({ gte: allOf('messagePosition').gte, lt: allOf('messageFilter').lt })
   onProgress(100)
 }
 
 async function endKey(store: CheckedStore, reverse: boolean): Promise<Uint8Array | undefined> {
-  for await (const key of store.keys({ ...allOf('messagePlace'), reverse, limit: 1 })) return key
+  for await (const key of store.keys({ ...allOf('messagePosition'), reverse, limit: 1 })) return key
   return undefined
 }
 

@@ -40,7 +40,7 @@ interface Search {
   readonly limit: number
 }
 
-export const lastPlace: MessagePosition = { height: Number.MAX_SAFE_INTEGER, index: 0xffff_ffff }
+export const lastPosition: MessagePosition = { height: Number.MAX_SAFE_INTEGER, index: 0xffff_ffff }
 
 export function comparePositions(a: MessagePosition, b: MessagePosition): number {
   return a.height - b.height || a.index - b.index
@@ -50,20 +50,20 @@ export function comparePositions(a: MessagePosition, b: MessagePosition): number
 export async function findPositions(view: IndexView, search: Search): Promise<MessagePosition[]> {
   const { low, high, isReverse, limit } = search
   const step = isReverse ? -1 : 1
-  const places: MessagePosition[] = []
+  const positions: MessagePosition[] = []
   for await (const { runs } of segmentsOf(view, search))
     for (const { height, index, count } of isReverse ? runs.toReversed() : runs) {
-      if (isReverse ? height < low.height : height > high.height) return places
+      if (isReverse ? height < low.height : height > high.height) return positions
       if (height < low.height || height > high.height) continue
       const first = Math.max(index, height === low.height ? low.index : 0)
-      const last = Math.min(index + count - 1, height === high.height ? high.index : lastPlace.index)
+      const last = Math.min(index + count - 1, height === high.height ? high.index : lastPosition.index)
       for (let at = isReverse ? last : first; at >= first && at <= last; at += step) {
-        const [place, previous] = [{ height, index: at }, places.at(-1)]
-        if (previous !== undefined && comparePositions(place, previous) * step <= 0) break
-        if (places.push(place) >= limit) return places
+        const [position, previous] = [{ height, index: at }, positions.at(-1)]
+        if (previous !== undefined && comparePositions(position, previous) * step <= 0) break
+        if (positions.push(position) >= limit) return positions
       }
     }
-  return places
+  return positions
 }
 
 /** The segments that may contain matches, in search order. */
@@ -89,7 +89,7 @@ async function* segmentsOf(view: IndexView, search: Search): AsyncGenerator<Segm
 }
 
 function endOf(namespace: string): Uint8Array {
-  return segmentKey(namespace, lastPlace)
+  return segmentKey(namespace, lastPosition)
 }
 
 function headOf({ recent, height }: IndexView, namespace: string, stored: Segment | undefined) {

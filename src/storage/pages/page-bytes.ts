@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import {
   PAGE_LENGTH_BYTES,
-  PAGE_ROOM_BYTES,
+  PAGE_CAPACITY_BYTES,
   type PagePiece,
   type StoredPage,
   type TriePageSource,
@@ -13,7 +13,7 @@ import { corrupted, type StorageError, unlessDamaged } from '../errors.ts'
 /** Read sizes for a sequential scan and for a single page, which is always smaller than its buffer. */
 const chunkBytes = 256 * 1024
 const pageBytes = 2 * 1024
-const CHECKSUM_BYTES = PAGE_ROOM_BYTES - PAGE_LENGTH_BYTES
+const CHECKSUM_BYTES = PAGE_CAPACITY_BYTES - PAGE_LENGTH_BYTES
 
 /** The page files' directory within a database directory. */
 export function pagesDirectory(database: string): string {
@@ -67,7 +67,7 @@ function pagesIn(chunk: Buffer, id: number): StoredPage[] {
     const bytes = at === 0 ? pageIn(chunk, 0, id) : unlessDamaged(() => pageIn(chunk, at, id + at))
     if (bytes === undefined) break
     pages.push({ id: id + at, bytes })
-    at += bytes.length + PAGE_ROOM_BYTES
+    at += bytes.length + PAGE_CAPACITY_BYTES
   }
   if (pages.length === 0) throw cutShort(id)
   return pages
@@ -80,7 +80,7 @@ function cutShort(id: number): StorageError {
 /** Bytes of the page at an offset of a chunk, as a view; undefined if the chunk ends within it.
  *  @throws StorageError `corrupted`. */
 function pageIn(chunk: Buffer, at: number, id: number): Uint8Array | undefined {
-  if (at + PAGE_ROOM_BYTES > chunk.length) return undefined
+  if (at + PAGE_CAPACITY_BYTES > chunk.length) return undefined
   const start = at + PAGE_LENGTH_BYTES
   const end = start + chunk.readUInt16BE(at)
   if (end + CHECKSUM_BYTES > chunk.length) return undefined

@@ -26,7 +26,7 @@ export class PageFileReader extends PageSource {
     const bytes = this.#readFrom(id, into)
     if (bytes !== undefined) return bytes
     // The page may be in a newer file.
-    this.#lookForFiles()
+    this.#scanFiles()
     return this.#readFrom(id, into)
   }
 
@@ -35,7 +35,7 @@ export class PageFileReader extends PageSource {
     return file === undefined ? undefined : this.#descriptors.read(file, id, into)
   }
 
-  #lookForFiles(): void {
+  #scanFiles(): void {
     const last = this.#files.at(-1) ?? -1
     try {
       const firsts = readdirSync(this.#directory).flatMap((name) => firstPageOf(name) ?? [])

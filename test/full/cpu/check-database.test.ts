@@ -127,7 +127,15 @@ describe('checkDatabase', () => {
     const byKind = Map.groupBy(await entriesOf(short), ([key]) => String(kindOf(key)))
     const damaged = await copyOf(short)
     const wanted: string[] = []
-    for (const kind of ['header', 'batchPlace', 'indexPage', 'poolBatch', 'evidence', 'frame', 'refusal']) {
+    for (const kind of [
+      'header',
+      'batchPosition',
+      'indexPage',
+      'poolBatch',
+      'evidence',
+      'frame',
+      'refusal',
+    ]) {
       const [[key] = [], [, value] = []] = byKind.get(kind) ?? []
       assert(key !== undefined && value !== undefined)
       await damaged.write([{ type: 'put', key, value }])

@@ -7,7 +7,7 @@ import {
   EMPTY_STATE_ROOT,
   leafOf,
   type NewLeaf,
-  PAGE_ROOM_BYTES,
+  PAGE_CAPACITY_BYTES,
   stateRootOf,
   TrieError,
   TriePages,
@@ -79,7 +79,7 @@ describe('a stored trie', () => {
     let next = 1
     for (const [id, bytes] of source.pages) {
       assert.equal(id, next)
-      next = id + bytes.length + PAGE_ROOM_BYTES
+      next = id + bytes.length + PAGE_CAPACITY_BYTES
     }
     assert.equal(
       new Set([...source.pages.values()].map((bytes) => Buffer.from(bytes).toString('hex'))).size,
@@ -242,7 +242,7 @@ function restartedFrom(
 }
 
 function storedBytes(source: MemorySource, id: number): number {
-  return (source.pages.get(id)?.length ?? 0) + PAGE_ROOM_BYTES
+  return (source.pages.get(id)?.length ?? 0) + PAGE_CAPACITY_BYTES
 }
 
 function insertBlock(trie: MemoryTrie, height: number, size: number): void {

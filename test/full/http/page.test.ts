@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { encodeAnswer, encodeCall } from '../../../src/codec/index.ts'
 import { makeHome } from '../../../src/home/home.ts'
-import { refusalSentences } from '../../../src/proofs/refusal-sentences.ts'
+import { refusalMessages } from '../../../src/proofs/refusal-messages.ts'
 import { senderOfSeed, signMessage, trustGenesis, VerifiedClient } from '../../../src/index.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
 import { aLocalNetwork, startLocalNode } from '../../support/local-network.ts'
@@ -108,7 +108,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     const forge = (proof) => ({ ...proof, finalization: proof.finalization.replace(/....$/, 'AAA=') })
     const address = await aLyingNode(t, node, { '/v1/headers': forge })
     const page = await open('#/checks', { address })
-    await seen(page, `Block 1 failed verification: ${refusalSentences['bad-signature']}`)
+    await seen(page, `Block 1 failed verification: ${refusalMessages['bad-signature']}`)
     await page.close()
   })
 

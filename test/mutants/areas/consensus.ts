@@ -99,7 +99,7 @@ export default [
     name: 'view-timer-on-any-vote',
     patch: {
       file: 'consensus/timers.ts',
-      from: 'exceedsLying(thresholds, powerOf(powers, state.votersSeen))',
+      from: 'exceedsByzantine(thresholds, powerOf(powers, state.votersSeen))',
       to: 'state.votersSeen.size > 0',
     },
     killedBy: 'of view 0 starts with votes of power > l',

@@ -72,7 +72,7 @@ export default [
       {
         file: rules,
         from: 'nowMs < overMs ? strongOf(synchronous)',
-        to: 'state.views.size > 0 ? (strongOf(synchronous) ?? (nowMs < overMs ? undefined : loneOf(synchronous)))',
+        to: 'state.views.size > 0 ? (strongOf(synchronous) ?? (nowMs < overMs ? undefined : soleBlockOf(synchronous)))',
       },
       severalBlocks,
     ],
@@ -136,8 +136,8 @@ export default [
     patch: [
       {
         file: 'consensus/synchronous/forwarding.ts',
-        from: 'if (cameMs === nowMs) outputs.push(passedOn(proposal))',
-        to: 'if (cameMs > nowMs) outputs.push(passedOn(proposal))',
+        from: 'if (arrivedMs === nowMs) outputs.push(passedOn(proposal))',
+        to: 'if (arrivedMs > nowMs) outputs.push(passedOn(proposal))',
       },
       { file: rules, from: 'if (isEarly(', to: 'if (false && isEarly(' },
       severalBlocks,
@@ -149,7 +149,7 @@ export default [
     patch: [
       {
         file: certificates,
-        from: 'if (cameMs === nowMs)',
+        from: 'if (arrivedMs === nowMs)',
         to: "if (!(certificate.kind === 'notarization'))",
       },
       severalBlocks,
@@ -161,7 +161,7 @@ export default [
     patch: [
       {
         file: certificates,
-        from: 'if (cameMs === nowMs)',
+        from: 'if (arrivedMs === nowMs)',
         to: "if (!(certificate.kind === 'nullification'))",
       },
       severalBlocks,
@@ -178,8 +178,8 @@ export default [
       },
       {
         file: certificates,
-        from: 'const known = { certificate: joined, cameMs: held?.cameMs ?? cameMs }',
-        to: 'const known = { certificate: joined, cameMs: held?.cameMs ?? cameMs, ...(held === undefined ? {} : { plain: true }) }',
+        from: 'const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs }',
+        to: 'const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs, ...(held === undefined ? {} : { plain: true }) }',
       },
       severalBlocks,
     ],
@@ -217,8 +217,8 @@ export default [
     name: 'commitments-on-votes-not-made',
     patch: {
       file: 'consensus/collecting.ts',
-      from: 'exceedsLying(thresholds, powerOf(powers, heardOf))',
-      to: 'exceedsLying(thresholds, powerOf(powers, (arguments[0] as CoreState).commitments.keys()))',
+      from: 'exceedsByzantine(thresholds, powerOf(powers, heardOf))',
+      to: 'exceedsByzantine(thresholds, powerOf(powers, (arguments[0] as CoreState).commitments.keys()))',
     },
     killedBy: 'K3s makes a commitment',
   },
@@ -226,8 +226,8 @@ export default [
     name: 'no-roll-call',
     patch: {
       file: rules,
-      from: 'if (cameMs <= atMs && !attached.has(validator)) return false',
-      to: 'if (cameMs < 0) return false',
+      from: 'if (arrivedMs <= atMs && !attached.has(validator)) return false',
+      to: 'if (arrivedMs < 0) return false',
     },
     killedBy: 'refuses a block without a commitment that had come',
   },
@@ -291,8 +291,8 @@ export default [
     patch: [
       {
         file: rules,
-        from: 'nowMs < overMs ? strongOf(synchronous) : loneOf(synchronous)',
-        to: 'strongOf(synchronous) ?? (nowMs < overMs ? undefined : loneOf(synchronous))',
+        from: 'nowMs < overMs ? strongOf(synchronous) : soleBlockOf(synchronous)',
+        to: 'strongOf(synchronous) ?? (nowMs < overMs ? undefined : soleBlockOf(synchronous))',
       },
       { file: rules, from: 'if (overMs <= enteredMs) return undefined', to: '' },
       severalBlocks,

@@ -103,14 +103,14 @@ export default [
     name: 'nobody-need-be-alive',
     patch: {
       file: setChange,
-      from: '    checkReady(whole, place) ??\n    checkAlive(whole, place) ??\n',
+      from: '    checkReady(whole, changeContext) ??\n    checkAlive(whole, changeContext) ??\n',
       to: '',
     },
     killedBy: '(d) needs the word of every newcomer',
   },
   {
     name: 'newcomers-alone-are-alive',
-    patch: { file: setChange, from: '    checkAlive(whole, place) ??\n', to: '' },
+    patch: { file: setChange, from: '    checkAlive(whole, changeContext) ??\n', to: '' },
     killedBy: '(e) needs a quorum of the new set alive',
   },
   {

@@ -18,9 +18,9 @@ function aTarget({
   const state = { groups: 0, finalCount: 0, isFollowed: false }
   const target: Target = {
     name: 'test',
-    entranceCount: 1,
+    endpointCount: 1,
     processes: [],
-    submit: async (_entrance, messages) => {
+    submit: async (_endpoint, messages) => {
       state.groups += 1
       const group = state.groups
       const result = answer(group)

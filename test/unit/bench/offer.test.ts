@@ -11,9 +11,9 @@ function offerTo(answer: SubmitResult, options: Partial<OfferOptions>) {
   const pending: (() => void)[] = []
   const target: Target = {
     name: 'test',
-    entranceCount: 2,
+    endpointCount: 2,
     processes: [],
-    submit: (_entrance, messages) => {
+    submit: (_endpoint, messages) => {
       groups.push(messages.length)
       return new Promise((resolve) => pending.push(() => resolve(answer)))
     },

@@ -26,7 +26,7 @@ async function run(args: readonly string[], { input = '', env = {} } = {}) {
     async *input() {
       yield new TextEncoder().encode(input)
     },
-    untilStopped: () => ({ signal: Promise.resolve('SIGINT'), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: Promise.resolve('SIGINT'), forced: new Promise(() => undefined) }),
   }
   const code = await runCli(args, terminal)
   return { code, out: out.join('\n'), err: err.join('\n') }

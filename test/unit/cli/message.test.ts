@@ -26,7 +26,7 @@ async function run(...args: readonly string[]) {
     note: (line) => err.push(line),
     progress: () => undefined,
     async *input() {},
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   }
   const code = await runCli(args, terminal)
   return { code, out: out.join('\n'), err: err.join('\n') }
@@ -44,7 +44,7 @@ test('a message is shown wherever it is: waiting, then in its block', async () =
   node.finalise()
   const { code, out, err } = await run('message', ` 0x${id.toUpperCase()}`)
   assert.equal(code, 0, err)
-  assert.match(out, /^state +final\nplace +message 0 of block \d+\ndata +\[a\] "hello"$/)
+  assert.match(out, /^state +final\nposition +message 0 of block \d+\ndata +\[a\] "hello"$/)
   const json = JSON.parse((await run('message', '--json', id)).out)
   assert.deepEqual([json.state, Buffer.from(json.data, 'base64').toString()], ['final', 'hello'])
 })

@@ -31,7 +31,7 @@ async function run(args: readonly string[], input = '') {
     async *input() {
       yield new TextEncoder().encode(input)
     },
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   }
   const code = await runCli(args, terminal)
   return { code, out: out.join('\n'), err: err.join('\n') }

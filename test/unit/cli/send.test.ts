@@ -16,7 +16,7 @@ async function run(node: FakeNode, test: TestContext, ...args: string[]) {
     note: (line) => err.push(line),
     progress: () => undefined,
     async *input() {},
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   mocked.mock.restore()
   return { code, out, err: err.join('\n') }

@@ -32,7 +32,7 @@ async function run(...args: string[]) {
     note: (line) => err.push(line),
     progress: () => undefined,
     async *input() {},
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   return { code, out: out.join('\n'), err: err.join('\n') }
 }

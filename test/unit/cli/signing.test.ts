@@ -26,7 +26,7 @@ async function run(...args: string[]) {
     print: (line) => out.push(line),
     note: (line) => err.push(line),
     progress: () => undefined,
-    untilStopped: () => ({ signal: Promise.resolve('SIGINT'), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: Promise.resolve('SIGINT'), forced: new Promise(() => undefined) }),
   } as Terminal)
   return { code, out: out.join('\n'), err: err.join('\n') }
 }

@@ -22,7 +22,7 @@ async function firstNote(
     note: noted.resolve,
     progress: () => undefined,
     input: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) }),
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   silence.watch(new Command(name).addOption(nodeOption()).setOptionValue('node', node), 1)
   work(silence.terminal)

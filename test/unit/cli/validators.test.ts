@@ -32,7 +32,7 @@ async function run(args: readonly string[], input = '') {
     async *input() {
       yield new TextEncoder().encode(input)
     },
-    untilStopped: () => ({ signal: new Promise(() => undefined), insisted: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   }
   const isLocal = args[0] === 'verify'
   const code = await runCli([...args, ...(isLocal ? [] : ['--node', 'http://a'])], terminal)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setOfGenesis } from '../../../src/codec/index.ts'
-import { approve, collectSignatures, ownIndex, sayReady } from '../../../src/membership/collect.ts'
+import { approve, collectSignatures, ownIndex, signReadiness } from '../../../src/membership/collect.ts'
 import { refusalOf } from '../../../src/membership/current-set.ts'
 import {
   readRequestFile,
@@ -19,7 +19,7 @@ const set = setOfGenesis(genesis)
 const file = requestFileOf(genesis.hash, requestFrom(set, { 0: 0, 4: 1 }))
 const approvals = [1, 2, 3].map((index) => approve(file, index, votingSeedOf(index)))
 const word = { validator: 4, time: 5_000, height: 4, blockId: blockIdAt(4) }
-const ready = sayReady(file, word, votingSeedOf(4))
+const ready = signReadiness(file, word, votingSeedOf(4))
 
 /** As a mail program shows and wraps it. */
 const mailed = (text: string) => `Hi,\n\n${text.replace(/.{72}/g, '$&\n').replace(/^/gm, '> ')}\n\nBest\n`
@@ -52,7 +52,7 @@ test('another file is named, and one beside the signatures is left out', () => {
 test('signatures of a quorum and of every newcomer make a change that blocks take', () => {
   const { change, power, needed, silent, unready } = collect([ready, ...approvals].reverse())
   assert.deepEqual([power, needed, silent, unready], [3, 3, [0], []])
-  const place = {
+  const changeContext = {
     set,
     faultModel: 'byzantine' as const,
     height: 5,
@@ -60,7 +60,7 @@ test('signatures of a quorum and of every newcomer make a change that blocks tak
     attached: [1, 2, 3],
     blockIdAt,
   }
-  assert.equal(checkSetChange({ change, place, verify: verifyOn(genesis.hash) }), undefined)
+  assert.equal(checkSetChange({ change, changeContext, verify: verifyOn(genesis.hash) }), undefined)
 })
 
 test('missing signatures are counted, and repeated ones once', () => {
@@ -71,7 +71,7 @@ test('missing signatures are counted, and repeated ones once', () => {
 })
 
 test('of two words of a newcomer the later one counts', () => {
-  const later = sayReady(file, { ...word, time: 6_000 }, votingSeedOf(4))
+  const later = signReadiness(file, { ...word, time: 6_000 }, votingSeedOf(4))
   for (const words of [
     [ready, later],
     [later, ready],

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { exceedsFaulty, exceedsLying, isQuorum, powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
+import {
+  exceedsFaulty,
+  exceedsByzantine,
+  isQuorum,
+  powerOf,
+  thresholdsOf,
+} from '../../../src/quorum/index.ts'
 import { InvariantBroken, assert as protocolAssert } from '../../../src/util/assert.ts'
 import { fc } from '../../support/fast-check.ts'
 
@@ -95,10 +101,10 @@ describe('the three thresholds', () => {
   })
 
   test('more than l is any power at all where nobody lies', () => {
-    assert.equal(exceedsLying(byzantine, 3), false)
-    assert.equal(exceedsLying(byzantine, 4), true)
-    assert.equal(exceedsLying(crash, 0), false)
-    assert.equal(exceedsLying(crash, 1), true)
+    assert.equal(exceedsByzantine(byzantine, 3), false)
+    assert.equal(exceedsByzantine(byzantine, 4), true)
+    assert.equal(exceedsByzantine(crash, 0), false)
+    assert.equal(exceedsByzantine(crash, 1), true)
   })
 })
 

@@ -43,12 +43,15 @@ function joining(
   return signedChange({ request, genesisHash: genesis.hash, approvals: [0, 1, 2], ready: [4], ...signed })
 }
 
-function assertTaken(change: SetChange, place: Partial<ChangeContext> = {}) {
-  assert.equal(checkSetChange({ change, place: { ...block, ...place }, verify }), undefined)
+function assertTaken(change: SetChange, changeContext: Partial<ChangeContext> = {}) {
+  assert.equal(checkSetChange({ change, changeContext: { ...block, ...changeContext }, verify }), undefined)
 }
 
-function assertRefused(change: SetChange, reason: RegExp, place: Partial<ChangeContext> = {}) {
-  assert.match(checkSetChange({ change, place: { ...block, ...place }, verify }) ?? 'taken', reason)
+function assertRefused(change: SetChange, reason: RegExp, changeContext: Partial<ChangeContext> = {}) {
+  assert.match(
+    checkSetChange({ change, changeContext: { ...block, ...changeContext }, verify }) ?? 'taken',
+    reason,
+  )
 }
 
 describe('a request', () => {
@@ -111,23 +114,35 @@ describe('a request', () => {
 
   test('(b) sets the length of eras once, with the rules that know them', () => {
     const eras = { protocol: 2, eraBlocks: 8_192 }
-    const place = { fewestEraBlocks: 8_192 }
-    assertTaken(joining(eras), place)
-    assertRefused(joining({ ...eras, protocol: 1 }), /require protocol 2/, place)
-    assertRefused(joining({ ...eras, eraBlocks: 8_191 }), /allowed range is 8192 to 2147483647/, place)
-    assertRefused(joining({ ...eras, eraBlocks: 2 ** 31 }), /allowed range is 8192 to 2147483647/, place)
-    const inForce = { ...place, set: { ...set, ...eras, firstEra: 9_000 } }
+    const changeContext = { fewestEraBlocks: 8_192 }
+    assertTaken(joining(eras), changeContext)
+    assertRefused(joining({ ...eras, protocol: 1 }), /require protocol 2/, changeContext)
+    assertRefused(
+      joining({ ...eras, eraBlocks: 8_191 }),
+      /allowed range is 8192 to 2147483647/,
+      changeContext,
+    )
+    assertRefused(
+      joining({ ...eras, eraBlocks: 2 ** 31 }),
+      /allowed range is 8192 to 2147483647/,
+      changeContext,
+    )
+    const inForce = { ...changeContext, set: { ...set, ...eras, firstEra: 9_000 } }
     assertTaken(joining(eras), inForce)
     assertRefused(joining({ ...eras, eraBlocks: 8_193 }), /which is permanently 8192/, inForce)
     assertRefused(joining({ ...eras, eraBlocks: 0 }), /which is permanently 8192/, inForce)
   })
 
   test('(d) takes no word about a block that a node with eras may not know', () => {
-    const place = { height: 20_000, time: 5_000, set: { ...set, protocol: 2, eraBlocks: 8_192, firstEra: 1 } }
+    const changeContext = {
+      height: 20_000,
+      time: 5_000,
+      set: { ...set, protocol: 2, eraBlocks: 8_192, firstEra: 1 },
+    }
     const at = (height: number) => ({ word: { height, time: 5_000, blockId: blockIdAt(height) } })
     const change = { protocol: 2, eraBlocks: 8_192 }
-    assertTaken(joining(change, at(11_809)), place)
-    assertRefused(joining(change, at(11_808)), /too old/, place)
+    assertTaken(joining(change, at(11_809)), changeContext)
+    assertRefused(joining(change, at(11_808)), /too old/, changeContext)
   })
 
   test('(c) is approved by a quorum of the set in force', () => {
@@ -196,8 +211,8 @@ describe('a request', () => {
   })
 
   test('(e) is not judged at the door of a pool', () => {
-    const { attached, ...door } = block
-    assert.equal(checkSetChange({ change: joining(), place: door, verify }), undefined)
+    const { attached, ...atAdmission } = block
+    assert.equal(checkSetChange({ change: joining(), changeContext: atAdmission, verify }), undefined)
   })
 
   test('is refused for one wrong signature, though the others be enough', () => {
@@ -221,7 +236,7 @@ describe('a request that nobody answers for', () => {
       verifications += 1
       return verify(signed)
     }
-    const reason = checkSetChange({ change, place: block, verify: counting })
+    const reason = checkSetChange({ change, changeContext: block, verify: counting })
     return { reason, verifications }
   }
 
@@ -249,19 +264,22 @@ describe('the message of a request', () => {
 
   test('is valid with any timestamp, never with expiresAt', () => {
     assert.deepEqual(setChangeOfMessage(message), { ok: true, value: change })
-    assert.equal(checkReservedMessage({ message, place: block, ...context }), undefined)
+    assert.equal(checkReservedMessage({ message, changeContext: block, ...context }), undefined)
     assert.equal(
-      checkReservedMessage({ message: { ...message, timestamp: 8 }, place: block, ...context }),
+      checkReservedMessage({ message: { ...message, timestamp: 8 }, changeContext: block, ...context }),
       undefined,
     )
     const expiring = { ...message, expiresAt: 9 }
-    assert.match(checkReservedMessage({ message: expiring, place: block, ...context }) ?? '', /expire/)
+    assert.match(
+      checkReservedMessage({ message: expiring, changeContext: block, ...context }) ?? '',
+      /expire/,
+    )
   })
 
   test('is refused where its content is', () => {
     const short = { ...message, data: encodeSetChange(change).subarray(1) }
-    assert.notEqual(checkReservedMessage({ message: short, place: block, ...context }), undefined)
+    assert.notEqual(checkReservedMessage({ message: short, changeContext: block, ...context }), undefined)
     const late = { ...block, time: 10_001 }
-    assert.match(checkReservedMessage({ message, place: late, ...context }) ?? '', /has expired/)
+    assert.match(checkReservedMessage({ message, changeContext: late, ...context }) ?? '', /has expired/)
   })
 })

@@ -78,7 +78,7 @@ const notarize = aVote('notarize', 5, 0, blockX)
 const signed = ({ kind, bytes }: typeof notarize) => ({ signature: signatureOf(kind, bytes) })
 
 test('two nodes that ask for the same bytes get one signature; who asks for others gets the earlier one with the refusal', async (t) => {
-  const { server, record } = await aSigner(undefined, { failover: new Failover({ patienceMs: 1 }) })
+  const { server, record } = await aSigner(undefined, { failover: new Failover({ failoverDelayMs: 1 }) })
   const nodes = [aNode(() => server), aNode(() => server)]
   end(t, nodes)
   const [first, second] = nodes.map(({ client }) => client) as [SignerClient, SignerClient]
@@ -97,7 +97,7 @@ test('two nodes that ask for the same bytes get one signature; who asks for othe
 })
 
 test('a node that stands by is served when the first one is gone', async (t) => {
-  const { server } = await aSigner(undefined, { failover: new Failover({ patienceMs: 1e6 }) })
+  const { server } = await aSigner(undefined, { failover: new Failover({ failoverDelayMs: 1e6 }) })
   const [first, second] = [aNode(() => server), aNode(() => server)]
   end(t, [first, second])
   await Promise.all([first.client.met, second.client.met])
@@ -114,7 +114,7 @@ test('a node that stands by is served when the first one is gone', async (t) => 
 })
 
 test('a node that stands by takes the place of one that is connected and asks for nothing', async (t) => {
-  const { server } = await aSigner(undefined, { failover: new Failover({ patienceMs: 1 }) })
+  const { server } = await aSigner(undefined, { failover: new Failover({ failoverDelayMs: 1 }) })
   const [first, second] = [aNode(() => server), aNode(() => server)]
   end(t, [first, second])
   await first.client.met

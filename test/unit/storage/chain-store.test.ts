@@ -5,7 +5,7 @@ import { encodeFinalBlock } from '../../../src/codec/index.ts'
 import { checked } from '../../../src/storage/checked-store.ts'
 import { ChainStore, type FinalStep, StorageError } from '../../../src/storage/index.ts'
 import { allOf, formatVersion, heightKey, metaKeys } from '../../../src/storage/keys.ts'
-import { PAGE_ROOM_BYTES } from '../../../src/trie/index.ts'
+import { PAGE_CAPACITY_BYTES } from '../../../src/trie/index.ts'
 import type { BlockId, MessageId } from '../../../src/types/index.ts'
 import { pieceOf } from '../../contract/page-log.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
@@ -210,7 +210,7 @@ describe('ChainStore: the chain', () => {
     const store = new MemoryStore()
     const chain = await anOpenStore(store)
     const bytes = Uint8Array.of(7)
-    const size = bytes.length + PAGE_ROOM_BYTES
+    const size = bytes.length + PAGE_CAPACITY_BYTES
     const trie = (ids: readonly number[], checkpoint?: number, firstPageId = 1) => ({
       pages: [pieceOf(ids.map((id) => ({ id, bytes })))],
       checkpoint: checkpoint === undefined ? undefined : { bytes: Uint8Array.of(checkpoint), firstPageId },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkDatabase } from '../../../src/check/check.ts'
-import { findPositions, lastPlace, listNamespaces, NamespaceIndex } from '../../../src/storage/index.ts'
+import { findPositions, lastPosition, listNamespaces, NamespaceIndex } from '../../../src/storage/index.ts'
 import { allSegments, headKey } from '../../../src/storage/namespaces/records.ts'
 import type { SequencedMessage } from '../../../src/types/index.ts'
 import { anIndexedNode, flushOften, settle } from '../../support/chains/indexed-node.ts'
@@ -11,7 +11,7 @@ import { MemoryStore } from '../../support/memory-store.ts'
 
 /** In the order of their UTF-8 bytes, which for the last two is not that of JavaScript's strings. */
 const names = ['a', 'a\0', 'ab', '\uFEFFb', '\uFFFD', '😀']
-const everything = { low: { height: 0, index: 0 }, high: lastPlace, isReverse: false, limit: 100_000 }
+const everything = { low: { height: 0, index: 0 }, high: lastPosition, isReverse: false, limit: 100_000 }
 
 /** As much of a chain as the index reads. */
 class Chain {

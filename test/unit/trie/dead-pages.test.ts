@@ -22,7 +22,7 @@ test('dead pages are those that were noted, however close to others, until what 
         const due = ids.map((_, place) => isDead[place] === true)
         assert.deepEqual(noted(), due)
         const from = at % ids.length
-        dead.forgetBefore(ids[from] ?? 0)
+        dead.pruneBefore(ids[from] ?? 0)
         assert.deepEqual(noted().slice(from), due.slice(from))
       },
     ),
@@ -35,6 +35,6 @@ test('dead pages take a bit for 128 bytes of the log, and nothing for what was f
     dead.add(id)
     assert.ok(dead.has(id))
   }
-  dead.forgetBefore(90_000_000)
+  dead.pruneBefore(90_000_000)
   assert.ok(!dead.has(1) && dead.has(99_000_001))
 })

@@ -63,7 +63,7 @@ export class BenchNetwork {
       { ...defaultTestnetOptions, chain: 'bench', validators, ...ports },
       Date.now(),
     )
-    const env = { ...options.env, ...(await detours(testnet, options)) }
+    const env = { ...options.env, ...(await proxyEnvironment(testnet, options)) }
     const network = new BenchNetwork(folder, { ...options, env }, testnet)
     try {
       await network.#untilReady()
@@ -136,7 +136,7 @@ export class BenchNetwork {
 }
 
 /** Environment variables that route validator connections through `portTo` and disable peer exchange. */
-async function detours(
+async function proxyEnvironment(
   { genesis, options }: Testnet,
   { portTo }: BenchNetworkOptions,
 ): Promise<Record<string, string>> {

@@ -70,11 +70,11 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
 
   const address = options.node ?? addressOfHome(home, env)
   onProgress(`querying ${address}`)
-  const stranger = await otherNodeAt(address, home)
-  if (stranger !== undefined) missing.push(`${address}: ${stranger}`)
+  const otherNode = await otherNodeAt(address, home)
+  if (otherNode !== undefined) missing.push(`${address}: ${otherNode}`)
   // In parallel, so that a hung node costs only one timeout.
   const replies = await Promise.all(
-    (stranger === undefined ? Object.entries(views) : []).map(async ([name, path]) => ({
+    (otherNode === undefined ? Object.entries(views) : []).map(async ([name, path]) => ({
       name,
       path,
       reply: await ask(`${address}${path}`),

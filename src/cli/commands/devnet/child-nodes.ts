@@ -11,7 +11,7 @@ import { nodeArguments, nodeEnvironment } from '../../node-process.ts'
 
 interface ChildNodesEvents {
   /** Called with each warning or error in a node's log. */
-  readonly onTrouble: (node: TestnetNode, line: string) => void
+  readonly onProblem: (node: TestnetNode, line: string) => void
   /** Called when a node exits unexpectedly. */
   readonly onEnd: (node: TestnetNode, how: string) => void
 }
@@ -91,12 +91,12 @@ export class ChildNodes {
     })
     const log = createWriteStream(homePaths(node.home).log, { flags: 'a' })
     // If the log cannot be written (a full disk, say), the node keeps running without it.
-    log.on('error', ({ message }) => this.#events.onTrouble(node, `cannot write its log: ${message}`))
+    log.on('error', ({ message }) => this.#events.onProblem(node, `cannot write its log: ${message}`))
     if (child.stderr !== null) {
       onEachLine(child.stderr, (line) => {
         log.write(`${line}\n`)
-        const trouble = troubleOf(line)
-        if (trouble !== undefined) this.#events.onTrouble(node, trouble)
+        const problem = problemOf(line)
+        if (problem !== undefined) this.#events.onProblem(node, problem)
       })
     }
     const ended = new Promise<void>((resolve) => {
@@ -135,7 +135,7 @@ function sharedEnvironment(env: Readonly<Record<string, string | undefined>>): N
 
 /** The message of a log line at level `warn` or above. Lines that did not come from the logger, such as a crash or a
  *  Node warning, are returned unchanged. */
-function troubleOf(line: string): string | undefined {
+function problemOf(line: string): string | undefined {
   if (line.trim() === '') return undefined
   let entry: { level?: unknown; msg?: unknown; error?: { message?: unknown } }
   try {

@@ -46,7 +46,7 @@ const reportAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
   const { genesis, nodes, checkpoint, evidence, signal, terminal } = options
-  const { trust, start } = beginningOf(readTrust(genesis), checkpoint)
+  const { trust, start } = loadStartingPoint(readTrust(genesis), checkpoint)
   if ((start?.height ?? trust.checkpoint?.height ?? 0) >= options.to) return
   /** When each failure was last reported, keyed by node and error code. */
   const reportedAt = new Map<string, number>()
@@ -127,13 +127,13 @@ function linesOf(
   })
 }
 
-interface Beginning {
+interface StartingPoint {
   readonly trust: Trust
   readonly start?: TrustedBlock
 }
 
 /** The stored checkpoint, or genesis if there is none yet. Files from earlier releases contain only the block. */
-function beginningOf(trust: Trust, path: string | undefined): Beginning {
+function loadStartingPoint(trust: Trust, path: string | undefined): StartingPoint {
   if (path === undefined || !existsSync(path)) return { trust }
   const text = readTextFile(path)
   const whole = trustCheckpoint({ trust, checkpoint: text })

@@ -36,14 +36,14 @@ export async function* arrivalsOf(
   if (data.includes('-') && data.length + files.length > 1)
     throw new UsageError('"-" (standard input) cannot be combined with other messages')
   if (data[0] !== '-') {
-    yield data.map((text, index) => dataOf(text, { isHex, place: `message ${index + 1}` }))
+    yield data.map((text, index) => dataOf(text, { isHex, location: `message ${index + 1}` }))
     for (const path of files)
       yield [path === '-' ? await allOf(terminal.input(), lineBytesMax) : bytesOfFile(path)]
     return
   }
   for await (const lines of linesOf(terminal.input())) {
     const filled = lines.filter(({ text }) => text !== '')
-    yield filled.map(({ text, line }) => dataOf(text, { isHex, place: `standard input, line ${line}` }))
+    yield filled.map(({ text, line }) => dataOf(text, { isHex, location: `standard input, line ${line}` }))
   }
 }
 
@@ -53,13 +53,13 @@ function bytesOfFile(path: string): Uint8Array {
   return readFile(path)
 }
 
-/** The bytes of one argument or line. @param place its location, for error messages. @throws UsageError for invalid
+/** The bytes of one argument or line. @param location used in error messages. @throws UsageError for invalid
  *  hex. */
-export function dataOf(text: string, { isHex, place }: { isHex: boolean; place: string }): Uint8Array {
+export function dataOf(text: string, { isHex, location }: { isHex: boolean; location: string }): Uint8Array {
   if (!isHex) return new TextEncoder().encode(text)
   const digits = plainHex(text)
   if (digits.length % 2 !== 0 || !/^[0-9a-f]*$/.test(digits)) {
-    throw new UsageError(`${place}: --hex expects pairs of hex digits`)
+    throw new UsageError(`${location}: --hex expects pairs of hex digits`)
   }
   return new Uint8Array(Buffer.from(digits, 'hex'))
 }

@@ -3,7 +3,12 @@
 import { ClientError } from '../../../client/index.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'
-import { collectSignatures, type FoundSignature, ownIndex, sayReady } from '../../../membership/collect.ts'
+import {
+  collectSignatures,
+  type FoundSignature,
+  ownIndex,
+  signReadiness,
+} from '../../../membership/collect.ts'
 import {
   type RequestFile,
   readSignatureFile,
@@ -22,7 +27,7 @@ import { askOwnNode, requirePossible, type OwnNode, ownIndexOf, readRequest } fr
 
 const pollMs = 500
 const reportAfterMs = 10_000
-const newcomersMaxMs = 60_000
+const incomingMaxMs = 60_000
 const firstBlockMaxMs = 60_000
 /** After this timeout, the operator should resubmit the request once the chain is producing blocks. */
 const takenMaxMs = 10 * 60_000
@@ -75,14 +80,14 @@ export async function submitRequest({
     const who = silent.map(nameOf).join(', ')
     throw new Failure(`${path}: only ${power} of the required ${needed} voting power has signed; ask ${who}`)
   }
-  requireForNewRules({ path, file, own, without, silent: silent.filter((index) => !isLeaver(file, index)) })
+  requireForNewRules({ path, file, own, without, silent: silent.filter((index) => !isOutgoing(file, index)) })
   if (unready.length > 0)
     throw new Failure(
       `${path}: missing the output of "diseq validators ready" from these incoming validators: ${unready.map(nameOf).join(', ')}`,
     )
   const endNotes = reportUnready([own.address], terminal)
   try {
-    await untilNewcomersRun({ file, own, without, terminal })
+    await waitForIncoming({ file, own, without, terminal })
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
     terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)
     await untilFinal(own, height + 1)
@@ -140,7 +145,7 @@ function requireForNewRules({
   )
 }
 
-function isLeaver({ request }: RequestFile, index: ValidatorIndex): boolean {
+function isOutgoing({ request }: RequestFile, index: ValidatorIndex): boolean {
   return (request.validators[index]?.power ?? 0) === 0
 }
 
@@ -175,13 +180,13 @@ function readyWord(
   if (signing?.obstacle !== undefined)
     throw new (signing.obstacleCode === 'awaits-others' ? NotYet : Failure)(`${address}: ${signing.obstacle}`)
   const word = { validator: index, time: Date.now(), height: finalHeight, blockId: finalBlockId }
-  return sayReady(file, word, votingSeed)
+  return signReadiness(file, word, votingSeed)
 }
 
 /** Waits until the incoming validators' nodes are connected: they count toward the quorum as soon as the change takes
  *  effect, and their confirmations may be an hour old.
  *  @throws Failure on timeout */
-async function untilNewcomersRun({
+async function waitForIncoming({
   file,
   own: { set, client, status, address },
   without,
@@ -199,19 +204,19 @@ async function untilNewcomersRun({
       power > 0 && (set.validators[index]?.power ?? 0) === 0 && !left.has(index) && peerId !== status.peerId,
   )
   const startedAt = performance.now()
-  for (let isTold = false; ; ) {
+  for (let isReported = false; ; ) {
     const connected = new Set((await client.peers()).map(({ peerId }) => peerId))
     const missing = newcomers.filter(({ peerId }) => !connected.has(peerId))
     if (missing.length === 0) return
     const who = missing.map(({ name, peerId }) => formatText(name || peerId)).join(', ')
     const waitedMs = performance.now() - startedAt
-    if (waitedMs > newcomersMaxMs)
+    if (waitedMs > incomingMaxMs)
       throw new Failure(
         `${address}: not connected to the node of ${who}; start it, or list it in --without if you know that it is running${status.permissioned === true ? '. This node is permissioned: submit at a node that has every incoming validator on its allowlist' : ''}`,
       )
-    if (!isTold && waitedMs > reportAfterMs) {
+    if (!isReported && waitedMs > reportAfterMs) {
       terminal.note(`Waiting for the node of ${who}, which must be running before the change takes effect.`)
-      isTold = true
+      isReported = true
     }
     await pause()
   }
@@ -230,7 +235,7 @@ async function untilTaken(options: {
   const data = encodeChange(change)
   let timestamp = Math.floor(Date.now() / 1000)
   const deadline = performance.now() + takenMaxMs
-  for (let told = ''; ; ) {
+  for (let reported = ''; ; ) {
     const [state] = await own.client.send([{ data, namespace: validatorsNamespace, timestamp }], {
       isFinalAwaited: true,
       waitTimeoutMs: takenMaxMs,
@@ -242,11 +247,11 @@ async function untilTaken(options: {
       throw new Failure(
         `${path}: not included in a block within ten minutes: ${why}; submit it again when they are online`,
       )
-    if (why !== told)
+    if (why !== reported)
       terminal.note(
         `The request could not be included in the latest block: ${why}. Retrying for up to ten minutes.`,
       )
-    told = why
+    reported = why
     timestamp += 1
     await pause()
   }
@@ -256,7 +261,7 @@ async function untilTaken(options: {
 async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<string> {
   const { validators = [] } = (await client.validators()) ?? {}
   const names = validators
-    .filter(({ index, power }) => power > 0 && !isLeaver(file, index))
+    .filter(({ index, power }) => power > 0 && !isOutgoing(file, index))
     .filter(({ signing }) => signing?.isSigning === false && signing.code !== 'unknown')
     .map(({ index, name }) => formatText(name || `validator ${index}`))
   return names.length === 0

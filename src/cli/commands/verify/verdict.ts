@@ -14,9 +14,9 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
   switch (proven.kind) {
     case 'finality': {
       const { id, message, index, block, trie } = proven
-      const place = `message ${index} of ${block.header.messageCount} in block ${block.header.height}`
+      const position = `message ${index} of ${block.header.messageCount} in block ${block.header.height}`
       const rows: [string, string][] = [
-        ['proven', `the message is final: ${place}`],
+        ['proven', `the message is final: ${position}`],
         ['message', id],
         ['data', formatData(message.data)],
       ]

@@ -74,7 +74,7 @@ test('the audit reads an old index as it is', async () => {
   const again = { ...first, height: 5 }
   const store = await anOldStore([[again]])
   assert.deepEqual(await problemsOf(store, [first, again]), [], 'older releases kept only the newest place')
-  assert.match(String(await problemsOf(store, [again, other])), /^message place \(.*height 1\): missing$/)
+  assert.match(String(await problemsOf(store, [again, other])), /^message position \(.*height 1\): missing$/)
   assert.match(String(await problemsOf(store, [first])), /height 5\): not of this chain$/)
 })
 

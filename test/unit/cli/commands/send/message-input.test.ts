@@ -15,7 +15,7 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
 }
 
 test('hex is read in either case, with blanks around it and 0x or not, and nothing else', () => {
-  const read = (text: string) => dataOf(text, { isHex: true, place: 'here' })
+  const read = (text: string) => dataOf(text, { isHex: true, location: 'here' })
   for (const text of ['0xFf00', '0XFF00', ' ff00\t', 'ff00'])
     assert.deepEqual(read(text), Uint8Array.of(255, 0))
   assert.deepEqual(read(''), new Uint8Array())

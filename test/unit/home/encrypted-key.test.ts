@@ -6,20 +6,20 @@ import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { randomKeys, readKeys, readNodeSeed, sealKeys, writeKeys } from '../../../src/home/keys.ts'
-import { newSalt, openKey, sealKey } from '../../../src/home/sealed-key.ts'
+import { newSalt, decryptKey, encryptKey } from '../../../src/home/encrypted-key.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
 test('an encrypted key opens with its passphrase and name only, and any change of it is found', () => {
   const seed = new Uint8Array(32).fill(7)
   const secret = { name: 'voting.seed', passphrase: 'Füße und Hände' }
-  const text = sealKey(seed, { ...secret, salt: newSalt() })
-  assert.deepEqual(openKey(`${text}\n`, secret), seed)
-  assert.deepEqual(openKey(text, { ...secret, passphrase: secret.passphrase.normalize('NFD') }), seed)
-  assert.equal(openKey(text, { ...secret, passphrase: 'another' }), 'refused')
-  assert.equal(openKey(text, { ...secret, name: 'vrf.seed' }), 'refused')
+  const text = encryptKey(seed, { ...secret, salt: newSalt() })
+  assert.deepEqual(decryptKey(`${text}\n`, secret), seed)
+  assert.deepEqual(decryptKey(text, { ...secret, passphrase: secret.passphrase.normalize('NFD') }), seed)
+  assert.equal(decryptKey(text, { ...secret, passphrase: 'another' }), 'refused')
+  assert.equal(decryptKey(text, { ...secret, name: 'vrf.seed' }), 'refused')
   const last = text.at(-1) === '0' ? '1' : '0'
-  assert.equal(openKey(text.slice(0, -1) + last, secret), 'refused')
-  assert.equal(openKey(text.slice(0, -1), secret), 'damaged')
+  assert.equal(decryptKey(text.slice(0, -1) + last, secret), 'refused')
+  assert.equal(decryptKey(text.slice(0, -1), secret), 'damaged')
 })
 
 test('a key of another build opens: a known answer', () => {
@@ -27,7 +27,7 @@ test('a key of another build opens: a known answer', () => {
     'diseq-sealed-key scrypt 16 05050505050505050505050505050505 21078d05ae1f765b54472ac0 13af96119f9b267b9eb7a56ce5e8e1b41a1c01753fa284db622562c66c2afa45dc5cb88731d8b31f22c38146dbda4aac'
   const secret = { name: 'voting.seed', passphrase: 'known answer' }
   assert.deepEqual(
-    openKey(text, secret),
+    decryptKey(text, secret),
     Uint8Array.from({ length: 32 }, (_, at) => at),
   )
 })

@@ -1,5 +1,5 @@
-// Interface of the places where a hostile run can start its nodes: network namespaces of this machine (namespaces.ts)
-// and containers (compose.ts).
+// The interface of the testbeds on which a hostile run starts its nodes: network namespaces of this machine
+// (namespaces.ts) and containers (compose.ts).
 import type { Genesis } from '../../src/types/index.ts'
 import type { NodeHttp } from '../support/node-http.ts'
 import type { CommandEnd } from './command.ts'
@@ -10,7 +10,7 @@ export interface LinkRule extends Link {
   readonly lossPercent: number
 }
 
-export interface GroundNode extends NodeHttp {
+export interface TestbedNode extends NodeHttp {
   /** Folder of this machine with the node's home. */
   readonly home: string
   /** Process id as this process sees it; undefined while the node does not run. */
@@ -42,28 +42,28 @@ export interface GroundNode extends NodeHttp {
   logOfLastRun(): string
 }
 
-export interface Ground {
+export interface Testbed {
   readonly genesis: Genesis
   /** Validators in the order of genesis. */
-  readonly nodes: readonly GroundNode[]
-  /** Addresses at which a stranger on this machine finds them. */
+  readonly nodes: readonly TestbedNode[]
+  /** Addresses at which an outside peer on this machine finds them. */
   readonly p2pAddresses: readonly string[]
   /** Faults that cannot be made here, with the reason. */
   readonly missing: ReadonlyMap<FaultKind, string>
-  /** Sets all cut or lossy links; all others work. While there are any, strangers reach no node as peers, because they
-   *  would carry gossip from one side to the other. */
+  /** Sets all cut or lossy links; all others work. While there are any, outside peers cannot connect to any node,
+   *  because they would carry gossip from one side to the other. */
   setLinks(rules: readonly LinkRule[]): Promise<void>
   /** Number of packets dropped by rules so far. */
   droppedPackets(): Promise<number>
-  /** Ends all processes and removes everything that was made. */
+  /** Stops all processes and removes everything that was created. */
   close(): Promise<void>
 }
 
-/** Prepares the place and the homes for a manifest without starting a node. @param folder an empty folder for homes and
- *  logs. */
-export type MakeGround = (options: {
+/** Prepares the testbed and the homes for a manifest without starting a node. @param folder an empty folder for homes
+ *  and logs. */
+export type CreateTestbed = (options: {
   manifest: Manifest
   folder: string
-  /** Bug to plant into every node (bugs.ts). Not possible in containers, which run the built program. */
+  /** Bug to inject into every node (bugs.ts). Not possible in containers, which run the built program. */
   bug?: string | undefined
-}) => Promise<Ground>
+}) => Promise<Testbed>

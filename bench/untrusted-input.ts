@@ -1,6 +1,6 @@
-// Measures how much of a node's main thread strangers can take: the processor time of one valid-looking piece of input of the
-// largest size, through each door that is open to anybody. Prints a Markdown table for docs/reliability.md. Run:
-// `node bench/doors.ts`.
+// Measures how long an untrusted peer or client can block a node's main thread: the CPU time of one plausible input of
+// maximum size at each public entry point. Prints a Markdown table for docs/reliability.md. Run:
+// `node bench/untrusted-input.ts`.
 import { createServer } from '../src/api/index.ts'
 import { Methods } from '../src/blob-api/methods.ts'
 import {
@@ -32,7 +32,7 @@ import { verifyOn } from '../test/support/set-changes.ts'
 import { aBlockId, aChain } from '../test/unit/network/signed-frames.ts'
 
 interface Cost {
-  readonly door: string
+  readonly entryPoint: string
   readonly input: string
   readonly sizeBytes: number
   readonly ms: number
@@ -40,15 +40,15 @@ interface Cost {
 
 const warmUps = 2
 const repeats = 10
-const stranger = createSigner(sha256(Buffer.from('stranger')))
+const outsider = createSigner(sha256(Buffer.from('outsider')))
 const chain = aChain()
 const large = aChain({ count: maxValidators })
 const costs: Cost[] = []
 let made = 0
 
-/** The mean of some inputs, because a node remembers what it has seen. */
+/** Averages over distinct inputs, because a node caches what it has seen. */
 async function measure(
-  door: string,
+  entryPoint: string,
   input: string,
   prepare: () => { readonly sizeBytes: number; readonly run: () => unknown },
 ): Promise<void> {
@@ -61,7 +61,7 @@ async function measure(
     if (round >= 0) used.ms += (user + system) / 1_000 / repeats
     used.sizeBytes = prepared.sizeBytes
   }
-  costs.push({ door, input, ...used })
+  costs.push({ entryPoint, input, ...used })
 }
 
 function admissionOf({
@@ -99,20 +99,20 @@ function frameCost(input: string, make: () => Uint8Array, from = chain, channel:
     return {
       sizeBytes: bytes.length,
       run: () => {
-        if (channel === 'direct') admission.admit({ channel, bytes, from: 'stranger' as PeerId })
-        else admission.admitMessage({ channel, bytes, from: 'stranger' as PeerId })
+        if (channel === 'direct') admission.admit({ channel, bytes, from: 'outsider' as PeerId })
+        else admission.admitMessage({ channel, bytes, from: 'outsider' as PeerId })
       },
     }
   })
 }
 
-/** As many of the smallest messages as the limits allow, signed by somebody without a name. */
+/** As many of the smallest messages as the limits allow, signed by an unknown key. */
 function batchOf(limits: typeof defaultLimits): Uint8Array {
   const count = Math.min(limits.maxBatchMessages, Math.floor((limits.maxBatchBytes - 36) / 9))
   const messages = Array.from({ length: count }, () => ({ data: new Uint8Array(0), timestamp: made++ }))
-  const bytes = encodeBatchBody(stranger.publicKey, messages, limits)
-  const signature = stranger.sign(signingInput({ kind: 'batch', genesisHash: chain.genesis.hash, bytes }))
-  const [id, author, messageIds] = [sha256Hex(bytes) as BatchId, stranger.publicKey, []]
+  const bytes = encodeBatchBody(outsider.publicKey, messages, limits)
+  const signature = outsider.sign(signingInput({ kind: 'batch', genesisHash: chain.genesis.hash, bytes }))
+  const [id, author, messageIds] = [sha256Hex(bytes) as BatchId, outsider.publicKey, []]
   return encodeFrame({ kind: 'batch', batch: { id, author, messages, messageIds, bytes, signature } })
 }
 
@@ -146,7 +146,7 @@ await measure('a request', 'as many pushed batches of the smallest messages as f
   return {
     sizeBytes: frames.reduce((sum, { length }) => sum + length, 0),
     run: () =>
-      admission.verifyEach({ frames, kinds: ['batch'], from: 'stranger' as PeerId, isAskedFor: false }),
+      admission.verifyEach({ frames, kinds: ['batch'], from: 'outsider' as PeerId, isAskedFor: false }),
   }
 })
 
@@ -193,35 +193,41 @@ await frameCost(
 )
 
 const set = setOfGenesis(chain.genesis)
-const place = { set, faultModel: 'byzantine' as const, height: 5, time: 5_000, blockIdAt: () => aBlockId }
-const judging = {
+const changeContext = {
+  set,
+  faultModel: 'byzantine' as const,
+  height: 5,
+  time: 5_000,
+  blockIdAt: () => aBlockId,
+}
+const checkOptions = {
   genesis: chain.genesis,
   isConvicted: () => false,
   verify: verifyOn(chain.genesis.hash),
-  place,
+  changeContext,
 }
 const key = () => publicKeyOf(sha256(Buffer.from(`${made++}`)))
-const newPlaces = Array.from({ length: maxRegistrySize - set.validators.length }, () => {
+const newValidators = Array.from({ length: maxRegistrySize - set.validators.length }, () => {
   const nodeKey = key()
   const vrfKey = key() as string as VrfPublicKey
   return { name: '', votingKey: key(), vrfKey, nodeKey, peerId: peerIdOf(nodeKey), power: 0 }
 })
-const wideRoll = [...set.validators, ...newPlaces]
-const judgedCost = (input: string, make: () => Message) =>
-  measure('a message for the protocol', input, () => {
+const fullRegistry = [...set.validators, ...newValidators]
+const reservedCost = (input: string, make: () => Message) =>
+  measure('a reserved namespace', input, () => {
     const message = make()
-    return { sizeBytes: message.data.length, run: () => checkReservedMessage({ message, ...judging }) }
+    return { sizeBytes: message.data.length, run: () => checkReservedMessage({ message, ...checkOptions }) }
   })
-await judgedCost('a request for 1,020 new places that nobody signed', () => {
-  const request = { ...set, number: 1, until: 9_000, validators: wideRoll }
+await reservedCost('a change request for 1,020 new validators that nobody signed', () => {
+  const request = { ...set, number: 1, until: 9_000, validators: fullRegistry }
   return messageOfSetChange({ requestBytes: encodeSetRequest(request), approvals: [], ready: [] }, made++)
 })
-await judgedCost('a request for 1,020 new places with forged approvals', () => {
-  const request = { ...set, number: 1, until: 9_000, validators: wideRoll }
+await reservedCost('a change request for 1,020 new validators with forged approvals', () => {
+  const request = { ...set, number: 1, until: 9_000, validators: fullRegistry }
   const approvals = [0, 1, 2].map((validator) => ({ validator, signature: new Uint8Array(64).fill(7) }))
   return messageOfSetChange({ requestBytes: encodeSetRequest(request), approvals, ready: [] }, made++)
 })
-await judgedCost('evidence that nobody signed', () => messageOfEvidence(evidenceOf(3_200)))
+await reservedCost('evidence that nobody signed', () => messageOfEvidence(evidenceOf(3_200)))
 
 await measure('a reply that this node asked for', 'a final block that nobody signed', () => {
   const commitments = [0, 1, 2].map((validator) => commitmentOf(8_000, validator))
@@ -282,12 +288,12 @@ await measure('blob API', 'a blob of 8 MiB with its commitment', () => {
   return { sizeBytes: blob.data.length, run: () => methods.answer(call).catch(() => undefined) }
 })
 
-console.log('| door | input | size | processor time |\n|---|---|---:|---:|')
-for (const { door, input, sizeBytes, ms } of costs) {
+console.log('| entry point | input | size | CPU time |\n|---|---|---:|---:|')
+for (const { entryPoint, input, sizeBytes, ms } of costs) {
   const size =
     sizeBytes < 1024 * 1024
       ? `${Math.ceil(sizeBytes / 1024)} KiB`
       : `${(sizeBytes / 1024 / 1024).toFixed(1)} MiB`
-  console.log(`| ${door} | ${input} | ${size} | ${ms < 1 ? ms.toFixed(2) : ms.toFixed(0)} ms |`)
+  console.log(`| ${entryPoint} | ${input} | ${size} | ${ms < 1 ? ms.toFixed(2) : ms.toFixed(0)} ms |`)
 }
 process.exit(0)

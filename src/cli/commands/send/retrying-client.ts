@@ -8,7 +8,7 @@ type SendOptions = NonNullable<Parameters<Client['send']>[1]>
 /** Maximum number of ids or positions listed in one note. */
 const namedMax = 5
 
-export class PatientClient extends Client {
+export class RetryingClient extends Client {
   /** The error of the first failed wait. From then on the client still sends messages, but no longer waits for
    *  finality. */
   failure: ClientError | undefined

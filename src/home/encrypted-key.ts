@@ -15,12 +15,12 @@ const costLog2Max = 20
  *  because a heap snapshot would expose the passphrase. */
 let derived: { readonly from: string; readonly key: Buffer } | undefined
 
-export function isSealed(text: string): boolean {
+export function isEncrypted(text: string): boolean {
   return text.trimStart().startsWith(mark)
 }
 
 /** @param name identifies the key. @param salt shared with the home's other keys, from `newSalt`. */
-export function sealKey(
+export function encryptKey(
   seed: Uint8Array,
   { name, passphrase, salt }: KeySecret & { salt: Uint8Array },
 ): string {
@@ -33,7 +33,10 @@ export function sealKey(
 
 /** Returns the seed; `damaged` if the text is malformed, `refused` if the passphrase is wrong or the text was tampered
  *  with. */
-export function openKey(text: string, { name, passphrase }: KeySecret): Uint8Array | 'damaged' | 'refused' {
+export function decryptKey(
+  text: string,
+  { name, passphrase }: KeySecret,
+): Uint8Array | 'damaged' | 'refused' {
   const match = /^diseq-sealed-key scrypt (\d{1,2}) ([\da-f]{32}) ([\da-f]{24}) ([\da-f]{96})$/.exec(
     text.trim(),
   )

@@ -6,7 +6,7 @@ export function isOtherGenesis({ reason, detail }: Refused): boolean {
   return detail.endsWith(otherGenesisHint) || reason === 'other-chain'
 }
 
-export const refusalSentences: Readonly<Record<Refusal, string>> = {
+export const refusalMessages: Readonly<Record<Refusal, string>> = {
   malformed: 'the proof is malformed',
   'other-type': 'it is another kind of proof',
   'bad-header': 'a header is malformed',
