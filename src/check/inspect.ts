@@ -44,7 +44,7 @@ export interface HomeView {
     | {
         readonly isMissing: boolean
         readonly number: number
-        /** Signatures since the record was created or last opened a gap. */
+        /** Signatures since the record was created or its last recovery started. */
         readonly count: number
         readonly signFrom: Height
         readonly awaitsFloor: boolean

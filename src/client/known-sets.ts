@@ -32,7 +32,7 @@ export class KnownSets {
 
   /** Runs a check. If it fails on an unknown validator set, fetches the changes from the node and runs it again.
    *  @param check must read `trust` on every call. */
-  async judge<T extends object>(
+  async checkWithUpdates<T extends object>(
     node: string,
     check: () => Verdict<T> | undefined,
   ): Promise<Verdict<T> | undefined> {

@@ -285,7 +285,7 @@ export class VerifiedClient {
           hasNothing = true
           continue
         }
-        const verdict = await this.#sets.judge(node, () => (isBare(body) ? check(body) : notBare))
+        const verdict = await this.#sets.checkWithUpdates(node, () => (isBare(body) ? check(body) : notBare))
         if (verdict === undefined) {
           hasNothing = true
           continue

@@ -166,8 +166,9 @@ function readBindings(reader: ByteReader): AddressBinding[] {
     const before = cards[at - 1]
     if (before === undefined || before.validator < validator) continue
     if (before.validator > validator || bytesToHex(before.address) >= bytesToHex(address))
-      throw new DecodeError('cards are not strictly ascending')
-    if (cards[at - 2]?.validator === validator) throw new DecodeError('three cards of a validator')
+      throw new DecodeError('address bindings are not strictly ascending')
+    if (cards[at - 2]?.validator === validator)
+      throw new DecodeError('three address bindings for one validator')
   }
   return cards
 }

@@ -64,9 +64,9 @@ export function attestingThreshold({ thresholds }: Pick<NetworkRules, 'threshold
 export function attesterListOf(
   height: Height,
   rules: Pick<NetworkRules, 'powers' | 'thresholds'>,
-  cards: readonly AddressBinding[],
+  bindings: readonly AddressBinding[],
 ): AttesterList {
-  const firsts = new Map([...cards].reverse().map((card) => [card.validator, card]))
+  const firsts = new Map([...bindings].reverse().map((card) => [card.validator, card]))
   const attesters = rules.powers.flatMap((power, validator) => {
     const card = firsts.get(validator)
     return power > 0 && card !== undefined ? [{ ...card, power }] : []

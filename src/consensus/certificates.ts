@@ -29,7 +29,7 @@ export function countVote(
   outputs: Output[],
   contradicted = contradictedIn,
 ): boolean {
-  state.heardOf.add(vote.validator)
+  state.heardFrom.add(vote.validator)
   state.votersSeen.add(vote.validator)
   if (vote.view > state.view + viewsAhead || vote.view < state.view - viewsBehind) return false
   const view = viewOf(state, vote.view)
@@ -88,7 +88,7 @@ export function noteCertificate(
 export function noteSigners(state: CoreState, { height, signatures }: Certificate): boolean {
   if (height !== state.context.height || state.finalization !== undefined) return false
   for (const { validator } of signatures) {
-    state.heardOf.add(validator)
+    state.heardFrom.add(validator)
     state.votersSeen.add(validator)
   }
   return true

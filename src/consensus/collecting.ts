@@ -12,7 +12,7 @@ export function noteCommitment(
   outputs: Output[],
 ): void {
   const known = state.commitments.get(commitment.validator)
-  state.heardOf.add(commitment.validator)
+  state.heardFrom.add(commitment.validator)
   if (commitment.validator === state.context.voters.self) noteOwnCommitment(state, commitment)
   if (known === undefined) {
     state.commitments.set(commitment.validator, commitment)
@@ -39,9 +39,9 @@ export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment):
 
 /** K3: whether other validators have started the height. Power up to l does not count: it may be Byzantine, or absent
  *  validators rejoining. */
-export function isBegun({ context, heardOf }: Pick<CoreState, 'context' | 'heardOf'>): boolean {
+export function isHeightStarted({ context, heardFrom }: Pick<CoreState, 'context' | 'heardFrom'>): boolean {
   const { powers, thresholds } = context.voters
-  return exceedsByzantine(thresholds, powerOf(powers, heardOf))
+  return exceedsByzantine(thresholds, powerOf(powers, heardFrom))
 }
 
 /** K1, K3: issues one pool commitment per height, once the pool has work, other validators have started the height, or
@@ -49,7 +49,7 @@ export function isBegun({ context, heardOf }: Pick<CoreState, 'context' | 'heard
 export function commitPool(state: CoreState, outputs: Output[]): boolean {
   const { height, voters } = state.context
   if (voters.self === undefined || state.commitmentAskedFor >= height) return false
-  const evenIfEmpty = state.emptyBlockDue || isBegun(state)
+  const evenIfEmpty = state.emptyBlockDue || isHeightStarted(state)
   if (!state.hasWork && !evenIfEmpty) return false
   state.commitmentAskedFor = height
   state.commitmentIsTentative = !evenIfEmpty

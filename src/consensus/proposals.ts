@@ -8,7 +8,7 @@ import { type CoreState, viewOf, viewsAhead } from './state.ts'
 /** P3: keeps the first proposal from a view's leader. A different one is evidence of equivocation. */
 export function noteProposal(state: CoreState, proposal: Verified<Proposal>, outputs: Output[]): void {
   if (proposal.leader !== leaderOf(state.context.leaders, proposal.view)) return
-  state.heardOf.add(proposal.leader)
+  state.heardFrom.add(proposal.leader)
   // These certificates were verified together with the proposal.
   for (const certificate of proposal.justification)
     noteCertificate(state, certificate as Verified<typeof certificate>, outputs)

@@ -29,7 +29,7 @@ export function bindToOwn(state: CoreState, restored: RestoredHeight): void {
   // If the commitment for this height was lost, a new one is due, regardless of what was signed for the next height.
   if (present === undefined) return
   state.commitments.set(present.validator, present)
-  state.heardOf.add(present.validator)
+  state.heardFrom.add(present.validator)
   for (const commitment of restored.commitments) noteOwnCommitment(state, commitment)
 }
 

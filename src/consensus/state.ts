@@ -75,7 +75,7 @@ export interface CoreState {
   readonly commitments: Map<ValidatorIndex, Verified<PoolCommitment>>
   readonly blocks: Map<BlockId, KnownBlock>
   /** Validators that sent anything for this height (K3), and those that sent a vote (V9). */
-  readonly heardOf: Set<ValidatorIndex>
+  readonly heardFrom: Set<ValidatorIndex>
   readonly votersSeen: Set<ValidatorIndex>
   hasWork: boolean
   emptyBlockDue: boolean
@@ -118,7 +118,7 @@ export function createState(voters: Voters, deltaMs?: number): CoreState {
     views: new Map(),
     commitments: new Map(),
     blocks: new Map(),
-    heardOf: new Set(),
+    heardFrom: new Set(),
     votersSeen: new Set(),
     hasWork: false,
     emptyBlockDue: false,
@@ -139,7 +139,7 @@ export function beginHeight(state: CoreState, context: HeightContext, outputs: O
   state.emptyBlockDue = context.isBlockDue === true
   state.commitmentIsTentative = false
   delete state.finalization
-  for (const part of [state.views, state.commitments, state.blocks, state.heardOf, state.votersSeen])
+  for (const part of [state.views, state.commitments, state.blocks, state.heardFrom, state.votersSeen])
     part.clear()
   outputs.push({ kind: 'arm-timer', timer: { kind: 'empty-block', height: context.height }, growth: 0 })
 }

@@ -1,6 +1,7 @@
 // Reads JSON files that people exchange: genesis files, validator records, change requests and proofs. Email and chat
 // clients wrap lines, substitute curly quotes, and add greetings or Markdown fences. Undoing that is safe: signatures
 // protect records and proofs, and operators compare the genesis hash.
+import { isJson } from '../util/json.ts'
 import { HomeError } from './home-error.ts'
 import { readTextFile } from './text.ts'
 
@@ -94,14 +95,4 @@ function unwrapped(string: string): string {
 
 function hasField(start: string, name: string): boolean {
   return new RegExp(`["“”„]${name}["“”„]\\s*:`).test(start)
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    // The parser reports the error later.
-    return false
-  }
 }

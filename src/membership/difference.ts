@@ -24,7 +24,7 @@ export interface Difference {
   readonly before: Strength
   readonly after: Strength
   /** Warnings to consider before signing. */
-  readonly doubts: readonly string[]
+  readonly warnings: readonly string[]
 }
 
 export function differenceOf(before: SetPlan, after: SetPlan, faultModel: FaultModel): Difference {
@@ -39,8 +39,8 @@ export function differenceOf(before: SetPlan, after: SetPlan, faultModel: FaultM
     after: strengthOf(after, faultModel),
   }
   const parameters = changedParameters(before, after)
-  const doubts = [...warningsOf(changed, strengths), ...parameters.flatMap(warningOfParameter)]
-  return { changed, parameters, ...strengths, doubts }
+  const warnings = [...warningsOf(changed, strengths), ...parameters.flatMap(warningOfParameter)]
+  return { changed, parameters, ...strengths, warnings }
 }
 
 function kindOf(known: Validator | undefined, { power }: Validator): ChangedValidator['kind'] {
@@ -75,12 +75,12 @@ function warningsOf(
     (sum, { powerBefore, validator }) => sum + (powerBefore === 0 ? validator.power : 0),
     0,
   )
-  const doubts: string[] = []
+  const warnings: string[] = []
   if (after.faultyMax < before.faultyMax)
-    doubts.push(`the tolerated faulty voting power drops from ${before.faultyMax} to ${after.faultyMax}`)
+    warnings.push(`the tolerated faulty voting power drops from ${before.faultyMax} to ${after.faultyMax}`)
   if (newPower > after.faultyMax)
-    doubts.push(
+    warnings.push(
       `incoming validators have voting power ${newPower}, more than the tolerated ${after.faultyMax}: if they all fail, the chain halts`,
     )
-  return doubts
+  return warnings
 }

@@ -39,15 +39,15 @@ export function proposeChange({
     const known = validators[index]
     if (known !== undefined) change(index, { ...known, power })
   }
-  for (const newcomer of added) {
-    const index = indexOf(newcomer, validators)
+  for (const incoming of added) {
+    const index = indexOf(incoming, validators)
     const known = validators[index]
     if ((known?.power ?? 0) > 0 && !changed.has(index))
       throw contradiction(
-        `${nameOf(newcomer, index)}: already a validator; use --power to change its voting power`,
+        `${nameOf(incoming, index)}: already a validator; use --power to change its voting power`,
       )
     // The name and keys at an index never change.
-    change(index, known === undefined ? newcomer : { ...known, power: newcomer.power })
+    change(index, known === undefined ? incoming : { ...known, power: incoming.power })
   }
   const plan = parametersFrom(set, parameters)
   const isSame = validators.every(({ power }, index) => power === (set.validators[index]?.power ?? 0))
@@ -84,15 +84,15 @@ export function findValidator(validators: readonly Validator[], who: string): Va
 }
 
 /** Returns its former index, or the next free one. @throws HomeError if only some of its keys are known. */
-function indexOf(newcomer: Validator, validators: readonly Validator[]): ValidatorIndex {
+function indexOf(incoming: Validator, validators: readonly Validator[]): ValidatorIndex {
   const keys = ['votingKey', 'vrfKey', 'nodeKey'] as const
-  const index = validators.findIndex((known) => keys.some((key) => known[key] === newcomer[key]))
+  const index = validators.findIndex((known) => keys.some((key) => known[key] === incoming[key]))
   const known = validators[index]
   if (known === undefined) return validators.length
-  const other = keys.find((key) => known[key] !== newcomer[key])
+  const other = keys.find((key) => known[key] !== incoming[key])
   if (other === undefined) return index
   throw contradiction(
-    `${nameOf(newcomer, validators.length)}: shares a key with ${nameOf(known, index)}; generate new keys in a new home`,
+    `${nameOf(incoming, validators.length)}: shares a key with ${nameOf(known, index)}; generate new keys in a new home`,
   )
 }
 

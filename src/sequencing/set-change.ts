@@ -182,8 +182,8 @@ function checkOtherSignatures(
   { set }: ChangeContext,
   verify: VerifySigned,
 ): string | undefined {
-  const newcomers = approvals.filter((approval) => !isKnownTo(set)(approval))
-  const unapproved = checkApprovals({ requestBytes, approvals: newcomers }, request, verify)
+  const incoming = approvals.filter((approval) => !isKnownTo(set)(approval))
+  const unapproved = checkApprovals({ requestBytes, approvals: incoming }, request, verify)
   if (unapproved !== undefined) return unapproved
   const requestHash = bytesToHex(portableSha256(requestBytes)) as Hash
   const bad = ready.find((word) => {

@@ -56,7 +56,7 @@ export class SignerClient {
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
   #warnedAt = Number.NEGATIVE_INFINITY
-  #awayReason: string | undefined = 'not connected yet'
+  #unreachableReason: string | undefined = 'not connected yet'
   readonly #met = Promise.withResolvers<Introduction>()
 
   constructor(options: SignerClientOptions) {
@@ -80,8 +80,8 @@ export class SignerClient {
   }
 
   /** Why the signer is unreachable; undefined while it responds. */
-  get awayReason(): string | undefined {
-    return this.#awayReason
+  get unreachableReason(): string | undefined {
+    return this.#unreachableReason
   }
 
   /** Resolves to one result per request, which may take as long as their height. Empty if the height has ended. */
@@ -170,7 +170,7 @@ export class SignerClient {
       )
     this.#introduction = introduction
     this.#isEstablished = true
-    this.#awayReason = undefined
+    this.#unreachableReason = undefined
     this.#warnedAt = Number.NEGATIVE_INFINITY
     log.info({ votingKey: introduction.votingKey }, 'connected to the signer')
     this.#met.resolve(introduction)
@@ -182,7 +182,7 @@ export class SignerClient {
     this.#stream = undefined
     this.#isEstablished = false
     if (this.#isClosed) return
-    this.#awayReason = reason
+    this.#unreachableReason = reason
     const now = performance.now()
     if (now - this.#warnedAt >= this.#times.warnEveryMs) {
       this.#warnedAt = now

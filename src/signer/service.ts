@@ -144,7 +144,7 @@ export class SignerService {
     return { votingKey, vrfKey, entries: record.entries().map(payloadOf), canOpen: true }
   }
 
-  /** Several nodes may try to close the gap. The first one wins. */
+  /** Several nodes may try to finish the recovery. The first one wins. */
   async #finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<void> {
     const own = held?.filter((each) => this.#options.isOwn(each))
     await this.#options.record.finishRecovery({ name, from, again, ...(own && { held: own }) })

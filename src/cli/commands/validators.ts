@@ -163,7 +163,7 @@ async function propose(
   const until = Date.now() + days * dayMs
   const request = proposeChange({ set: own.set, added, powers, parameters, until })
   const file = requestFileOf(own.genesis.hash, request)
-  for (const doubt of explain(file, own, terminal)) terminal.note(`${capital(doubt)}.`)
+  for (const warning of explain(file, own, terminal)) terminal.note(`${capital(warning)}.`)
   terminal.print(requestToJson(file))
   const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
   const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
@@ -186,9 +186,9 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
     throw new UsageError(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready"`,
     )
-  const doubts = explain(file, own, terminal)
-  if (yes === true) for (const doubt of doubts) terminal.note(`${capital(doubt)}.`)
-  const questions = ['Sign this request?', ...doubts.map((doubt) => `Are you sure? ${capital(doubt)}.`)]
+  const warnings = explain(file, own, terminal)
+  if (yes === true) for (const warning of warnings) terminal.note(`${capital(warning)}.`)
+  const questions = ['Sign this request?', ...warnings.map((warning) => `Are you sure? ${capital(warning)}.`)]
   if (yes !== true && !(await confirm(terminal, questions))) throw new Failure('not signed')
   terminal.print(signatureToJson(approve(file, index, votingSeed)))
 }
@@ -201,7 +201,7 @@ function explain(
 ): readonly string[] {
   const difference = differenceOf(set, file.request, genesis.faultModel)
   for (const line of differenceLines(file, difference, genesis)) terminal.note(line)
-  return difference.doubts
+  return difference.warnings
 }
 
 /** Reads RECORD or RECORD=POWER; the default power is 1. The name of an existing file is never split at `=`. */

@@ -28,7 +28,7 @@ export function noteCommitment(
 /** P3, V8s. */
 export function noteProposal(state: SynchronousCore, proposal: Verified<Proposal>, outputs: Output[]): void {
   if (proposal.leader !== leaderOf(state.context.leaders, proposal.view)) return
-  state.heardOf.add(proposal.leader)
+  state.heardFrom.add(proposal.leader)
   // These certificates were verified together with the proposal.
   for (const certificate of proposal.justification)
     noteCertificate(state, certificate as Verified<typeof certificate>, outputs)

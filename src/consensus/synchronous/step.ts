@@ -12,7 +12,7 @@ import { noteAfterFinal, noteCertificate, noteVote } from './certificates.ts'
 import { noteCommitment, noteProposal } from './forwarding.ts'
 import { keepForLater, takeKept } from './later-heights.ts'
 import { armTimer, finalize, leaveView, notarize, nullify, propose } from './rules.ts'
-import { scheduleWakeUp, beginTimes, comeBack, goAway, noteCollected, setClock } from './waits.ts'
+import { scheduleWakeUp, resetHeightTimes, comeOnline, goOffline, noteCollected, setClock } from './waits.ts'
 
 const rules: readonly ((state: SynchronousCore, outputs: Output[]) => boolean)[] = [
   commitPool, // K1, K3s
@@ -51,10 +51,10 @@ function note(state: SynchronousCore, input: Input, outputs: Output[]): boolean 
       delete synchrony.wakeMs
       return true
     case 'away':
-      goAway(synchrony)
+      goOffline(synchrony)
       return true
     case 'back':
-      comeBack(synchrony)
+      comeOnline(synchrony)
       return true
   }
   const height = heightOf(input) ?? context.height
@@ -89,7 +89,7 @@ function startHeight(
   outputs: Output[],
 ): void {
   const { synchrony } = state
-  beginTimes(state)
+  resetHeightTimes(state)
   beginHeight(state, context, outputs)
   // P1s uses its own waits instead of the grace period.
   state.graceOver = true
@@ -100,7 +100,7 @@ function startHeight(
     resume(state, outputs)
   }
   if (context.height <= synchrony.missedTo) {
-    goAway(synchrony)
+    goOffline(synchrony)
     outputs.push({ kind: 'away', reason: 'far-behind' })
   }
   for (const { input, arrivedMs } of takeKept(synchrony, context.height)) {

@@ -17,13 +17,13 @@ export function setClock(synchrony: Synchrony, nowMs: number, outputs: Output[])
   if (wakeMs === undefined || nowMs < wakeMs) return
   delete synchrony.wakeMs
   if (nowMs <= wakeMs + lateness * deltaMs) return
-  goAway(synchrony)
+  goOffline(synchrony)
   outputs.push({ kind: 'away', reason: 'late-timer' })
 }
 
 /** Call before the previous height's state is reset. */
-export function beginTimes({ heardOf, synchrony }: SynchronousCore): void {
-  synchrony.heardBefore = new Set(heardOf)
+export function resetHeightTimes({ heardFrom, synchrony }: SynchronousCore): void {
+  synchrony.heardBefore = new Set(heardFrom)
   delete synchrony.collectedMs
   delete synchrony.wakeMs
   synchrony.commitmentsMs.clear()
@@ -33,12 +33,12 @@ export function beginTimes({ heardOf, synchrony }: SynchronousCore): void {
 }
 
 /** A1: the validator marks itself away (offline). */
-export function goAway(synchrony: Synchrony): void {
+export function goOffline(synchrony: Synchrony): void {
   synchrony.presentFromMs = Number.POSITIVE_INFINITY
 }
 
 /** A1: the validator is back online and has queried its peers. It only observes for the next 2D. */
-export function comeBack(synchrony: Synchrony): void {
+export function comeOnline(synchrony: Synchrony): void {
   if (synchrony.presentFromMs === Number.POSITIVE_INFINITY)
     synchrony.presentFromMs = synchrony.nowMs + 2 * synchrony.deltaMs
 }

@@ -1,5 +1,6 @@
 // Pretty-prints JSON without changing any value. Parsing and serializing it again would round large numbers and drop
 // duplicate keys.
+import { isJson } from '../../util/json.ts'
 
 /** Matches strings, empty containers, punctuation and literals. */
 const tokens = /"(?:[^"\\]|\\.)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s[\]{},:"]+/g
@@ -25,13 +26,4 @@ export function formatJson(text: string): string | undefined {
     else formatted += /^[[{]/.test(token) ? token.replaceAll(/\s/g, '') : token
   }
   return formatted
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
 }

@@ -18,13 +18,13 @@ export function deriveAttestingKey(votingSeed: Uint8Array, genesisHash: Hash): A
 
 /** Returns the attesting key held by a remote signer. */
 export async function attestingKeyAt(
-  signer: Pick<SignerClient, 'ask' | 'awayReason'>,
+  signer: Pick<SignerClient, 'ask' | 'unreachableReason'>,
 ): Promise<AttestingKey> {
   return {
     ...(await signer.ask('card', {})),
     sign: async (kind, bytes) => {
       // Untrusted peers trigger these requests, so they must not fill the queue in which votes wait for the signer.
-      if (signer.awayReason !== undefined) throw new Error(signer.awayReason)
+      if (signer.unreachableReason !== undefined) throw new Error(signer.unreachableReason)
       return signer.ask('attest', { kind, bytes })
     },
   }

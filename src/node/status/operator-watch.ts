@@ -1,6 +1,6 @@
 // Feeds a running node's state to the operator log.
 import type { ApiPorts } from '../../api/index.ts'
-import { isBegun } from '../../consensus/index.ts'
+import { isHeightStarted } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
@@ -60,7 +60,7 @@ function glanceAt({ replica, network, ports, warnings, membership }: WatchedNode
     connected: network.peers().flatMap((peer) => peer.validator ?? []),
     finalHeight: head.state.height,
     view: core.view,
-    isUnderWay: mempool.held().size > 0 || isBegun(core),
-    unheard: others.filter((index) => !core.heardOf.has(index)),
+    isUnderWay: mempool.held().size > 0 || isHeightStarted(core),
+    unheard: others.filter((index) => !core.heardFrom.has(index)),
   }
 }

@@ -156,7 +156,7 @@ export class GossipRepair {
       this.#waitMs = patienceMs
       this.#soonMs = tickMs
     }
-    const isUnderWay = core.heardOf.size > 0 || core.commitmentAskedFor >= core.context.height
+    const isUnderWay = core.heardFrom.size > 0 || core.commitmentAskedFor >= core.context.height
     const lastMs = Math.max(this.#progressMs, this.#askedMs)
     const isDue = isUnderWay && nowMs - lastMs >= this.#waitMs
     const mayAsk = nowMs - this.#askedMs >= this.#soonMs

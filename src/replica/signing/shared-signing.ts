@@ -32,7 +32,7 @@ export interface SharedSigner {
     readonly isRecordOld: boolean
   }
   /** Why the signer is unreachable; undefined while it responds. */
-  readonly awayReason: string | undefined
+  readonly unreachableReason: string | undefined
   /** Resolves to one result per request, or to an empty list if their height has ended. */
   sign(
     requests: readonly SigningRequest[],
@@ -107,8 +107,8 @@ export class SharedSigning implements AnySigning {
   }
 
   get signerState(): SignerStateCode {
-    const { state, awayReason } = this.#options.signer
-    if (awayReason !== undefined) return 'signer-away'
+    const { state, unreachableReason } = this.#options.signer
+    if (unreachableReason !== undefined) return 'signer-away'
     if (state.isRecordOld) return 'record-older'
     return state.isBehindAnother ? 'stands-by' : undefined
   }

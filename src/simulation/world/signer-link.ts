@@ -49,7 +49,7 @@ export class SignerLink implements SharedSigner {
     return this.#state
   }
 
-  get awayReason(): string | undefined {
+  get unreachableReason(): string | undefined {
     return this.#isOpen(this.#connection) ? undefined : 'it does not answer'
   }
 

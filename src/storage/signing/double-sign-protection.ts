@@ -167,7 +167,7 @@ export class SignedState {
   }
 
   /** Classifies a request as new, already recorded, or forbidden by a rule. */
-  judge(request: SigningRequest): Verdict {
+  classify(request: SigningRequest): Verdict {
     const subject = subjectOf(request)
     if (subject === undefined) return { kind: 'refused', code: 'malformed' }
     if (subject.height < this.first) return { kind: 'refused', code: 'forgotten', asked: subject }
@@ -195,7 +195,7 @@ export class SignedState {
     return own === undefined || !isSame(own, { subject, bytes })
   }
 
-  /** Adds a signature that `judge` classified as new, and prunes heights that are no longer needed. */
+  /** Adds a signature that `classify` classified as new, and prunes heights that are no longer needed. */
   add(entry: RecordedSignature): void {
     const { subject } = entry
     if (subject.height < this.first) return

@@ -169,7 +169,7 @@ function contentOf(
 /** A line that violates the record's own rules cannot have been written by it. */
 function addChecked(state: SignedState, entry: RecordedSignature, line: number): void {
   const { kind } = entry.subject
-  const verdict = state.judge({ kind, bytes: entry.bytes })
+  const verdict = state.classify({ kind, bytes: entry.bytes })
   if (verdict.kind === 'new') state.add(entry)
   else if (verdict.kind === 'recorded' || verdict.code !== 'forgotten')
     throw damaged(line, 'it conflicts with an earlier line')

@@ -165,7 +165,7 @@ export class SigningRecord {
   /** Whether a request would get a new signature: its bytes are not recorded, and no rule forbids them. */
   isOpen(request: SigningRequest): boolean {
     if (this.#halted !== undefined || this.#content.gap !== undefined) return false
-    return this.#content.state.judge(request).kind === 'new'
+    return this.#content.state.classify(request).kind === 'new'
   }
 
   /** Disables signing until `startRecovery` or `importRecord`. Durable when it resolves. */
@@ -202,12 +202,12 @@ export class SigningRecord {
       let { number } = this.#content
       state.signFrom(from, held === undefined ? 0 : from + 1)
       for (const { kind, bytes, signature } of held ?? []) {
-        const verdict = state.judge({ kind, bytes })
+        const verdict = state.classify({ kind, bytes })
         if (verdict.kind === 'new')
           state.add({ number: ++number, subject: verdict.subject, bytes, signature })
       }
       for (const { kind, bytes } of again) {
-        const verdict = state.judge({ kind, bytes })
+        const verdict = state.classify({ kind, bytes })
         if (verdict.kind !== 'new') continue
         const signature = await this.#options.sign(kind, bytes)
         state.add({ number: ++number, subject: verdict.subject, bytes, signature })
@@ -266,7 +266,7 @@ export class SigningRecord {
     const signatures: Uint8Array[] = []
     const fresh: RecordedSignature[] = []
     for (const request of requests) {
-      const verdict = state.judge(request)
+      const verdict = state.classify(request)
       if (verdict.kind === 'refused') throw new SigningRefused(verdict)
       if (verdict.kind === 'recorded') {
         signatures.push(verdict.entry.signature)

@@ -217,7 +217,7 @@ export default [
     name: 'commitments-on-votes-not-made',
     patch: {
       file: 'consensus/collecting.ts',
-      from: 'exceedsByzantine(thresholds, powerOf(powers, heardOf))',
+      from: 'exceedsByzantine(thresholds, powerOf(powers, heardFrom))',
       to: 'exceedsByzantine(thresholds, powerOf(powers, (arguments[0] as CoreState).commitments.keys()))',
     },
     killedBy: 'K3s makes a commitment',
@@ -250,13 +250,13 @@ export default [
     patch: [
       {
         file: 'consensus/synchronous/step.ts',
-        from: "    case 'away':\n      goAway(synchrony)",
+        from: "    case 'away':\n      goOffline(synchrony)",
         to: "    case 'away':\n      delete synchrony.wakeMs",
       },
       {
         file: waits,
-        from: "  goAway(synchrony)\n  outputs.push({ kind: 'away', reason: 'late-timer' })",
-        to: '  if (outputs.length < 0) goAway(synchrony)',
+        from: "  goOffline(synchrony)\n  outputs.push({ kind: 'away', reason: 'late-timer' })",
+        to: '  if (outputs.length < 0) goOffline(synchrony)',
       },
       severalBlocks,
     ],

@@ -240,7 +240,7 @@ export function cloneCore(core: CoreState): CoreState {
     views: new Map(views),
     commitments: new Map(core.commitments),
     blocks: new Map([...core.blocks].map(([id, known]) => [id, { ...known }])),
-    heardOf: new Set(core.heardOf),
+    heardFrom: new Set(core.heardFrom),
     votersSeen: new Set(core.votersSeen),
     next: new Map(core.next),
   }

@@ -101,7 +101,7 @@ test('the difference tells who comes and goes, and how much may fail', () => {
       { who: '1', power: 4 },
     ],
   })
-  const { changed, before, after, doubts } = differenceOf(set, request, 'byzantine')
+  const { changed, before, after, warnings } = differenceOf(set, request, 'byzantine')
   assert.deepEqual(
     changed.map(({ index, kind }) => [index, kind]),
     [
@@ -112,13 +112,13 @@ test('the difference tells who comes and goes, and how much may fail', () => {
   )
   assert.deepEqual(before, { memberCount: 4, powerTotal: 4, quorum: 3, faultyMax: 1 })
   assert.deepEqual(after, { memberCount: 4, powerTotal: 7, quorum: 5, faultyMax: 2 })
-  assert.deepEqual(doubts, [])
+  assert.deepEqual(warnings, [])
 })
 
 test('it doubts where less may fail, and where newcomers alone could stop the chain', () => {
   const smaller = differenceOf(set, propose({ powers: [{ who: '0', power: 0 }] }), 'byzantine')
-  assert.equal(smaller.doubts.length, 1)
-  assert.match(smaller.doubts[0] ?? '', /tolerated faulty voting power drops from 1 to 0/)
+  assert.equal(smaller.warnings.length, 1)
+  assert.match(smaller.warnings[0] ?? '', /tolerated faulty voting power drops from 1 to 0/)
   const young = differenceOf(set, propose({ added: [aValidator(4), aValidator(5)] }), 'byzantine')
-  assert.match(young.doubts.join(), /incoming validators have voting power 2, more than the tolerated 1/)
+  assert.match(young.warnings.join(), /incoming validators have voting power 2, more than the tolerated 1/)
 })

@@ -145,7 +145,7 @@ test('requests outlive the signer and the connection, and what was signed before
   ;({ server } = await aSigner(file))
   isUp = true
   assert.deepEqual(await waiting, [signed(notarize), signed(aVote('finalize', 5, 0, blockX))])
-  assert.equal(node.client.awayReason, undefined)
+  assert.equal(node.client.unreachableReason, undefined)
 })
 
 test('a signer whose disk is full ends without an answer, and the next one gives it', async (t) => {

@@ -199,14 +199,14 @@ async function waitForIncoming({
 }): Promise<void> {
   const { validators } = file.request
   const left = new Set(without.map((who) => findValidator(validators, who)))
-  const newcomers = validators.filter(
+  const incoming = validators.filter(
     ({ power, peerId }, index) =>
       power > 0 && (set.validators[index]?.power ?? 0) === 0 && !left.has(index) && peerId !== status.peerId,
   )
   const startedAt = performance.now()
   for (let isReported = false; ; ) {
     const connected = new Set((await client.peers()).map(({ peerId }) => peerId))
-    const missing = newcomers.filter(({ peerId }) => !connected.has(peerId))
+    const missing = incoming.filter(({ peerId }) => !connected.has(peerId))
     if (missing.length === 0) return
     const who = missing.map(({ name, peerId }) => formatText(name || peerId)).join(', ')
     const waitedMs = performance.now() - startedAt
