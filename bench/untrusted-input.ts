@@ -72,12 +72,12 @@ function admissionOf({
   verifier: () => ReturnType<typeof chain.verifier>
 }) {
   const now = () => 0
-  const rules = { ...defaultSettings, banMs: 1_000, validatorBanMs: 1_000 }
+  const rules = { ...defaultSettings, banMs: 1_000, trustedBanMs: 1_000 }
   return new Admission({
     genesis,
     sets: fixedSets(genesis),
     verifier: verifier(),
-    peerScores: new PeerScores({ rules, isTrusted: () => false, now, onCutOff: () => undefined }),
+    peerScores: new PeerScores({ rules, isTrusted: () => false, now, onBanned: () => undefined }),
     counters: new Counters(),
     crypto: { sha256Hex },
     untrustedMessagesPerSecond: defaultSettings.untrustedMessagesPerSecond,

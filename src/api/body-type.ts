@@ -24,8 +24,8 @@ export function nameBodyTypes(scope: FastifyInstance): void {
     const types = Object.keys(body.content)
     const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
     if (header === undefined) return done(hasBody ? unsupportedMediaType(types) : noBody())
-    const [essence = '', ...parameters] = header.split(';')
-    const type = canonicalType(essence.trim().toLowerCase())
+    const [mediaType = '', ...parameters] = header.split(';')
+    const type = canonicalType(mediaType.trim().toLowerCase())
     if (!types.includes(type)) return done(unsupportedMediaType(types, header))
     headers['content-type'] = [type, ...parameters.filter((parameter) => parameter.includes('='))].join(';')
     done()
@@ -59,7 +59,7 @@ export function isCompressed(encoding: string | undefined): boolean {
   return compressions.test(encoding ?? '')
 }
 
-function canonicalType(essence: string): string {
-  if (jsonTypes.test(essence)) return jsonType
-  return linesTypes.test(essence) ? linesType : essence
+function canonicalType(mediaType: string): string {
+  if (jsonTypes.test(mediaType)) return jsonType
+  return linesTypes.test(mediaType) ? linesType : mediaType
 }

@@ -32,7 +32,7 @@ export class BodyBudget {
 }
 
 /** Timeouts for reading a body. */
-export interface BodyPatience {
+export interface BodyTimeouts {
   /** Timeout for a body that is read whole. */
   readonly wholeMs: number
   /** Timeout for each line of a streamed body, which may continue as long as lines keep arriving. */
@@ -42,14 +42,14 @@ export interface BodyPatience {
 /** Reads one request's body. `release` returns its share of the budget when the request is finished. */
 export class BodyReader {
   readonly #budget: BodyBudget
-  readonly #patience: BodyPatience
+  readonly #timeouts: BodyTimeouts
   #heldBytes = 0
   #restMs: number
 
-  constructor(budget: BodyBudget, patience: BodyPatience = { wholeMs: 60_000, lineMs: 30_000 }) {
+  constructor(budget: BodyBudget, timeouts: BodyTimeouts = { wholeMs: 60_000, lineMs: 30_000 }) {
     this.#budget = budget
-    this.#patience = patience
-    this.#restMs = patience.lineMs
+    this.#timeouts = timeouts
+    this.#restMs = timeouts.lineMs
   }
 
   /** Reads the whole body. Throws `ApiError` if it exceeds `maxBytes` or the budget, times out or is truncated. Uses
@@ -78,7 +78,7 @@ export class BodyReader {
       }
       const onEnd = (): void => settle()
       const onCut = (): void => settle(cutOff())
-      const timer = setTimeout(() => settle(tooSlow()), this.#patience.wholeMs)
+      const timer = setTimeout(() => settle(tooSlow()), this.#timeouts.wholeMs)
       onStart()
       payload.on('data', onData).on('end', onEnd).on('error', onCut).on('close', onCut)
     })
@@ -110,7 +110,7 @@ export class BodyReader {
 
   /** Resets the line timeout. */
   lineCame(): void {
-    this.#restMs = this.#patience.lineMs
+    this.#restMs = this.#timeouts.lineMs
   }
 
   async #inTime<T>(chunk: Promise<T>): Promise<T> {

@@ -41,25 +41,25 @@ interface Choice {
   readonly type?: string
   readonly anyOf?: readonly Choice[]
 }
-interface Place {
+interface SchemaHolder {
   schema?: Choice
 }
 interface Described {
-  readonly parameters?: readonly Place[]
-  readonly requestBody?: { readonly content: Readonly<Record<string, Place>> }
+  readonly parameters?: readonly SchemaHolder[]
+  readonly requestBody?: { readonly content: Readonly<Record<string, SchemaHolder>> }
 }
 
 /** Documents a body or parameter that accepts either one value or an array as just an array, because generated Java
  *  clients do not compile with that union. */
 function withoutChoices(document: { readonly paths?: Record<string, Record<string, Described>> }): object {
   const operations = Object.values(document.paths ?? {}).flatMap((path) => Object.values(path))
-  const places = operations.flatMap(({ parameters = [], requestBody }) => [
+  const holders = operations.flatMap(({ parameters = [], requestBody }) => [
     ...parameters,
     ...Object.values(requestBody?.content ?? {}),
   ])
-  for (const place of places) {
-    const list = place.schema?.anyOf?.find(({ type }) => type === 'array')
-    if (list !== undefined) place.schema = list
+  for (const holder of holders) {
+    const list = holder.schema?.anyOf?.find(({ type }) => type === 'array')
+    if (list !== undefined) holder.schema = list
   }
   return document
 }

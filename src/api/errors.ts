@@ -193,13 +193,13 @@ function validationError(error: FastifyError, request: FastifyRequest): ApiError
     ? `${first.instancePath.slice(1)} must be given only once`
     : sentenceOfValidation(found, request.body)
   if (error.validationContext === 'body')
-    return new ApiError('invalid-body', `Invalid body: ${sentence}.`, placeOfFault(found, request.body))
+    return new ApiError('invalid-body', `Invalid body: ${sentence}.`, errorLocationOf(found, request.body))
   const part = partOfContext[error.validationContext ?? ''] ?? 'form'
   return new ApiError('invalid-parameter', `Invalid ${part}: ${sentence}.`)
 }
 
 /** The index of the invalid message in an array body. */
-function placeOfFault(errors: readonly ErrorObject[], body: unknown): ProblemDetails {
+function errorLocationOf(errors: readonly ErrorObject[], body: unknown): ProblemDetails {
   const index = /^\/(\d+)/.exec(firstFault(errors, body)?.instancePath ?? '')?.[1]
   return Array.isArray(body) && index !== undefined ? { index: Number(index) } : {}
 }

@@ -34,7 +34,7 @@ export interface ApiOptions {
   readonly maxStreamedMessages: number
   readonly maxStreamedBytes: number
   /** Total time that an NDJSON request may wait for mempool capacity once some of its lines were accepted. */
-  readonly streamedPatienceMs: number
+  readonly streamedWaitMaxMs: number
   /** Memory budget for all request bodies. Requests beyond it are asked to retry. */
   readonly maxBodyBytesInFlight: number
   /** Timeout for the next NDJSON line. A client that sends steadily has no overall time limit. */
@@ -92,7 +92,7 @@ export const defaultApiOptions: ApiOptions = {
   maxMessagesPerRequest: 10_000,
   maxStreamedMessages: 100_000,
   maxStreamedBytes: 64 * 1024 * 1024,
-  streamedPatienceMs: 20_000,
+  streamedWaitMaxMs: 20_000,
   maxBodyBytesInFlight: 128 * 1024 * 1024,
   streamedPauseMs: 30_000,
   waitFinalTimeoutMs: 25_000,

@@ -147,7 +147,7 @@ export interface ChainPort {
   /** The final block at a height; undefined if there is none. */
   block(height: Height): Promise<BlockView | undefined>
   /** The message at a position; undefined if there is none or it has been pruned. */
-  messageAt(place: MessagePosition): Promise<Message | undefined>
+  messageAt(position: MessagePosition): Promise<Message | undefined>
   /** Time of a final block; undefined if this node does not have it. */
   blockTime(height: Height): Promise<TimeMs | undefined>
   /** For each message, its latest position in the blocks up to `height`; undefined if it is in none of them, or that

@@ -43,8 +43,8 @@ export async function submitLines(
     await stream.take(payload, createBodyReader(context, request as FastifyRequest))
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
-    const place = error.code === 'message-too-large' ? { index: stream.lineCount } : {}
-    throw new ApiError(error.code, error.message, { ...place, ...error.details, ids: stream.ids })
+    const location = error.code === 'message-too-large' ? { index: stream.lineCount } : {}
+    throw new ApiError(error.code, error.message, { ...location, ...error.details, ids: stream.ids })
   }
   if (stream.ids.length === 0) throw new ApiError('invalid-body', 'The body contains no messages.')
   const { ids, duplicates } = stream
@@ -62,14 +62,14 @@ class MessageStream {
   #groupBytes = 0
   #groupSinceMs = 0
   /** Remaining time that the request may wait for pool capacity. */
-  #patienceMs: number
+  #waitLeftMs: number
 
   constructor(context: ApiContext, request: FastifyRequest, response: ServerResponse) {
     this.#context = context
     this.#address = request.clientAddress
     this.#charge = createBodyCharge(context, request)
     this.#response = response
-    this.#patienceMs = context.options.streamedPatienceMs
+    this.#waitLeftMs = context.options.streamedWaitMaxMs
   }
 
   /** Lines read so far, accepted or not. */
@@ -124,16 +124,16 @@ class MessageStream {
   async #submit(group: readonly Message[]): Promise<Submission> {
     const { waits, roomLine, budget, options } = this.#context
     const submission = await this.#offer(group)
-    const mayWait = this.ids.length > 0 && this.#patienceMs > 0 && !this.#response.destroyed
+    const mayWait = this.ids.length > 0 && this.#waitLeftMs > 0 && !this.#response.destroyed
     // Waiting lines hold memory that other requests may need.
     const isMemoryFree = budget.usedBytes <= options.maxBodyBytesInFlight / 2
     if (!isFull(submission) || !mayWait || !isMemoryFree) return submission
     const sinceMs = options.now()
-    const wait = { response: this.#response, timeoutMs: this.#patienceMs }
+    const wait = { response: this.#response, timeoutMs: this.#waitLeftMs }
     const waited = await waits.run(wait, (signal) =>
       roomLine.inTurn(signal, () => this.#offerUntilRoom(group, signal)),
     )
-    this.#patienceMs -= options.now() - sinceMs
+    this.#waitLeftMs -= options.now() - sinceMs
     return waited ?? submission
   }
 

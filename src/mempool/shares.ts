@@ -89,7 +89,7 @@ class Account {
   #bytes = 0
   #batches = 0
   /** The account that inherited this one's usage when it was closed. */
-  #heir: Account | undefined
+  #successor: Account | undefined
 
   constructor(key: string, max: Size) {
     this.key = key
@@ -108,14 +108,14 @@ class Account {
   remove(bytes: number): void {
     this.#bytes -= bytes
     this.#batches -= 1
-    this.#heir?.remove(bytes)
+    this.#successor?.remove(bytes)
   }
 
-  /** Closes the account. `heir` counts its batches until they leave the pool. */
-  passTo(heir: Account): void {
-    this.#heir = heir
-    heir.#bytes += this.#bytes
-    heir.#batches += this.#batches
+  /** Closes the account. `successor` counts its batches until they leave the pool. */
+  passTo(successor: Account): void {
+    this.#successor = successor
+    successor.#bytes += this.#bytes
+    successor.#batches += this.#batches
   }
 
   hasRoomFor(bytes: number): boolean {
@@ -218,8 +218,8 @@ export class Shares {
     const ofAuthor = this.#userOf(`author ${author}`)
     if (!this.#isWithinShare(ofAuthor, bytes, authorDivisor))
       return { kind: 'refused', reason: 'author-quota' }
-    const bringer = bringerOf(from)
-    const ofPeer = bringer === undefined ? undefined : this.#userOf(bringer)
+    const relayer = relayerOf(from)
+    const ofPeer = relayer === undefined ? undefined : this.#userOf(relayer)
     if (ofPeer !== undefined && !this.#isWithinShare(ofPeer, bytes, peerDivisor))
       return { kind: 'refused', reason: 'peer-quota' }
     const users = ofPeer === undefined ? [ofAuthor] : [ofAuthor, ofPeer]
@@ -249,7 +249,7 @@ function charge(bytes: number, accounts: readonly Account[]): Admission {
 
 /** Account key, in the shared partition, of the peer that delivered a batch. Undefined if it came directly from its
  *  author, in which case only the author is charged. */
-function bringerOf(from: Origin): string | undefined {
+function relayerOf(from: Origin): string | undefined {
   if (from.kind === 'peer') return `peer ${from.peer}`
   return from.kind === 'lister' ? `lister ${from.validator}` : undefined
 }

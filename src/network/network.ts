@@ -30,7 +30,7 @@ export class Network {
   constructor(options: NetworkOptions) {
     this.#options = options
     this.#parts = createParts(options, {
-      onCutOff: (peer, reason) => this.#cutOff(peer, reason),
+      onBanned: (peer, reason) => this.#onBanned(peer, reason),
       reachesQuorum: () => this.#reachesQuorum(),
     })
     this.peerId = this.#parts.peerId
@@ -161,7 +161,7 @@ export class Network {
    *  disconnect the peer. */
   reportPeer(peer: PeerId, reason: string): void {
     this.#parts.counters.add('peers_reported')
-    this.#parts.peerScores.punish(peer, reason)
+    this.#parts.peerScores.penalize(peer, reason)
   }
 
   /** Metric values since the process started. */
@@ -183,7 +183,7 @@ export class Network {
     return isQuorum(newest.thresholds, powerOf(newest.powers, reached))
   }
 
-  #cutOff(peer: PeerId, reason: string): void {
+  #onBanned(peer: PeerId, reason: string): void {
     this.#parts.counters.add('peers_cut_off')
     this.#options.handler.log.warn({ peer, reason }, 'disconnecting a misbehaving peer')
     // Deferred, because a connection must not be closed from within its own read handler.

@@ -59,13 +59,13 @@ export type Parts = ReturnType<typeof createParts>
 
 interface Callbacks {
   /** Called when a peer is banned. */
-  readonly onCutOff: (peer: PeerId, reason: string) => void
+  readonly onBanned: (peer: PeerId, reason: string) => void
   /** Whether this node is a validator whose direct streams reach a quorum. */
   readonly reachesQuorum: () => boolean
 }
 
 /** Creates the components that outlive a restart of the network. @throws RangeError unless the seed has 32 bytes. */
-export function createParts(options: NetworkOptions, { onCutOff, reachesQuorum }: Callbacks) {
+export function createParts(options: NetworkOptions, { onBanned, reachesQuorum }: Callbacks) {
   const { genesis, sets, handler, identitySeed, convicts, hasPex = true } = options
   const settings: NetworkSettings = { ...defaultSettings, ...options.settings }
   const counters = new Counters()
@@ -82,7 +82,7 @@ export function createParts(options: NetworkOptions, { onCutOff, reachesQuorum }
     rules: settings,
     isTrusted: (peer) => access.isTrusted(peer),
     now,
-    onCutOff,
+    onBanned,
   })
   const time = new TimeBudget({
     percent: settings.untrustedCpuPercent,

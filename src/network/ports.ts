@@ -94,7 +94,7 @@ export interface NetworkSets extends KnownSets {
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
   readonly validatorPeers: ValidatorPeers
   /** Whether a peer is always accepted: a current or recent validator. */
-  isWelcome(peer: PeerId): boolean
+  isRecentMember(peer: PeerId): boolean
   /** Treats a peer as one of this validator's nodes. The caller has verified its delegation. */
   addDelegation(
     peer: PeerId,
@@ -185,7 +185,7 @@ export interface NetworkSettings {
   /** How long a misbehaving peer is banned. */
   readonly banMs: number
   /** Ban duration for a validator, whose absence also harms the chain. */
-  readonly validatorBanMs: number
+  readonly trustedBanMs: number
   /** Per-peer rate limits, in frames/s and bytes/s. Bursts may be two to four times as large. */
   readonly framesPerSecond: number
   readonly bytesPerSecond: number
@@ -206,7 +206,7 @@ export const defaultSettings: NetworkSettings = {
   redialMinMs: 300,
   redialMaxMs: 10_000,
   banMs: 5 * 60_000,
-  validatorBanMs: 10_000,
+  trustedBanMs: 10_000,
   // A small gossip message costs 0.2 ms of CPU time, so 5,000/s saturate a core. A single peer may relay all of them.
   framesPerSecond: 5_000,
   bytesPerSecond: 64 * 1024 * 1024,

@@ -23,11 +23,11 @@ export function wakelessClock(
 ): () => number {
   const sleptMs = () => machine.allMs() - machine.awakeMs()
   const first = sleptMs()
-  let [slept, lookedAt] = [0, machine.awakeMs()]
+  let [slept, polledAt] = [0, machine.awakeMs()]
   return () => {
     const now = machine.awakeMs()
-    if (now - lookedAt >= pollIntervalMs || now < lookedAt) {
-      lookedAt = now
+    if (now - polledAt >= pollIntervalMs || now < polledAt) {
+      polledAt = now
       const sleptNow = sleptMs() - first
       if (sleptNow - slept >= sleepMinMs) slept = sleptNow
     }

@@ -89,7 +89,7 @@ export async function openChain(home: OpenHome): Promise<OpenChain> {
 }
 
 function openNetwork(
-  { genesis, sets, store, peerFile, basis, config, metrics, log }: OpenHome,
+  { genesis, sets, store, peerFile, localIdentity, config, metrics, log }: OpenHome,
   late: {
     readonly clocks: ClockWatch
     readonly presence: Presence
@@ -101,7 +101,7 @@ function openNetwork(
   return new Network({
     genesis,
     sets,
-    identitySeed: basis.keys.nodeSeed,
+    identitySeed: localIdentity.keys.nodeSeed,
     listen: config.p2p,
     announce: config.announce,
     bootstrap: config.bootstrap,

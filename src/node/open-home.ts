@@ -20,7 +20,7 @@ import type { NodeMetrics } from './metrics/node-metrics.ts'
 import { timedFile } from './metrics/timed-storage.ts'
 import { openFileLimit, sharesOf } from './open-files.ts'
 import type { Parts } from './parts.ts'
-import { type NodeBasis, openSigning, type Role } from './signing/own-keys.ts'
+import { type LocalIdentity, openSigning, type Role } from './signing/own-keys.ts'
 import { reachSigner } from './signing/remote-signer.ts'
 
 export interface NodeOptions {
@@ -42,7 +42,7 @@ interface NodeContext extends NodeOptions {
 
 export interface OpenHome extends NodeContext {
   readonly paths: HomePaths
-  readonly basis: NodeBasis
+  readonly localIdentity: LocalIdentity
   readonly genesis: Genesis
   readonly genesisText: string
   readonly store: ChainStore
@@ -63,10 +63,10 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const fileLimit = openFileLimit()
   const paths = homePaths(home)
   const genesis = readGenesisFile(paths.genesis)
-  const basis = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
+  const localIdentity = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
   const { store, old, peerFile, namespaces } = await openDatabase({
     home,
-    basis,
+    localIdentity,
     log,
     maxOpenFiles: sharesOf(fileLimit).database,
     onFailure: fail,
@@ -76,11 +76,11 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const genesisText = readSentFile(paths.genesis, 'genesis')
   const checkpoint = checkpointOf({ path: paths.checkpoint, genesisText }, store)
   const sets = await ValidatorSets.of(genesis, store, checkpoint)
-  const role = await openRole(node, { path: paths.signingRecord, basis, store, sets })
+  const role = await openRole(node, { path: paths.signingRecord, localIdentity, store, sets })
   return {
     ...node,
     paths,
-    basis,
+    localIdentity,
     genesis,
     genesisText,
     store,
@@ -97,7 +97,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
 /** If a remote signer is configured, it holds the keys and the signing record. */
 function openRole(
   { home, config, log, metrics, parts }: NodeContext,
-  { path, ...known }: Pick<OpenHome, 'basis' | 'store' | 'sets'> & { readonly path: string },
+  { path, ...known }: Pick<OpenHome, 'localIdentity' | 'store' | 'sets'> & { readonly path: string },
 ): Promise<Role> {
   if (config.signer !== undefined) {
     return reachSigner({ ...known, address: config.signer, log, onOpen: (close) => parts.add(close) })

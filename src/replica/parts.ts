@@ -6,7 +6,7 @@ import { sha256 } from '../crypto/native/index.ts'
 import type { StateTrie } from '../trie/index.ts'
 import type { Batch, BlockId, Height } from '../types/index.ts'
 import { Attesting } from './attesting/attesting.ts'
-import { BatchesInHand } from './blocks/batches-in-hand.ts'
+import { HeldBatches } from './blocks/held-batches.ts'
 import { BlockPace } from './blocks/block-pace.ts'
 import { BlockWork } from './blocks/block-work.ts'
 import { ChainHead, type FinalEvent } from './blocks/chain-head.ts'
@@ -88,7 +88,7 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const timers = new CoreTimers({ pace: settings, clock, inputs, deltaMs })
   const mempool = openPool({ sets, settings, nextHeight: state.height + 1 })
   const orphans = new Orphans(mempool)
-  const batches = new BatchesInHand(mempool, orphans)
+  const batches = new HeldBatches(mempool, orphans)
   const head = new ChainHead({ genesis, store, sets, checkpoint, mempool, batches, selfAt, state, trie })
   const verifySigned = createSignedVerifier(genesis, schemes)
   const attesting = new Attesting({

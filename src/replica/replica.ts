@@ -116,7 +116,7 @@ export class Replica {
 
   /** The highest final height that this node has or validators credibly claim. */
   get bestKnownHeight(): Height {
-    return Math.max(this.#parts.heights.believable, this.head.state.height)
+    return Math.max(this.#parts.heights.knownFinal, this.head.state.height)
   }
 
   /** Final height that each validator last claimed. */

@@ -30,7 +30,7 @@ import type {
   Verified,
   Vote,
 } from '../types/index.ts'
-import type { BatchesInHand } from './blocks/batches-in-hand.ts'
+import type { HeldBatches } from './blocks/held-batches.ts'
 import type { PoolAdmission } from './pool/pool-admission.ts'
 import type { Renewal } from './pool/renewal.ts'
 import { type Keys, trusted, type Verifier } from './ports.ts'
@@ -173,7 +173,7 @@ export async function restorePool(options: {
   readonly pooled: readonly PoolBatch[]
   /** Own commitments from `loadHeight` whose batches others may still request. */
   readonly commitments: readonly PoolCommitment[]
-  readonly batches: Pick<BatchesInHand, 'list' | 'isListed'>
+  readonly batches: Pick<HeldBatches, 'list' | 'isListed'>
   readonly admission: Pick<PoolAdmission, 'offer'>
   readonly renewal: Pick<Renewal, 'restore'>
   readonly store: Pick<ChainStore, 'saveStep'>

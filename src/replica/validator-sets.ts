@@ -50,13 +50,13 @@ export class ValidatorSets {
   #final: Height
   #provenFrom: Height = 0
   #members: ReadonlyMap<PeerId, ValidatorIndex> = new Map()
-  #welcome: ReadonlySet<PeerId> = new Set()
+  #recentMembers: ReadonlySet<PeerId> = new Set()
   #newestPeers: ReadonlySet<PeerId> = new Set()
   #nextPeers: ReadonlySet<PeerId> = new Set()
   /** At most one entry per validator in the registry. */
   readonly #lastBlockTimes = new Map<PeerId, TimeMs>()
   /** Registry index of each voting key. This node's own is looked up for every frame. */
-  #places: ReadonlyMap<PublicKey, ValidatorIndex> = new Map()
+  #indexes: ReadonlyMap<PublicKey, ValidatorIndex> = new Map()
   /** For each former validator, its first height without voting power. */
   readonly #leftAt = new Map<ValidatorIndex, Height>()
   readonly #listeners = new Set<() => void>()
@@ -89,7 +89,7 @@ export class ValidatorSets {
     const first = this.#periodOf(1, setOfGenesis(genesis))
     this.#periods = [first, ...stored.map(({ from, set }) => this.#periodOf(from, set))]
     this.#final = final
-    for (const period of this.#periods) this.#noteLeavers(period)
+    for (const period of this.#periods) this.#noteOutgoing(period)
     this.#forgetOld()
     this.#notePeers()
     if (checkpoint === undefined) return
@@ -175,8 +175,8 @@ export class ValidatorSets {
   }
 
   /** Whether a peer's connection is always accepted: it is in `members`, or was recently. */
-  isWelcome(peer: PeerId): boolean {
-    return this.#welcome.has(peer)
+  isRecentMember(peer: PeerId): boolean {
+    return this.#recentMembers.has(peer)
   }
 
   /** Registers a peer as a validator's node, once its delegation is verified. Evicts the validator's oldest delegation
@@ -206,7 +206,7 @@ export class ValidatorSets {
 
   /** Registry index of a voting key, whether or not it has voting power. */
   indexOf(votingKey: PublicKey): ValidatorIndex | undefined {
-    return this.#places.get(votingKey)
+    return this.#indexes.get(votingKey)
   }
 
   /** Index of a voting key that has power at a height. */
@@ -238,7 +238,7 @@ export class ValidatorSets {
     if (last?.rules.set.hash !== nextSet.hash) {
       const period = this.#periodOf(final + 2, nextSet)
       this.#periods = [...this.#periods, period]
-      this.#noteLeavers(period)
+      this.#noteOutgoing(period)
     }
     if (this.#proven !== undefined && this.#proven.from <= final + 2) this.#proven = undefined
     if (this.#periods.length === 1 && this.#proven === undefined) return
@@ -270,7 +270,7 @@ export class ValidatorSets {
     return { from, rules: rulesOfSet(set, this.#genesis.faultModel) }
   }
 
-  #noteLeavers({ from, rules }: Period): void {
+  #noteOutgoing({ from, rules }: Period): void {
     for (const [index, power] of rules.powers.entries()) {
       if (power > 0) this.#leftAt.delete(index)
       else if (!this.#leftAt.has(index)) this.#leftAt.set(index, from)
@@ -291,7 +291,7 @@ export class ValidatorSets {
 
   #notePeers(): void {
     const { newest } = this
-    this.#places = new Map(newest.set.validators.map(({ votingKey }, index) => [votingKey, index]))
+    this.#indexes = new Map(newest.set.validators.map(({ votingKey }, index) => [votingKey, index]))
     const near = [this.at(this.#final + 1), this.at(this.#final + 2), newest]
     this.#newestPeers = new Set(peersOf(newest))
     this.#nextPeers = new Set(near.slice(0, 2).flatMap(peersOf))
@@ -301,7 +301,11 @@ export class ValidatorSets {
     for (const [peer, { validator, isGone }] of delegated)
       if (isGone !== true && !members.has(peer)) members.set(peer, validator)
     const all = [...this.#periods.map(({ rules }) => rules), newest]
-    this.#welcome = new Set([...members.keys(), ...delegated.map(([peer]) => peer), ...all.flatMap(peersOf)])
+    this.#recentMembers = new Set([
+      ...members.keys(),
+      ...delegated.map(([peer]) => peer),
+      ...all.flatMap(peersOf),
+    ])
     const isSame =
       members.size === this.#members.size && [...members.keys()].every((peer) => this.#members.has(peer))
     this.#members = members

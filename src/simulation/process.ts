@@ -360,7 +360,7 @@ export class SimulatedProcess {
     return createWire({
       rules,
       carry: events.carry,
-      punish: (peer, reason) => peerScores.punish(peer, reason),
+      penalize: (peer, reason) => peerScores.penalize(peer, reason),
       peers: () =>
         events
           .peers()

@@ -29,8 +29,8 @@ const rangeMaxMs = 30_000
  *  that has delivered before. Identities are free, and each could otherwise delay all later blocks for a full download
  *  timeout. The timeout doubles each time, because the next peer may be just as slow and both downloads share this
  *  node's link. */
-const frontPatienceMs = 2_000
-const frontPatienceMaxMs = 300_000
+const stallTimeoutMinMs = 2_000
+const stallTimeoutMaxMs = 300_000
 /** After this long, any idle peer is tried, because a peer can keep a request open by trickling data. A full block
  *  takes 35 s at 500 kbit/s. */
 const anyPeerAfterMs = 60_000
@@ -70,7 +70,7 @@ interface Range {
   /** Start of the current stall, if any. */
   heldUpSinceMs: number | undefined
   /** Stall timeout. */
-  patienceMs: number
+  stallTimeoutMs: number
 }
 
 export class BlockSync {
@@ -82,7 +82,7 @@ export class BlockSync {
   readonly #onRoom = new Set<() => void>()
   /** Minimum stall timeout for every range. It grows when this node's own link seems slow, where a second download
    *  would only compete with the first. */
-  #patienceMs = frontPatienceMs
+  #stallTimeoutMs = stallTimeoutMinMs
   #aheadCount = 0
   #isApplying = false
   #isStopped = false
@@ -149,13 +149,13 @@ export class BlockSync {
     if (front.heldUpSinceMs !== undefined) front.heldUpMs += nowMs - front.heldUpSinceMs
     const isHeldUp = front.state === 'downloading' && front.waiting.length === 0 && !this.#isApplying
     front.heldUpSinceMs = isHeldUp ? nowMs : undefined
-    const patienceMs = Math.max(front.patienceMs, this.#patienceMs)
-    if (!isHeldUp || front.heldUpMs < patienceMs) return
+    const stallTimeoutMs = Math.max(front.stallTimeoutMs, this.#stallTimeoutMs)
+    if (!isHeldUp || front.heldUpMs < stallTimeoutMs) return
     const other = this.#sourceFor(front)
     if (other === undefined || !(other.isProven || front.heldUpMs >= anyPeerAfterMs)) return
     const slow = front.peer === undefined ? undefined : this.#sources.get(front.peer)
     if (slow !== undefined) slow.notBeforeMs = nowMs + penaltyMs
-    this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * patienceMs, frontPatienceMaxMs))
+    this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * stallTimeoutMs, stallTimeoutMaxMs))
   }
 
   /** Returns the first range to a replaced peer if its block arrives first after all. Otherwise peers on a slow link
@@ -163,7 +163,7 @@ export class BlockSync {
   #reclaim(peer: PeerId, height: Height, tookMs: number): Range | undefined {
     const [front] = this.#ranges
     if (front?.from !== height || front.waiting.length > 0) return undefined
-    this.#patienceMs = Math.min(Math.max(frontPatienceMs, 2 * tookMs), frontPatienceMaxMs)
+    this.#stallTimeoutMs = Math.min(Math.max(stallTimeoutMinMs, 2 * tookMs), stallTimeoutMaxMs)
     this.#ranges[0] = { ...rangeOf(front.from, front.end), state: 'downloading', peer }
     return this.#ranges[0]
   }
@@ -242,7 +242,7 @@ export class BlockSync {
           (arrivedMs - startedMs) / (next - from),
           sizeOf(received) / slowLinkBytesPerMs,
         )
-        if (linkMs > 5 * frontPatienceMs) this.#patienceMs = Math.max(this.#patienceMs, 3 * linkMs)
+        if (linkMs > 5 * stallTimeoutMinMs) this.#stallTimeoutMs = Math.max(this.#stallTimeoutMs, 3 * linkMs)
         isCrowded = next < end && !(await this.#roomFor(range))
         // Time spent on local backpressure does not count against the peer.
         startedMs += this.#ports.elapsedMs() - arrivedMs
@@ -261,7 +261,7 @@ export class BlockSync {
   #arrived(source: Source, range: Range, received: ReceivedBlock): void {
     source.isProven = true
     // A replacement was faster, so this node's link is not the cause.
-    if (range.patienceMs > frontPatienceMs) this.#patienceMs = frontPatienceMs
+    if (range.stallTimeoutMs > stallTimeoutMinMs) this.#stallTimeoutMs = stallTimeoutMinMs
     range.waiting.push({ received, previous: range.last, verified: undefined })
     range.last = received.block
     this.#waitingBytes += sizeOf(received)
@@ -365,8 +365,8 @@ export class BlockSync {
   }
 }
 
-function rangeOf(from: Height, end: Height, patienceMs = frontPatienceMs): Range {
-  const heldUp = { heldUpMs: 0, heldUpSinceMs: undefined, patienceMs }
+function rangeOf(from: Height, end: Height, stallTimeoutMs = stallTimeoutMinMs): Range {
+  const heldUp = { heldUpMs: 0, heldUpSinceMs: undefined, stallTimeoutMs }
   return { from, end, waiting: [], last: undefined, state: 'waiting', peer: undefined, ...heldUp }
 }
 

@@ -12,7 +12,7 @@ export function fixedSets(genesis: Genesis): NetworkSets {
     newest: rules,
     members,
     validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
-    isWelcome: (peer) => members.has(peer),
+    isRecentMember: (peer) => members.has(peer),
     addDelegation: () => undefined,
     noteGone: () => undefined,
   }

@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Frame } from '../../src/codec/index.ts'
 import { createSigner, signingInput } from '../../src/crypto/native/index.ts'
 import { Mempool } from '../../src/mempool/index.ts'
-import { BatchesInHand } from '../../src/replica/blocks/batches-in-hand.ts'
+import { HeldBatches } from '../../src/replica/blocks/held-batches.ts'
 import { Lease } from '../../src/replica/pool/lease.ts'
 import { Orphans } from '../../src/replica/pool/orphans.ts'
 import { OwnBatches } from '../../src/replica/pool/own-batches.ts'
@@ -66,7 +66,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     head,
     mempool,
     orphans,
-    batches: new BatchesInHand(mempool, orphans),
+    batches: new HeldBatches(mempool, orphans),
     core: { commitments: new Map() },
     clock: aClock(head.state.time + 1),
     keys: {

@@ -173,15 +173,18 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
   type Route = { Params: { id: string }; Querystring: { height?: string; data?: string } }
   scope.get<Route>('/v1/messages/:id', { schema }, async (request, reply) => {
     const id = request.params.id as MessageId
-    const contentAt = (place: MessagePosition) =>
-      request.query.data === 'true' ? contentOf(ports, place) : {}
+    const contentAt = (position: MessagePosition) =>
+      request.query.data === 'true' ? contentOf(ports, position) : {}
     if (request.query.height !== undefined) {
       const height = heightOf(request.query.height)
       requireKept(ports, height)
-      const [place] = height > ports.tipHeight() ? [] : await ports.messagePositions([id], height)
-      if (place?.height !== height)
+      const [position] = height > ports.tipHeight() ? [] : await ports.messagePositions([id], height)
+      if (position?.height !== height)
         throw new ApiError('not-found', `No final message with this id was found in block ${height}.`)
-      return sendJson(reply, JSON.stringify({ id, state: 'final', ...place, ...(await contentAt(place)) }))
+      return sendJson(
+        reply,
+        JSON.stringify({ id, state: 'final', ...position, ...(await contentAt(position)) }),
+      )
     }
     const [state] = await ports.messageStates([id])
     if (state === undefined || state.state === 'unknown') {
@@ -193,8 +196,8 @@ function addLookUp(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 /** @throws ApiError `pruned` if only the message's position is still known. */
-async function contentOf(ports: ApiContext['ports'], place: MessagePosition): Promise<object> {
-  const [message, time] = await Promise.all([ports.messageAt(place), ports.blockTime(place.height)])
-  requireKept(ports, place.height)
+async function contentOf(ports: ApiContext['ports'], position: MessagePosition): Promise<object> {
+  const [message, time] = await Promise.all([ports.messageAt(position), ports.blockTime(position.height)])
+  requireKept(ports, position.height)
   return { time, ...(message && messageToJson(message)) }
 }

@@ -91,8 +91,8 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
         const found = await ports.readLog(await queryOf(ports, { ...query, ...params }))
         if (found === undefined) throw notIndexed(ports)
         const { next, isEnd, height } = found
-        const messages = found.messages.map(({ message, ...place }) => ({
-          ...place,
+        const messages = found.messages.map(({ message, ...location }) => ({
+          ...location,
           ...messageToJson(message),
         }))
         const position = next === undefined ? null : `${next.height}/${next.index}`

@@ -80,8 +80,8 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       const options = { withTrie: trie === 'true', ...at }
       const id = request.params.id as MessageId
       const text = await withSets(ports, request, await ports.finalityProof(id, options))
-      const [place] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
-      if (place?.state === 'final') requireKept(ports, place.height)
+      const [status] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
+      if (status?.state === 'final') requireKept(ports, status.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`
       const absent = `No final message with this id was found on this node${where}.`
       return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(request, reply, text, absent)
@@ -91,9 +91,9 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
 
 /** The namespace can also be passed in the query, because proxies decode `%2F` in paths and a path segment cannot be
  *  `.` or `..`. */
-const namespaceWays = [
-  { path: '/v1/namespace-proofs', place: 'querystring', suffix: 'ByQuery' },
-  { path: '/v1/namespaces/:namespace/blocks', place: 'params', suffix: '' },
+const namespaceRoutes = [
+  { path: '/v1/namespace-proofs', location: 'querystring', suffix: 'ByQuery' },
+  { path: '/v1/namespaces/:namespace/blocks', location: 'params', suffix: '' },
 ] as const
 
 interface NamespaceRoute {
@@ -108,8 +108,8 @@ function namespaceOf({ params, query }: FastifyRequest<NamespaceRoute>): string 
 }
 
 function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void {
-  for (const { path, place, suffix } of namespaceWays) {
-    const isInQuery = place === 'querystring'
+  for (const { path, location, suffix } of namespaceRoutes) {
+    const isInQuery = location === 'querystring'
     const schema = {
       operationId: `getNamespaceBlock${suffix}`,
       summary: "Get a namespace's messages in one block, with a completeness or absence proof",
@@ -141,8 +141,8 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
     limit: numberText(`Maximum number of blocks, capped at ${maxNamespaceBlocks}. Default: 100.`),
     sets,
   }
-  for (const { path, place, suffix } of namespaceWays) {
-    const isInQuery = place === 'querystring'
+  for (const { path, location, suffix } of namespaceRoutes) {
+    const isInQuery = location === 'querystring'
     const schema = {
       operationId: `listNamespaceBlocks${suffix}`,
       summary: "Get a namespace's messages in consecutive blocks, with a completeness proof",

@@ -17,7 +17,7 @@ const pollMs = 200
 interface LiveClient {
   readonly sink: StreamSink
   isBusy: boolean
-  told: string | undefined
+  lastSent: string | undefined
   reportedAt: number
 }
 
@@ -40,7 +40,7 @@ export class LiveClients {
 
   /** Sends the view immediately, then on each change. Returns a function that removes the client. */
   add(sink: StreamSink): () => void {
-    const client: LiveClient = { sink, isBusy: false, told: undefined, reportedAt: 0 }
+    const client: LiveClient = { sink, isBusy: false, lastSent: undefined, reportedAt: 0 }
     this.#clients.add(client)
     this.#timer ??= setInterval(() => this.#poll(), pollMs).unref()
     this.#notify(client, this.#options.view())
@@ -62,10 +62,10 @@ export class LiveClients {
   #notify(client: LiveClient, view: string): void {
     const now = this.#options.now()
     if (client.isBusy) return
-    const isNew = view !== client.told
+    const isNew = view !== client.lastSent
     if (!isNew && now - client.reportedAt < this.#options.heartbeatMs) return
     client.isBusy = true
-    client.told = view
+    client.lastSent = view
     client.reportedAt = now
     const text = isNew ? `event: live\ndata: ${view}\n\n` : ':\n\n'
     client.sink.write(Buffer.from(text), () => {

@@ -141,8 +141,8 @@ export class StreamReaders {
     }
     this.#readers.add(reader)
     // Send the position first, so that a client disconnected before the first block resumes where it started.
-    const place = from === 0 ? '' : `id: ${from - 1}\n`
-    sink.write(Buffer.from(`${retryLine()}${place}: final blocks from ${from} on\n\n`), () => undefined)
+    const idLine = from === 0 ? '' : `id: ${from - 1}\n`
+    sink.write(Buffer.from(`${retryLine()}${idLine}: final blocks from ${from} on\n\n`), () => undefined)
     this.#serve(reader)
     return () => this.#forget(reader)
   }
@@ -277,8 +277,8 @@ export class StreamReaders {
 
   #letGo(reader: Reader): void {
     this.#letGoCount += 1
-    const told = { height: reader.next - 1, finalHeight: this.#source.tipHeight() }
-    this.#end(reader, `${retryLine()}event: lagging\ndata: ${JSON.stringify(told)}\n\n`)
+    const lag = { height: reader.next - 1, finalHeight: this.#source.tipHeight() }
+    this.#end(reader, `${retryLine()}event: lagging\ndata: ${JSON.stringify(lag)}\n\n`)
   }
 
   #end(reader: Reader, lastWords: string): void {

@@ -209,7 +209,7 @@ export class Admission {
     if (sets.newest.set.protocol > protocolNumber) return this.#drop('newer-protocol')
     counters.add(`rejected_${reason}`)
     handler.log.debug({ peer: from, reason, detail }, 'frame rejected')
-    peerScores.punish(from, `${reason}: ${detail}`)
+    peerScores.penalize(from, `${reason}: ${detail}`)
     return 'reject'
   }
 }

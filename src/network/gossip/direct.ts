@@ -128,7 +128,7 @@ export class DirectStreams {
   end(peer: PeerId): void {
     const stream = this.#streams.get(peer)
     this.forget(peer)
-    if (stream !== undefined) this.#closeGently(stream)
+    if (stream !== undefined) this.#closeGracefully(stream)
   }
 
   /** Drops the stream of a disconnected peer. */
@@ -232,16 +232,16 @@ export class DirectStreams {
       onEnd: (failure) => {
         if (isRecordTooLong(failure)) {
           counters.add('rejected_too-large')
-          peerScores.punish(from, 'a record over the limit')
+          peerScores.penalize(from, 'a record over the limit')
         }
-        if (failure === undefined) return this.#closeGently(stream)
+        if (failure === undefined) return this.#closeGracefully(stream)
         log.debug({ peer: from, error: messageOf(failure) }, 'direct stream ended')
         stream.abort(failure)
       },
     })
   }
 
-  #closeGently(stream: Stream): void {
+  #closeGracefully(stream: Stream): void {
     stream.close({ signal: AbortSignal.timeout(openTimeoutMs) }).catch((error: Error) => stream.abort(error))
   }
 }

@@ -19,7 +19,7 @@ export interface HeartbeatsOptions {
   readonly genesis: Pick<Genesis, 'hash' | 'chainId'>
   readonly sets: Pick<NetworkSets, 'members'>
   readonly signer: { readonly publicKey: PublicKey; sign(message: Uint8Array): Uint8Array }
-  readonly peerScores: Pick<PeerScores, 'allowFrame' | 'punish'>
+  readonly peerScores: Pick<PeerScores, 'allowFrame' | 'penalize'>
   readonly counters: Pick<Counters, 'add'>
   readonly handler: Pick<NetworkHandler, 'heightWindow' | 'onHeartbeat'>
   /** Wall-clock time. */
@@ -109,7 +109,7 @@ export class Heartbeats {
   }
 
   #reject(from: PeerId, reason: string): TopicValidatorResult {
-    this.#options.peerScores.punish(from, `a heartbeat: ${reason}`)
+    this.#options.peerScores.penalize(from, `a heartbeat: ${reason}`)
     return TopicValidatorResult.Reject
   }
 }

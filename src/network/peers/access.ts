@@ -13,14 +13,14 @@ export class PeerAccess {
   /** Peers that the operator has named in any list. */
   readonly listed: ReadonlySet<PeerId>
   readonly #private: ReadonlySet<string>
-  readonly #sets: Pick<NetworkSets, 'validatorPeers' | 'isWelcome'>
+  readonly #sets: Pick<NetworkSets, 'validatorPeers' | 'isRecentMember'>
   readonly #wallClock: () => TimeMs
   /** Final height that each connected peer last reported. */
   readonly #heights = new Map<PeerId, Height>()
 
   constructor(
     { isPermissioned = false, allowlist = [], persistentPeers = [], privatePeerIds = [] }: PeerPolicy,
-    sets: Pick<NetworkSets, 'validatorPeers' | 'isWelcome'>,
+    sets: Pick<NetworkSets, 'validatorPeers' | 'isRecentMember'>,
     wallClock: () => TimeMs,
   ) {
     const persistent = persistentPeers.flatMap((address) => parseAddress(address)?.peer ?? [])
@@ -42,7 +42,7 @@ export class PeerAccess {
 
   /** Whether the peer is exempt from `maxPeers` and from the budgets that untrusted peers share. */
   isTrusted(peer: PeerId): boolean {
-    return this.listed.has(peer) || this.#sets.isWelcome(peer)
+    return this.listed.has(peer) || this.#sets.isRecentMember(peer)
   }
 
   /** Whether the peer's address must not be shared. */

@@ -38,7 +38,7 @@ export const dialsMax = 100
 const untrustedFailuresMax = 8
 /** When two validators disconnect, the one with the smaller id redials first and the other waits this much longer, to
  *  avoid duplicate connections. */
-const politeWaitMs = 700
+const dialYieldMs = 700
 
 interface Entry {
   /** The peer id, or the address of a bootstrap peer with an unknown id. */
@@ -77,7 +77,7 @@ export class AddressBook {
     const parsed = addresses.flatMap((text) => parseAddress(text) ?? [])
     const usable = parsed.filter((known) => known.peer === undefined || known.peer === peer)
     if (usable.length === 0) return false
-    const entry = this.#entryOf(peer, { peer, isBootstrap: false, isHearsay: origin === 'hearsay' })
+    const entry = this.#entryOf(peer, { peer, isBootstrap: false, isFromPex: origin === 'pex' })
     const texts = usable.map(({ address }) => address)
     return entry?.addresses.learn(texts, origin) ?? false
   }
@@ -208,8 +208,8 @@ export class AddressBook {
    *  would otherwise exhaust a full validator's handshake budget. */
   #dueAt({ peer, notBefore, restsUntil, refusals }: Entry, peerCount: number): number {
     const { self, isValidator, access, redialMaxMs } = this.#options
-    const isPatient = refusals >= 2 && !isValidator(self) && peer !== undefined && !access.listed.has(peer)
-    return Math.max(restsUntil, notBefore + (isPatient ? peerCount * redialMaxMs : 0))
+    const backsOff = refusals >= 2 && !isValidator(self) && peer !== undefined && !access.listed.has(peer)
+    return Math.max(restsUntil, notBefore + (backsOff ? peerCount * redialMaxMs : 0))
   }
 
   #backOff(entry: Entry): void {
@@ -222,7 +222,7 @@ export class AddressBook {
   #waitMs({ failures, peer }: Entry): number {
     const { redialMinMs, redialMaxMs, random } = this.#options
     const baseMs = Math.min(redialMaxMs, redialMinMs * 2 ** Math.max(0, failures - 1))
-    return baseMs * (0.75 + 0.25 * random()) + (failures === 0 && this.#waitsFor(peer) ? politeWaitMs : 0)
+    return baseMs * (0.75 + 0.25 * random()) + (failures === 0 && this.#waitsFor(peer) ? dialYieldMs : 0)
   }
 
   /** Whether both nodes are validators and the other one dials first. */
@@ -239,12 +239,12 @@ export class AddressBook {
 
   #entryOf(
     key: string,
-    made: { peer: PeerId | undefined; isBootstrap: boolean; isHearsay?: boolean },
+    made: { peer: PeerId | undefined; isBootstrap: boolean; isFromPex?: boolean },
   ): Entry | undefined {
     const known = this.#entries.get(key)
     if (known !== undefined && (known.isBootstrap || !made.isBootstrap)) return known
     const isFull = known === undefined && this.#entries.size >= entriesMax
-    if (isFull && !this.#makeRoom(made.isHearsay === true && !this.#isPermanent(made))) return undefined
+    if (isFull && !this.#makeRoom(made.isFromPex === true && !this.#isPermanent(made))) return undefined
     const entry: Entry = {
       key,
       ...(made.peer === undefined ? {} : { peer: made.peer }),
@@ -252,7 +252,7 @@ export class AddressBook {
       addresses: known?.addresses ?? new KnownAddresses(),
       failures: 0,
       refusals: 0,
-      notBefore: known?.notBefore ?? this.#options.now() + (this.#waitsFor(made.peer) ? politeWaitMs : 0),
+      notBefore: known?.notBefore ?? this.#options.now() + (this.#waitsFor(made.peer) ? dialYieldMs : 0),
       restsUntil: known?.restsUntil ?? 0,
       isDialling: known?.isDialling ?? false,
     }
@@ -266,13 +266,13 @@ export class AddressBook {
   }
 
   /** Evicts an untrusted peer: one known only second-hand, or the one with the most failures.
-   *  @param isForHearsay the new peer is also known only second-hand, so better known peers are kept. */
-  #makeRoom(isForHearsay: boolean): boolean {
+   *  @param isForPex the new peer is also known only second-hand, so better known peers are kept. */
+  #makeRoom(isForPex: boolean): boolean {
     let worst: Entry | undefined
     for (const entry of this.#entries.values()) {
       if (this.#isPermanent(entry) || entry.isDialling) continue
-      if (isForHearsay && entry.addresses.sure().length > 0) continue
-      if (worst === undefined || badness(entry) > badness(worst)) worst = entry
+      if (isForPex && entry.addresses.sure().length > 0) continue
+      if (worst === undefined || evictionRank(entry) > evictionRank(worst)) worst = entry
     }
     if (worst === undefined) return false
     this.#entries.delete(worst.key)
@@ -280,6 +280,6 @@ export class AddressBook {
   }
 }
 
-function badness({ addresses, failures }: Entry): number {
+function evictionRank({ addresses, failures }: Entry): number {
   return failures + (addresses.sure().length === 0 ? untrustedFailuresMax : 0)
 }

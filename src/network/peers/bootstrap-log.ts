@@ -9,7 +9,7 @@ interface Configured {
   /** Configured, or learned when a peer responded at the address. */
   peer: PeerId | undefined
   failingSince: number | undefined
-  readonly told: Set<string>
+  readonly loggedReasons: Set<string>
 }
 
 export interface BootstrapLogOptions {
@@ -20,7 +20,7 @@ export interface BootstrapLogOptions {
 }
 
 /** Grace period for a peer that starts at the same time as this node. */
-const patienceMs = 2_000
+const graceMs = 2_000
 
 export class BootstrapLog {
   readonly #options: BootstrapLogOptions
@@ -46,7 +46,7 @@ export class BootstrapLog {
     }
     const { address, peer } = parsed
     const isTwice = this.#configured.some((known) => known.address === address && known.peer === peer)
-    if (!isTwice) this.#configured.push({ address, peer, failingSince: undefined, told: new Set() })
+    if (!isTwice) this.#configured.push({ address, peer, failingSince: undefined, loggedReasons: new Set() })
     return parsed
   }
 
@@ -65,7 +65,7 @@ export class BootstrapLog {
     const now = this.#options.now()
     for (const known of this.#at(dialled)) {
       known.failingSince ??= failure.startedAt
-      if (now - known.failingSince >= patienceMs) this.#notify(known, failure.reason)
+      if (now - known.failingSince >= graceMs) this.#notify(known, failure.reason)
     }
   }
 
@@ -83,7 +83,7 @@ export class BootstrapLog {
       address,
       peer: undefined,
       failingSince: 0,
-      told: new Set(),
+      loggedReasons: new Set(),
     }
     this.#unresolved.set(address, known)
     this.#notify(known, reason)
@@ -93,10 +93,10 @@ export class BootstrapLog {
   joined(peer: PeerId): void {
     for (const known of this.#configured) {
       if (known.peer !== peer) continue
-      if (known.told.size > 0)
+      if (known.loggedReasons.size > 0)
         this.#options.log.info({ address: known.address, peer }, 'connected to bootstrap peer')
       known.failingSince = undefined
-      known.told.clear()
+      known.loggedReasons.clear()
     }
   }
 
@@ -106,9 +106,9 @@ export class BootstrapLog {
     )
   }
 
-  #notify({ address, peer, told }: Configured, reason: string): void {
-    if (told.has(reason)) return
-    told.add(reason)
+  #notify({ address, peer, loggedReasons }: Configured, reason: string): void {
+    if (loggedReasons.has(reason)) return
+    loggedReasons.add(reason)
     const who = peer === undefined ? {} : { peer }
     this.#options.log.warn({ address, ...who, reason }, 'cannot connect to bootstrap peer')
   }

@@ -99,9 +99,12 @@ export class Dialler {
   }
 
   /** Adds a peer's addresses, filtered by the scope of the connection that they arrived on. */
-  learn(peer: PeerId, told: { addresses: readonly string[]; scope: Scope; origin: AddressOrigin }): void {
+  learn(
+    peer: PeerId,
+    advertised: { addresses: readonly string[]; scope: Scope; origin: AddressOrigin },
+  ): void {
     const { book, hasPex } = this.#options
-    if (hasPex && book.learn(peer, validIn(told.scope, told.addresses), told.origin))
+    if (hasPex && book.learn(peer, validIn(advertised.scope, advertised.addresses), advertised.origin))
       this.#isBookChanged = true
   }
 
@@ -121,7 +124,7 @@ export class Dialler {
       ? `it disconnects after a few seconds, so it is probably full: ask its operator to raise maxPeers or to put ${self} on the allowlist`
       : `it closes the connection at once, so it may be full or permissioned: ask its operator to put ${self} on the allowlist`
     this.#refusals.set(peer, { peer, address, reason })
-    if (this.#mindsRefusalOf(peer)) bootstrapLog.refused(peer, reason)
+    if (this.#isRefusalRelevant(peer)) bootstrapLog.refused(peer, reason)
   }
 
   /** Dials due peers and periodically saves the book. Call several times per second. */
@@ -178,7 +181,7 @@ export class Dialler {
   }
 
   /** A follower needs only one peer that accepts it. */
-  #mindsRefusalOf(peer: PeerId): boolean {
+  #isRefusalRelevant(peer: PeerId): boolean {
     const { self, isValidator, access } = this.#options
     return isValidator(self) || access.listed.has(peer) || [...this.#connected].every((each) => each === peer)
   }
@@ -240,7 +243,7 @@ export class Dialler {
   get failures(): readonly DialFailure[] {
     const { access } = this.#options
     const refusals = [...this.#refusals].flatMap(([peer, failure]) =>
-      this.#mindsRefusalOf(peer) ? [failure] : [],
+      this.#isRefusalRelevant(peer) ? [failure] : [],
     )
     const failures = [...this.#failures.values(), ...refusals].filter(
       ({ peer }) => peer === undefined || (!this.#connected.has(peer) && access.allows(peer)),

@@ -3,7 +3,7 @@
 
 /** Sources of an address, most reliable first: a successful dial, the operator's config, the peer itself, the list
  *  saved by an earlier run, other peers. */
-const origins = ['worked', 'configured', 'itself', 'remembered', 'hearsay'] as const
+const origins = ['worked', 'configured', 'itself', 'remembered', 'pex'] as const
 export type AddressOrigin = (typeof origins)[number]
 
 /** Maximum addresses per source. All configured ones are kept. */
@@ -12,7 +12,7 @@ const keptMax: Record<AddressOrigin, number> = {
   configured: Number.POSITIVE_INFINITY,
   itself: 6,
   remembered: 4,
-  hearsay: 4,
+  pex: 4,
 }
 
 export class KnownAddresses {
@@ -21,7 +21,7 @@ export class KnownAddresses {
     configured: [],
     itself: [],
     remembered: [],
-    hearsay: [],
+    pex: [],
   }
   /** Addresses that failed in this round. */
   readonly #tried = new Set<string>()
@@ -31,7 +31,7 @@ export class KnownAddresses {
   /** @param addresses the most likely first. @returns whether any was new. */
   learn(addresses: readonly string[], origin: AddressOrigin): boolean {
     const before = new Set(this.all())
-    if (origin === 'hearsay') for (const address of addresses) this.#hear(address)
+    if (origin === 'pex') for (const address of addresses) this.#hear(address)
     else this.#kept[origin] = [...new Set([...addresses, ...this.#kept[origin]])].slice(0, keptMax[origin])
     return this.all().some((address) => !before.has(address))
   }
@@ -67,13 +67,13 @@ export class KnownAddresses {
 
   /** Adds a second-hand address. If the list is full, it replaces the oldest one that failed, or is dropped. */
   #hear(address: string): void {
-    const { hearsay } = this.#kept
+    const { pex } = this.#kept
     if (this.all().includes(address)) return
-    if (hearsay.length >= keptMax.hearsay) {
-      const at = hearsay.findIndex((old) => this.#tried.has(old) || this.#failedBefore.has(old))
+    if (pex.length >= keptMax.pex) {
+      const at = pex.findIndex((old) => this.#tried.has(old) || this.#failedBefore.has(old))
       if (at < 0) return
-      hearsay.splice(at, 1)
+      pex.splice(at, 1)
     }
-    hearsay.push(address)
+    pex.push(address)
   }
 }

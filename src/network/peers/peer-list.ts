@@ -16,9 +16,9 @@ export function encodePeerList(peers: readonly KnownPeer[]): Uint8Array {
   const listed = peers.slice(0, listedPeersMax)
   const writer = new ByteWriter(1024).u16(listed.length)
   for (const { peer, addresses } of listed) {
-    const told = addresses.slice(0, listedAddressesMax)
-    writer.text(peer).u8(told.length)
-    for (const address of told) writer.text(address)
+    const shared = addresses.slice(0, listedAddressesMax)
+    writer.text(peer).u8(shared.length)
+    for (const address of shared) writer.text(address)
   }
   return writer.finish()
 }

@@ -8,7 +8,7 @@ export interface PeerScoreRules {
   readonly framesPerSecond: number
   readonly bytesPerSecond: number
   readonly banMs: number
-  readonly validatorBanMs: number
+  readonly trustedBanMs: number
 }
 
 export interface PeerScoresOptions {
@@ -18,7 +18,7 @@ export interface PeerScoresOptions {
   /** Monotonic clock, in milliseconds. */
   readonly now: () => number
   /** Called when a peer reaches the penalty limit and is banned. */
-  readonly onCutOff: (peer: PeerId, reason: string) => void
+  readonly onBanned: (peer: PeerId, reason: string) => void
 }
 
 /** A peer is disconnected at this many points, reached by ten faults in quick succession. Points halve every minute, so
@@ -93,7 +93,7 @@ export class PeerScores {
   }
 
   /** Penalizes a peer for data that no honest peer sends. */
-  punish(peer: PeerId, reason: string, points = 1): void {
+  penalize(peer: PeerId, reason: string, points = 1): void {
     const record = this.#recordOf(peer)
     record.invalidCount += 1
     this.#addPoints(peer, record, { points, reason })
@@ -134,9 +134,9 @@ export class PeerScores {
 
     // The peer starts with zero points after the ban.
     record.points = 0
-    const { banMs, validatorBanMs } = this.#options.rules
-    this.ban(peer, this.#options.isTrusted(peer) ? validatorBanMs : banMs)
-    this.#options.onCutOff(peer, reason)
+    const { banMs, trustedBanMs } = this.#options.rules
+    this.ban(peer, this.#options.isTrusted(peer) ? trustedBanMs : banMs)
+    this.#options.onBanned(peer, reason)
   }
 
   #decayed({ points, pointsAt }: Record): number {

@@ -70,7 +70,7 @@ const downloadProtocol = /\/(blocks|ids|sets)\/1$/
 /** Cooldown for a peer that is on another chain or is not a DISEQ node. */
 const foreignPeerBanMs = 60_000
 /** Lets a peer on another chain read the response that explains the disconnect. */
-const farewellMs = 200
+const disconnectDelayMs = 200
 /** A visitor has this long to read the peer list. */
 const servedLingerMs = 1_000
 /** A connection that has lasted this long was not a visit. */
@@ -156,7 +156,7 @@ export class Peers {
         )
       counters.add('disconnected_other_genesis')
       peerScores.ban(peer, foreignPeerBanMs)
-      setTimeout(() => this.disconnect(peer, 'another genesis'), farewellMs).unref()
+      setTimeout(() => this.disconnect(peer, 'another genesis'), disconnectDelayMs).unref()
       return false
     }
     const session = this.#sessions.get(peer)
@@ -194,8 +194,8 @@ export class Peers {
     const known = book.sure().filter(({ peer }) => peer !== asker && !access.isPrivate(peer))
     if (known.length >= listedPeersMax) known.sort(() => Math.random() - 0.5)
     return [{ peer: self, addresses: own }, ...known].flatMap(({ peer, addresses }) => {
-      const told = validIn(scope, addresses)
-      return told.length === 0 ? [] : [{ peer, addresses: told }]
+      const advertised = validIn(scope, addresses)
+      return advertised.length === 0 ? [] : [{ peer, addresses: advertised }]
     })
   }
 
@@ -216,7 +216,7 @@ export class Peers {
     direct.forget(peer)
     this.#options.onGone(peer)
     handler.log.debug({ peer }, 'peer disconnected')
-    if (peerScores.isBanned(peer)) book.rest(peer, settings.validatorBanMs)
+    if (peerScores.isBanned(peer)) book.rest(peer, settings.trustedBanMs)
     else if (session !== undefined && this.#wasRefused(session))
       this.#dialler.refused(peer, session.isGreeted)
     else this.#dialler.lost(peer)
@@ -398,10 +398,10 @@ export class Peers {
     session.exchangeAt = now() + (firstExchangesMs[session.exchanges] ?? settings.peerExchangeIntervalMs)
     try {
       const scope = this.#scopeOf(peer)
-      const told = await protocols().requestPeers(peer)
+      const advertised = await protocols().requestPeers(peer)
       const [connection] = this.#connectionsOf(peer)
-      for (const { peer: other, addresses } of told) {
-        if (other !== peer) this.#dialler.learn(other, { addresses, scope, origin: 'hearsay' })
+      for (const { peer: other, addresses } of advertised) {
+        if (other !== peer) this.#dialler.learn(other, { addresses, scope, origin: 'pex' })
         else if (connection !== undefined) this.#learnFromItself(peer, addresses, connection)
       }
     } catch (error) {
@@ -422,7 +422,7 @@ export class Peers {
       return
     }
     if (scoreOf(peer) <= graylistScore) {
-      peerScores.punish(peer, 'gossip score', Number.MAX_SAFE_INTEGER)
+      peerScores.penalize(peer, 'gossip score', Number.MAX_SAFE_INTEGER)
       return
     }
     if (hasGossip(node.services.pubsub, this.#connectionsOf(peer))) {

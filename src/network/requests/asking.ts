@@ -66,13 +66,13 @@ export function createRequester(carrier: Carrier, { kinds, verifyEach }: AskingR
     const protocol = { ...kind, name }
     const verify = (frames: readonly Uint8Array[]) =>
       verifyEach({ frames, kinds: kind.frames ?? [], from: peer, isAskedFor: true })
-    let place = 0
+    let index = 0
     for await (const record of carrier.ask(protocol, peer, kind.encode(request))) {
       const reply = kind.read(record, verify, request)
       if (!reply.ok) throw carrier.badReply(protocol, peer, reply.reason)
-      const isAskedFor = kind.isAskedFor?.(reply.value, request, place) ?? place === 0
+      const isAskedFor = kind.isAskedFor?.(reply.value, request, index) ?? index === 0
       if (!isAskedFor) throw carrier.badReply(protocol, peer, 'more or other records than were asked for')
-      place += 1
+      index += 1
       yield reply.value
     }
   }

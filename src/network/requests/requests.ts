@@ -202,13 +202,13 @@ export class Requests {
     { reason, points }: { readonly reason: string; readonly points: number },
   ): void {
     this.#options.counters.add(`requests_invalid_${name}`)
-    this.#options.peerScores.punish(from, `a request for ${name}: ${reason}`, points)
+    this.#options.peerScores.penalize(from, `a request for ${name}: ${reason}`, points)
   }
 
   /** Penalizes the peer for an invalid reply, and returns the error for the caller. */
   badReply({ name }: RequestProtocol, peer: PeerId, reason: string, points = 1): NetworkError {
     this.#options.counters.add(`replies_invalid_${name}`)
-    this.#options.peerScores.punish(peer, `a reply to ${name}: ${reason}`, points)
+    this.#options.peerScores.penalize(peer, `a reply to ${name}: ${reason}`, points)
     return new NetworkError({ code: 'bad-reply', peer, reason })
   }
 

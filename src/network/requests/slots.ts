@@ -1,5 +1,5 @@
 // Concurrency limits for inbound requests (protocol §4). A request takes a slot only once it is fully received.
-// Validators do not compete for slots. Untrusted peers share `inboundMax` slots per kind, and each also has one
+// Trusted peers do not compete for slots. Untrusted peers share `inboundMax` slots per kind, and each also has one
 // reserved slot, so that others cannot lock it out.
 import type { RequestLimits } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -10,19 +10,19 @@ type SlotLimits = Pick<RequestLimits, 'inboundPerPeer' | 'inboundMax'> & { reado
 const incompleteMaxBytes = 5 * 1024 * 1024
 
 export class RequestSlots {
-  readonly #isValidator: (peer: PeerId) => boolean
+  readonly #isTrusted: (peer: PeerId) => boolean
   /** Current usage; zero entries are removed. */
   readonly #used = new Map<string, number>()
 
-  constructor(isValidator: (peer: PeerId) => boolean) {
-    this.#isValidator = isValidator
+  constructor(isTrusted: (peer: PeerId) => boolean) {
+    this.#isTrusted = isTrusted
   }
 
   /** Acquires a slot for a complete request and returns a function that releases it; undefined if none is free. */
   take({ name, inboundPerPeer, inboundMax }: SlotLimits, from: PeerId): (() => void) | undefined {
     const ofPeer = `${name}/${from}`
     if (this.#usedOf(ofPeer) >= inboundPerPeer) return undefined
-    if (this.#isValidator(from)) return this.#use([ofPeer], 1)
+    if (this.#isTrusted(from)) return this.#use([ofPeer], 1)
     if (this.#usedOf(name) < inboundMax) return this.#use([ofPeer, name], 1)
     const own = `own/${from}`
     return this.#usedOf(own) === 0 ? this.#use([ofPeer, own], 1) : undefined
@@ -36,7 +36,7 @@ export class RequestSlots {
       add: (sizeBytes) => {
         receivedBytes += sizeBytes
         this.#add(key, sizeBytes)
-        return this.#usedOf(key) <= incompleteMaxBytes || this.#isValidator(from)
+        return this.#usedOf(key) <= incompleteMaxBytes || this.#isTrusted(from)
       },
       end: () => this.#add(key, -receivedBytes),
     }

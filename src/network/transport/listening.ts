@@ -10,7 +10,7 @@ import { NetworkError } from '../errors.ts'
 type CreateTcp = ReturnType<typeof tcp>
 
 /** System errors for an address that does not belong to this machine. */
-const notHereCodes = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
+const nonLocalCodes = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
 
 export class Listening {
   readonly #listeners = new Set<Listener>()
@@ -64,7 +64,7 @@ export class Listening {
 }
 
 function isWithoutIpv6(address: string, error: unknown): boolean {
-  if (!address.startsWith('/ip6/') || !notHereCodes.includes(codeOf(error) ?? '')) return false
+  if (!address.startsWith('/ip6/') || !nonLocalCodes.includes(codeOf(error) ?? '')) return false
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
   return own.every(({ family }) => family !== 'IPv6')
 }

@@ -13,13 +13,13 @@ import {
   StorageError,
 } from '../../storage/index.ts'
 import { type OnWrite, timedStore } from '../metrics/timed-storage.ts'
-import type { NodeBasis } from '../signing/own-keys.ts'
+import type { LocalIdentity } from '../signing/own-keys.ts'
 import { takeJoinedDatabase } from './joined-database.ts'
 import { openOldDatabase } from './repair.ts'
 
 interface OpenDatabaseOptions {
   readonly home: string
-  readonly basis: NodeBasis
+  readonly localIdentity: LocalIdentity
   readonly log: Log
   readonly maxOpenFiles: number
   /** Called after each write. */
@@ -37,8 +37,8 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   readonly peerFile: PeerFile
   readonly namespaces: NamespaceIndex
 }> {
-  const { home, basis, log, maxOpenFiles, onWrite, onFailure, onOpen } = options
-  const { genesis } = basis
+  const { home, localIdentity, log, maxOpenFiles, onWrite, onFailure, onOpen } = options
+  const { genesis } = localIdentity
   const paths = homePaths(home)
   requireDisk(home, paths)
   await takeJoinedDatabase({ paths, genesis, log })
@@ -59,7 +59,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   })
   // The next start rebuilds the database from its blocks.
   store.onLost = onFailure
-  const old = await openOldDatabase({ home, basis, store, log })
+  const old = await openOldDatabase({ home, localIdentity, store, log })
   if (old !== undefined) onOpen(() => old.close())
   const peerFile = new PeerFile(paths.peers)
   await movePeers(database, peerFile).catch((error: unknown) =>

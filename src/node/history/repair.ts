@@ -8,7 +8,7 @@ import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import { type ChainStore, OldDatabase, pagesDirectory } from '../../storage/index.ts'
 import { sizeOfFolder } from '../metrics/node-metrics.ts'
-import type { NodeBasis } from '../signing/own-keys.ts'
+import type { LocalIdentity } from '../signing/own-keys.ts'
 
 /** Storage and trie error codes that indicate corruption. The signing record uses different codes. */
 const damageCodes: readonly unknown[] = [
@@ -72,14 +72,14 @@ export async function prepareRepair({
 /** Opens the database under repair, if any, and salvages the data that peers cannot supply. */
 export async function openOldDatabase(options: {
   readonly home: string
-  readonly basis: NodeBasis
+  readonly localIdentity: LocalIdentity
   readonly store: ChainStore
   readonly log: Log
 }): Promise<OldDatabase | undefined> {
-  const { home, basis, store, log } = options
+  const { home, localIdentity, store, log } = options
   const path = homePaths(home).damagedDatabase
   if (!existsSync(path)) return undefined
-  const old = await OldDatabase.open(path, basis.genesis)
+  const old = await OldDatabase.open(path, localIdentity.genesis)
   // An unreadable database may have recorded signatures.
   await store.noteSigningNumber(old?.signingNumber ?? 1)
   if (old === undefined) {

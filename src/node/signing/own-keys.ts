@@ -20,7 +20,7 @@ import { deriveAttestingKey } from './attesting-key.ts'
 import { type OpeningKey, deriveOpeningKey } from './opening-key.ts'
 
 /** The part of an identity that every node holds locally, even with a remote signer. */
-export interface NodeBasis {
+export interface LocalIdentity {
   readonly genesis: Genesis
   readonly keys: Pick<NodeKeys, 'nodeSeed'>
 }
@@ -39,7 +39,7 @@ export interface Role {
 }
 
 /** Wraps the node key as functions. */
-export function createNodeKeys({ genesis, keys }: NodeBasis): Pick<Keys, 'nodeKey' | 'signBatch'> {
+export function createNodeKeys({ genesis, keys }: LocalIdentity): Pick<Keys, 'nodeKey' | 'signBatch'> {
   const signer = createSigner(keys.nodeSeed)
   return {
     nodeKey: signer.publicKey,
@@ -57,7 +57,7 @@ function keysOf({ genesis, keys }: NodeIdentity): Keys {
 }
 
 /** Signs receipts with the node key, whether or not the node is a validator. */
-export function createReceiptSigner({ genesis, keys }: NodeBasis): ReceiptSigner {
+export function createReceiptSigner({ genesis, keys }: LocalIdentity): ReceiptSigner {
   const signer = createSigner(keys.nodeSeed)
   const sign = (bytes: Uint8Array) =>
     signer.sign(signingInput({ kind: 'receipt', genesisHash: genesis.hash, bytes }))

@@ -9,25 +9,25 @@ import type { Log } from '../../replica/ports.ts'
 import { connectTls, SignerClient, createTlsIdentity } from '../../signer/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import { attestingKeyAt } from './attesting-key.ts'
-import { type NodeBasis, createNodeKeys, type Role } from './own-keys.ts'
+import { type LocalIdentity, createNodeKeys, type Role } from './own-keys.ts'
 
 /** Renewal interval. Far shorter than a delegation's lifetime, so the signer can be offline for hours. */
 const delegationEveryMs = 3_600_000
 /** Polling interval until a node with a fresh database has synced the block in which its validator joined. */
-const placeEveryMs = 1_000
+const membershipPollMs = 1_000
 
 /** Resolves once connected to the signer. @throws HomeError in the synchronous fault model. */
 export async function reachSigner(options: {
   readonly address: SignerAddress
-  readonly basis: NodeBasis
+  readonly localIdentity: LocalIdentity
   readonly store: Pick<ChainStore, 'signingNumber'>
   readonly sets: ValidatorSets
   readonly log: Log
   /** Registers the function that closes the connection. */
   readonly onOpen: (close: () => void) => void
 }): Promise<Role> {
-  const { address, basis, store, sets, log, onOpen } = options
-  const { genesis, keys } = basis
+  const { address, localIdentity, store, sets, log, onOpen } = options
+  const { genesis, keys } = localIdentity
   if (genesis.faultModel === 'synchronous')
     throw new HomeError(
       'wrong-config',
@@ -50,7 +50,11 @@ export async function reachSigner(options: {
     log.warn({ votingKey }, "the signer's key is not in the known validator set; running as a follower")
   const { entriesMax } = decodingLimits(genesis)
   return {
-    keys: { ...createNodeKeys(basis), votingKey, proveVrf: (alpha) => signer.ask('prove', { alpha }) },
+    keys: {
+      ...createNodeKeys(localIdentity),
+      votingKey,
+      proveVrf: (alpha) => signer.ask('prove', { alpha }),
+    },
     attestingKey: () =>
       attestingKeyAt(signer).catch(({ message: reason }: Error) => {
         log.warn(
@@ -70,7 +74,10 @@ export async function reachSigner(options: {
       }
       let timer: NodeJS.Timeout | undefined
       const renew = () => {
-        timer = setTimeout(renew, sets.indexOf(votingKey) === undefined ? placeEveryMs : delegationEveryMs)
+        timer = setTimeout(
+          renew,
+          sets.indexOf(votingKey) === undefined ? membershipPollMs : delegationEveryMs,
+        )
         present().catch((error: unknown) => log.debug({ error }, 'could not obtain a voucher'))
       }
       renew()

@@ -41,7 +41,7 @@ const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
 }
 
 /** Reasons for not signing that are benign or have their own alarm. */
-const toldElsewhere = ['follows', 'catching-up', 'away', 'forked', 'outdated']
+const reportedElsewhere = ['follows', 'catching-up', 'away', 'forked', 'outdated']
 
 const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefined> = {
   outdated: 'DiseqOutdated',
@@ -85,7 +85,7 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   if (!readiness.isReady)
     raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '')
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)
-  else if (!signing.isSigning && !toldElsewhere.includes(signing.code))
+  else if (!signing.isSigning && !reportedElsewhere.includes(signing.code))
     raise('DiseqNotSigning', signing.reason)
   for (const { code, reason } of warnings) {
     const name = alarmOfWarning[code]

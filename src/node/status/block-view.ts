@@ -60,7 +60,7 @@ export function blockPorts(options: BlockOptions): BlockPorts {
     block: async (height) =>
       latest?.block.header.height === height ? latest : await blockView(store, genesis, height),
     blockTime: async (height) => (await store.readHeader(height))?.header.time,
-    messageAt: (place) => store.checkedMessageAt(place),
+    messageAt: (position) => store.checkedMessageAt(position),
     messagePositions: (ids, height) => store.messagePositions(ids, height),
     blockOrder: async (height) => {
       const final = height === 0 ? undefined : await store.readFinal(height)
@@ -101,14 +101,14 @@ function blockOrderOf({ block, batches, skipped }: StoredBlock): BlockOrderView 
 
 async function messageStates(options: BlockOptions, ids: readonly MessageId[]): Promise<MessageState[]> {
   const { store, replica } = options
-  const places = await store.messagePositions(ids)
+  const positions = await store.messagePositions(ids)
   const { set, height } = replica.head.state
   const oldest = oldestThatCounts(set, height + 1)
   return ids.map((id, at) => {
-    const place = places[at]
+    const position = positions[at]
     // With eras, the message may have been resubmitted long after its first inclusion.
-    const isAgain = place !== undefined && place.height < oldest && replica.mempool.hasMessage(id)
-    if (place !== undefined && !isAgain) return { state: 'final', ...place }
+    const isAgain = position !== undefined && position.height < oldest && replica.mempool.hasMessage(id)
+    if (position !== undefined && !isAgain) return { state: 'final', ...position }
     if (replica.mempool.hasMessage(id)) return { state: 'pending' }
     const refusal = store.refusalOf(id)
     return refusal === undefined ? { state: 'unknown' } : { state: refusal.state, reason: refusal.reason }

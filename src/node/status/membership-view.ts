@@ -18,10 +18,10 @@ export interface MembershipSources {
 /** Returns undefined if the node remains a validator, or never was one. */
 export function membershipOf(sources: MembershipSources): MembershipView | undefined {
   const { sets, votingKey, isValidator, finalHeight, leaving, handover } = sources
-  const place = sets.indexOf(votingKey)
-  if (place === undefined) return undefined
+  const index = sets.indexOf(votingKey)
+  if (index === undefined) return undefined
   const { powers } = sets.newest
-  if ((powers[place] ?? 0) > 0) {
+  if ((powers[index] ?? 0) > 0) {
     if (isValidator) return undefined
     const from = sets.newestFrom
     return { state: 'joins', from, mayStop: false, reason: `becomes a validator at height ${from}` }

@@ -45,8 +45,8 @@ export function namespacePorts(sources: Sources): NamespacePort {
         let next = view.height + 1
         for (const namespace of namespaces) {
           const range = { low: { height: from, index: 0 }, high: { height: next, index: 0 } }
-          const [place] = await findPositions(view, { namespace, ...range, isReverse: false, limit: 1 })
-          next = place?.height ?? next
+          const [position] = await findPositions(view, { namespace, ...range, isReverse: false, limit: 1 })
+          next = position?.height ?? next
         }
         return next
       })
@@ -64,25 +64,25 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
     const high = comparePositions(query.high, end) < 0 ? query.high : end
     if (isReverse && !isComplete) return undefined
     const search = { namespace, low, high, isReverse, limit: limit + 1 }
-    const places = comparePositions(low, high) > 0 ? [] : await findPositions(view, search)
-    return places.length > 0 || isComplete ? { places, isComplete, height: high.height } : undefined
+    const positions = comparePositions(low, high) > 0 ? [] : await findPositions(view, search)
+    return positions.length > 0 || isComplete ? { positions, isComplete, height: high.height } : undefined
   })
   if (found === undefined) return undefined
-  const { places, isComplete, height } = found
-  const messages = await messagesAt(sources, places.slice(0, limit))
+  const { positions, isComplete, height } = found
+  const messages = await messagesAt(sources, positions.slice(0, limit))
   if (messages === undefined) return undefined
-  const following = places[messages.length]
+  const following = positions[messages.length]
   const beyond = low.height > height ? low : { height: height + 1, index: 0 }
   const next = following ?? (isReverse ? undefined : beyond)
   return { messages, next, isEnd: following === undefined && isComplete, height }
 }
 
 /** Reads as many of these messages as fit in a page; undefined if a block was pruned in the meantime. */
-async function messagesAt({ store }: Sources, places: readonly MessagePosition[]) {
+async function messagesAt({ store }: Sources, positions: readonly MessagePosition[]) {
   const messages: LogMessage[] = []
   const left = { ...pageBytesMax }
   let blockCount = 0
-  for (const [height, ofBlock] of Map.groupBy(places, (place) => place.height)) {
+  for (const [height, ofBlock] of Map.groupBy(positions, (position) => position.height)) {
     if (++blockCount % blocksPerTurn === 0) await nextTurn()
     const indexes = ofBlock.map(({ index }) => index)
     const read = await store.checkedMessagesAt(height, indexes, left.read)

@@ -28,7 +28,7 @@ interface NodeViews {
 
 /** @param servers the API servers started so far. */
 export function createViews(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
-  const { genesis, genesisText, store, basis, role, config, paths, metrics, parts, log } = home
+  const { genesis, genesisText, store, localIdentity, role, config, paths, metrics, parts, log } = home
   const { replica, network, synchrony, clocks, heights, attendance, presence } = chain
   const pendingKeys = new PendingKeys(replica.mempool, sha256)
   replica.onPooled((ids) => pendingKeys.add(ids))
@@ -80,7 +80,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
       store,
       trie,
       sha256,
-      receiptSigner: createReceiptSigner(basis),
+      receiptSigner: createReceiptSigner(localIdentity),
       clock: systemClock,
     }),
     statusOf: (peer) => replica.statusOf(peer),

@@ -7,7 +7,7 @@ import type { Clock, Log } from '../../replica/ports.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 
 /** A snapshot of the node's state. */
-export interface NodeGlance {
+export interface NodeSnapshot {
   readonly readiness: { readonly isReady: true } | { readonly isReady: false; readonly reason: string }
   readonly health: HealthView
   readonly alarms: readonly AlarmView[]
@@ -31,15 +31,15 @@ export interface NodeGlance {
 interface OperatorLogOptions {
   readonly log: Log
   readonly clock: Clock
-  readonly glance: () => NodeGlance
+  readonly snapshot: () => NodeSnapshot
   /** A validator's name; empty if it has none. */
   readonly nameOf: (validator: ValidatorIndex) => string
 }
 
-const glanceMs = 1_000
+const pollIntervalMs = 1_000
 /** Debounce. Shorter periods are not reported, because nodes start at different times and a block in progress briefly
  *  puts a node behind. */
-const unreadyAfterGlances = 10
+const unreadyAfterPolls = 10
 /** Well above the timeouts of a height's first views. */
 const stuckAfterMs = 15_000
 const summaryMs = 60_000
@@ -57,7 +57,7 @@ export class OperatorLog {
   #connected: ReadonlySet<ValidatorIndex> = new Set()
   /** Codes of the active warnings that have already been logged. */
   #warned: ReadonlySet<string> = new Set()
-  readonly #toldOfMembership = new Set<string>()
+  readonly #loggedMembership = new Set<string>()
   #height: Height = -1
   #sinceMs = Number.NEGATIVE_INFINITY
   #warnAfterMs = stuckAfterMs
@@ -88,9 +88,9 @@ export class OperatorLog {
   }
 
   #poll(): void {
-    const { clock, glance } = this.#options
+    const { clock, snapshot } = this.#options
     const nowMs = clock.elapsedMs()
-    const now = glance()
+    const now = snapshot()
     this.#notifyPeers(now)
     this.#reportReadiness(now)
     this.#reportHealth(now)
@@ -102,10 +102,10 @@ export class OperatorLog {
       this.#summaryAtMs = nowMs + summaryMs
       this.#reportSummary()
     }
-    this.#cancel = clock.schedule(glanceMs, () => this.#poll())
+    this.#cancel = clock.schedule(pollIntervalMs, () => this.#poll())
   }
 
-  #notifyPeers({ connected }: NodeGlance): void {
+  #notifyPeers({ connected }: NodeSnapshot): void {
     const { log } = this.#options
     const before = this.#connected
     this.#connected = new Set(connected)
@@ -118,11 +118,11 @@ export class OperatorLog {
     }
   }
 
-  #reportReadiness({ readiness, finalHeight }: NodeGlance): void {
+  #reportReadiness({ readiness, finalHeight }: NodeSnapshot): void {
     const { log } = this.#options
     const { isReady } = readiness
     this.#differsFor = isReady === this.#isReady ? 0 : this.#differsFor + 1
-    if (this.#differsFor === 0 || (!isReady && this.#differsFor < unreadyAfterGlances)) return
+    if (this.#differsFor === 0 || (!isReady && this.#differsFor < unreadyAfterPolls)) return
     this.#isReady = isReady
     this.#differsFor = 0
     if (readiness.isReady) log.info({ height: finalHeight }, 'ready')
@@ -130,11 +130,11 @@ export class OperatorLog {
   }
 
   /** Skips the `behind` state, which the readiness message already covers. */
-  #reportHealth({ health, absent, finalHeight }: NodeGlance): void {
+  #reportHealth({ health, absent, finalHeight }: NodeSnapshot): void {
     const { state, sentence } = health
     const news = [state, ...absent].join()
     this.#healthDiffersFor = news === this.#health || state === 'behind' ? 0 : this.#healthDiffersFor + 1
-    if (this.#healthDiffersFor < unreadyAfterGlances) return
+    if (this.#healthDiffersFor < unreadyAfterPolls) return
     this.#health = news
     this.#healthDiffersFor = 0
     if (state === 'well') this.#options.log.info({ height: finalHeight }, sentence)
@@ -142,19 +142,18 @@ export class OperatorLog {
   }
 
   /** Logs each persistent alarm once, with the same text as the status. */
-  #reportAlarms({ alarms }: NodeGlance): void {
+  #reportAlarms({ alarms }: NodeSnapshot): void {
     const { log } = this.#options
     const before = this.#alarms
     this.#alarms = new Map(alarms.map(({ name }) => [name, (before.get(name) ?? 0) + 1]))
     for (const { name, problem, remedy } of alarms)
-      if (this.#alarms.get(name) === unreadyAfterGlances)
+      if (this.#alarms.get(name) === unreadyAfterPolls)
         log.warn({ alarm: name }, `${name}: ${problem}. Action: ${remedy}`)
-    for (const [name, glances] of before)
-      if (glances >= unreadyAfterGlances && !this.#alarms.has(name))
-        log.info({ alarm: name }, `${name} resolved`)
+    for (const [name, polls] of before)
+      if (polls >= unreadyAfterPolls && !this.#alarms.has(name)) log.info({ alarm: name }, `${name} resolved`)
   }
 
-  #reportWarnings({ warnings }: NodeGlance): void {
+  #reportWarnings({ warnings }: NodeSnapshot): void {
     const { log } = this.#options
     const codes = new Set(warnings.map(({ code }) => code))
     for (const { code, reason } of warnings) {
@@ -166,19 +165,19 @@ export class OperatorLog {
     this.#warned = codes
   }
 
-  #reportMembership({ membership, finalHeight }: NodeGlance): void {
+  #reportMembership({ membership, finalHeight }: NodeSnapshot): void {
     if (membership === undefined) {
-      this.#toldOfMembership.clear()
+      this.#loggedMembership.clear()
       return
     }
     const { reason } = membership
     // The state of an outgoing validator that still receives messages can flap.
-    if (this.#toldOfMembership.has(reason)) return
-    this.#toldOfMembership.add(reason)
+    if (this.#loggedMembership.has(reason)) return
+    this.#loggedMembership.add(reason)
     this.#options.log.info({ height: finalHeight }, `this node ${reason}`)
   }
 
-  #reportProgress({ finalHeight, view, isUnderWay, unheard }: NodeGlance, nowMs: number): void {
+  #reportProgress({ finalHeight, view, isUnderWay, unheard }: NodeSnapshot, nowMs: number): void {
     const { log } = this.#options
     const wasStuck = this.#warnAfterMs > stuckAfterMs
     const hasMoved = finalHeight !== this.#height
@@ -207,7 +206,7 @@ export class OperatorLog {
     if (this.#blocks === 0) return
     log.info(
       {
-        height: this.#options.glance().finalHeight,
+        height: this.#options.snapshot().finalHeight,
         blocks: this.#blocks,
         messages: this.#messages,
         failedViews: this.#failedViews,

@@ -6,15 +6,15 @@ import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Genesis } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
-import { type NodeGlance, OperatorLog } from './operator-log.ts'
+import { type NodeSnapshot, OperatorLog } from './operator-log.ts'
 
 interface WatchedNode {
   readonly genesis: Genesis
   readonly replica: Replica
   readonly network: Network
   readonly ports: Pick<ApiPorts, 'readiness' | 'status' | 'validators'>
-  readonly warnings: () => NodeGlance['warnings']
-  readonly membership: () => NodeGlance['membership']
+  readonly warnings: () => NodeSnapshot['warnings']
+  readonly membership: () => NodeSnapshot['membership']
   readonly version: string
   readonly httpAddress: string
   readonly log: Log
@@ -31,7 +31,7 @@ export function watchForOperator(node: WatchedNode): () => void {
     log,
     clock: systemClock,
     nameOf: (index) => replica.sets.newest.set.validators[index]?.name ?? '',
-    glance: () => glanceAt(node),
+    snapshot: () => snapshotOf(node),
   })
   const end = replica.onFinal(({ messageIds, final }) =>
     operatorLog.onFinal({ messageCount: messageIds.length, failedViews: final.finalization.view }),
@@ -43,7 +43,7 @@ export function watchForOperator(node: WatchedNode): () => void {
   }
 }
 
-function glanceAt({ replica, network, ports, warnings, membership }: WatchedNode): NodeGlance {
+function snapshotOf({ replica, network, ports, warnings, membership }: WatchedNode): NodeSnapshot {
   const { core, head, mempool } = replica
   const others = [...replica.sets.next.powers.entries()].flatMap(([index, power]) =>
     power > 0 && index !== replica.validator ? [index] : [],

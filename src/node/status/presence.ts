@@ -44,7 +44,7 @@ export class Presence {
   readonly #beats = new Map<ValidatorIndex, { readonly atMs: number; readonly since: Height }>()
   /** Connected validators, with the final height at which each connection began. */
   #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
-  #lookedAt = Number.NEGATIVE_INFINITY
+  #polledAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: PresenceOptions) {
@@ -63,11 +63,11 @@ export class Presence {
 
   /** Call about once per second. */
   poll(): void {
-    this.#lookedAt = this.#options.elapsedMs()
+    this.#polledAt = this.#options.elapsedMs()
     const since = (validator: ValidatorIndex) => this.#connected.get(validator) ?? this.#options.finalHeight()
     this.#connected = new Map([...this.#options.connected()].map((each) => [each, since(each)]))
     for (const validator of this.#connected.keys()) {
-      this.#lastSeen.set(validator, this.#lookedAt)
+      this.#lastSeen.set(validator, this.#polledAt)
       this.#reachedByOthers.delete(validator)
       this.#beats.delete(validator)
     }
@@ -112,7 +112,7 @@ export class Presence {
    *  online or this node cannot know. */
   awayMs(validator: ValidatorIndex): number | undefined {
     const { isValidator, elapsedMs } = this.#options
-    if (elapsedMs() - this.#lookedAt > freshMs) this.poll()
+    if (elapsedMs() - this.#polledAt > freshMs) this.poll()
     if (this.#connected.has(validator) || this.#reachedByOthers.has(validator)) return undefined
     if (this.#freshBeatOf(validator) !== undefined) return undefined
     const heardAt = this.#beats.get(validator)?.atMs ?? this.#lastSeen.get(validator)

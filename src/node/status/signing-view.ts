@@ -31,7 +31,7 @@ export interface SigningSources {
 const absentAfterBlocks = 16
 
 /** Over fewer blocks, even a merely slow validator may be missing from all of them. */
-const blocksToTell = 4
+const missedBlocksMin = 4
 
 /** An online validator connects within this time after startup. */
 const awayForLongMs = 10_000
@@ -203,7 +203,7 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   const since = contact.kind === 'unseen' ? undefined : contact.since
   const chances = since === undefined ? missed : replica.head.state.height - since
   const isMissing = isNew || missed >= absentAfterBlocks
-  if (isMissing && Math.min(missed, chances) >= blocksToTell)
+  if (isMissing && Math.min(missed, chances) >= missedBlocksMin)
     return not('absent', `its signature is missing from the last ${missed} blocks`)
   if (contact.kind === 'unseen') return unknown('not connected to this node, and no recent votes seen')
   if (isMissing) return unknown('online; too few blocks so far to tell whether it is signing')

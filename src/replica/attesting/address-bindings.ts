@@ -22,7 +22,7 @@ export class AddressBindings {
     const { attestingKey: key, sets, keys } = this.#options
     const validator = sets.indexOf(keys.votingKey)
     if (key !== undefined && validator !== undefined) this.#add({ ...key, validator })
-    return [...this.#known].sort(([a], [b]) => a - b).flatMap(([, cards]) => cards)
+    return [...this.#known].sort(([a], [b]) => a - b).flatMap(([, bindings]) => bindings)
   }
 
   isCancelled(validator: ValidatorIndex): boolean {
@@ -30,9 +30,9 @@ export class AddressBindings {
   }
 
   /** Imports a peer's bindings. Stops at the first invalid one and penalizes the peer. */
-  learn(cards: readonly AddressBinding[], from: PeerId): void {
+  learn(bindings: readonly AddressBinding[], from: PeerId): void {
     // More bindings of a cancelled validator change nothing, and each would cost a signature check.
-    const open = cards.filter(({ validator }) => !this.isCancelled(validator))
+    const open = bindings.filter(({ validator }) => !this.isCancelled(validator))
     this.genuine(
       open.filter((card) => !this.#hasAddress(card)),
       from,
@@ -40,10 +40,10 @@ export class AddressBindings {
   }
 
   /** Imports and returns the bindings with a valid voting-key signature, up to the first invalid one. */
-  genuine<T extends AddressBinding>(cards: readonly T[], from: PeerId): T[] {
+  genuine<T extends AddressBinding>(bindings: readonly T[], from: PeerId): T[] {
     const { sets, verifySigned, transport } = this.#options
     const genuine: T[] = []
-    for (const each of cards) {
+    for (const each of bindings) {
       const { validator, address: bytes, card: signature } = each
       const key = sets.newest.set.validators[validator]?.votingKey
       // The peer may know a newer registry (S8).
@@ -68,9 +68,9 @@ export class AddressBindings {
   #add(shown: AddressBinding): boolean {
     const { validator, address, card } = shown
     if (this.isCancelled(validator) || this.#hasAddress(shown)) return false
-    const cards = [...(this.#known.get(validator) ?? []), { validator, address, card }]
-    cards.sort((a, b) => Buffer.compare(a.address, b.address))
-    this.#known.set(validator, cards)
+    const bindings = [...(this.#known.get(validator) ?? []), { validator, address, card }]
+    bindings.sort((a, b) => Buffer.compare(a.address, b.address))
+    this.#known.set(validator, bindings)
     return true
   }
 }

@@ -16,9 +16,9 @@ export const noAnswer: AttestReply = { attestations: [], declined: [] }
 
 /** Connected validators, including former ones, which a contract may still trust. */
 export function registryPeers({ sets, transport }: AttestingOptions): RegistryPeer[] {
-  const places = new Map(sets.newest.set.validators.map(({ peerId }, place) => [peerId, place]))
+  const indexes = new Map(sets.newest.set.validators.map(({ peerId }, index) => [peerId, index]))
   return transport.peers().flatMap((peer) => {
-    const validator = peer.validator ?? places.get(peer.peerId)
+    const validator = peer.validator ?? indexes.get(peer.peerId)
     return validator === undefined ? [] : [{ peerId: peer.peerId, validator }]
   })
 }

@@ -62,7 +62,7 @@ export class Attesting {
       return this.#replyWith(undefined)
     if (request.kind !== 'attesters')
       return (request.isForAll ? this.all(request) : undefined) ?? this.#own(request)
-    this.lists.cards.learn(request.cards, from)
+    this.lists.bindings.learn(request.cards, from)
     return this.#replyWith(await this.lists.sign(request.height))
   }
 
@@ -98,7 +98,7 @@ export class Attesting {
         isForAll ? each < sets.newest.powers.length : each === validator
       const attestations = reply.attestations.filter((each) => counts(each.validator))
       return {
-        attestations: this.lists.cards.genuine(attestations, peerId),
+        attestations: this.lists.bindings.genuine(attestations, peerId),
         declined: reply.declined.filter(counts),
       }
     })

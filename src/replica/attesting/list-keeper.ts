@@ -39,7 +39,7 @@ const roundAwaitedMs = 4_000
 const roundSharedMs = 1_000
 
 export class ListKeeper {
-  readonly cards: AddressBindings
+  readonly bindings: AddressBindings
   readonly #options: AttestingOptions
   readonly #signatures: Signatures
   readonly #kept: KeptLists
@@ -59,12 +59,12 @@ export class ListKeeper {
     this.#options = options
     this.#signatures = signatures
     this.#rounds = new Rounds(options, () => this.#round())
-    this.cards = new AddressBindings(options, () => {
+    this.bindings = new AddressBindings(options, () => {
       this.#isSaved = false
       this.#rounds.soon()
     })
     const lists = options.attesterStore?.known.lists ?? []
-    this.#kept = new KeptLists(lists, (validator) => this.cards.isCancelled(validator))
+    this.#kept = new KeptLists(lists, (validator) => this.bindings.isCancelled(validator))
     this.#handover = new Handover(options, this.#kept)
   }
 
@@ -91,13 +91,13 @@ export class ListKeeper {
 
   /** Defined while contracts still need this outgoing validator. Lists the validators that have no address binding. */
   get handover(): { readonly notAttesting: readonly ValidatorIndex[] } | undefined {
-    return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutCard() }
+    return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutBinding() }
   }
 
   answer({ from, skip, cards }: KeptListsRequest, peer: PeerId): BindingsAndLists {
-    this.cards.learn(cards, peer)
+    this.bindings.learn(cards, peer)
     const lists = this.#kept.all.filter(({ height }) => height >= from).slice(skip, skip + listsPerReply)
-    return { cards: this.cards.all(), lists }
+    return { cards: this.bindings.all(), lists }
   }
 
   /** Returns all stored bindings and lists for a client. `newest` is undefined until a list has the newest
@@ -113,7 +113,7 @@ export class ListKeeper {
     // A late binding does not invalidate the previous list.
     const isOfNewest = last !== undefined && this.#namesNewest(last)
     const newest = (own && this.#kept.newestLike(own)) ?? (isOfNewest ? last : undefined)
-    return { cards: this.cards.all(), lists: this.#kept.all, newest }
+    return { cards: this.bindings.all(), lists: this.#kept.all, newest }
   }
 
   /** Signs the list that this node computes, never one supplied by a peer. The list omits only validators that this
@@ -136,19 +136,19 @@ export class ListKeeper {
     const { sets, head } = this.#options
     const age = head.state.height - height
     if (height === 0 || age < 0 || age >= signedHeights || !this.#namesNewest({ height })) return undefined
-    const cards = this.cards.all().filter(({ validator }) => !this.cards.isCancelled(validator))
-    const list = attesterListOf(height, sets.newest, cards)
+    const bindings = this.bindings.all().filter(({ validator }) => !this.bindings.isCancelled(validator))
+    const list = attesterListOf(height, sets.newest, bindings)
     return powerOfAttesters(list.attesters) >= list.threshold ? list : undefined
   }
 
-  #withoutCard(): ValidatorIndex[] {
-    const shown = new Set(this.cards.all().map(({ validator }) => validator))
+  #withoutBinding(): ValidatorIndex[] {
+    const shown = new Set(this.bindings.all().map(({ validator }) => validator))
     return this.#options.sets.newest.powers.flatMap((power, at) => (power > 0 && !shown.has(at) ? [at] : []))
   }
 
   #hasAskedAll(): boolean {
     const { number, isAsked } = this.#set
-    return (isAsked && number === this.#options.sets.newest.set.number) || this.#withoutCard().length === 0
+    return (isAsked && number === this.#options.sets.newest.set.number) || this.#withoutBinding().length === 0
   }
 
   #isUpToDate(): boolean {
@@ -194,12 +194,12 @@ export class ListKeeper {
     const untilMs = clock.elapsedMs() + readingMaxMs
     for (let skip = 0; clock.elapsedMs() < untilMs && !this.#rounds.isStopped; skip += listsPerReply) {
       const reply = await transport
-        .ask(peerId, 'attesters', { from, skip, cards: skip === 0 ? this.cards.all() : [] })
+        .ask(peerId, 'attesters', { from, skip, cards: skip === 0 ? this.bindings.all() : [] })
         .catch(
           (error: unknown) => void log.debug({ peer: peerId, error }, 'a peer did not report its attesters'),
         )
       if (reply === undefined) return
-      this.cards.learn(reply.cards, peerId)
+      this.bindings.learn(reply.cards, peerId)
       // Process peers sequentially: most return the same lists, which are then verified only once.
       const taken = this.#checked.then(() => this.#takeOver(reply.lists, peerId))
       this.#checked = taken.catch(() => undefined)
@@ -217,8 +217,8 @@ export class ListKeeper {
       if (list.height > head.state.height || !this.#kept.wants(list)) continue
       // A node that started from a checkpoint may not know the set, so the peer is not penalized.
       if (!isListOf((await storedRules(genesis, store))(list.height + 2), list)) continue
-      if (this.cards.genuine(list.attesters, peer).length < list.attesters.length) return false
-      const attestations = this.cards.genuine(list.attestations, peer)
+      if (this.bindings.genuine(list.attesters, peer).length < list.attesters.length) return false
+      const attestations = this.bindings.genuine(list.attestations, peer)
       const statement = statementOfList(list)
       for (const each of attestations) {
         if (await this.#signatures.holds(statement, each)) continue
@@ -232,11 +232,11 @@ export class ListKeeper {
 
   /** Asks all peers, because an outgoing validator's standby node is indistinguishable from any other peer. */
   async #collect(list: AttesterList): Promise<void> {
-    const request = { kind: 'attesters', height: list.height, cards: this.cards.all() } as const
+    const request = { kind: 'attesters', height: list.height, cards: this.bindings.all() } as const
     const statement = statementOfList(list)
     const asked = this.#options.transport.peers().map(async ({ peerId }) => {
       const { attestations } = await askToAttest(this.#options, peerId, request)
-      return this.cards.genuine(attestations.slice(0, 1), peerId)[0]
+      return this.bindings.genuine(attestations.slice(0, 1), peerId)[0]
     })
     const answers = (await Promise.all([this.sign(list.height), ...asked])).flatMap((each) => each ?? [])
     if (!this.#kept.wants({ ...list, attestations: answers })) return
@@ -260,7 +260,7 @@ export class ListKeeper {
     const { attesterStore } = this.#options
     if (this.#isSaved || this.#rounds.isStopped || attesterStore === undefined) return
     this.#isSaved = true
-    this.#saving = attesterStore.save({ cards: this.cards.all(), lists: this.#kept.all })
+    this.#saving = attesterStore.save({ cards: this.bindings.all(), lists: this.#kept.all })
     await this.#saving.catch((error: unknown) => {
       this.#isSaved = false
       throw error

@@ -19,7 +19,7 @@ import type {
 } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Clock, Log } from '../ports.ts'
-import type { BatchesInHand } from './batches-in-hand.ts'
+import type { HeldBatches } from './held-batches.ts'
 import type { ChainHead, FinalEvent } from './chain-head.ts'
 import type { BlockExecution, Executed } from './execution.ts'
 
@@ -39,7 +39,7 @@ export interface BatchSource {
 export interface BlockWorkOptions {
   readonly head: ChainHead
   readonly execution: BlockExecution
-  readonly batches: BatchesInHand
+  readonly batches: HeldBatches
   readonly fetcher: BatchSource
   readonly genesis: Pick<Genesis, 'faultModel' | 'deltaMs'>
   readonly clock: Clock

@@ -21,7 +21,7 @@ import type {
   ValidatorSet,
 } from '../../types/index.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
-import { BatchesInHand } from './batches-in-hand.ts'
+import { HeldBatches } from './held-batches.ts'
 import type { Executed } from './execution.ts'
 import { refusedWith } from './useless-messages.ts'
 import { requireTrusted } from './trusted-block.ts'
@@ -41,7 +41,7 @@ export interface FinalEvent {
 export class ChainHead {
   readonly #store: ChainStore
   readonly #mempool: Mempool
-  readonly #batches: BatchesInHand
+  readonly #batches: HeldBatches
   readonly #sets: Pick<ValidatorSets, 'advance'>
   readonly #faultModel: FaultModel
   readonly #selfAt: (height: Height) => ValidatorIndex | undefined
@@ -53,7 +53,7 @@ export class ChainHead {
     store: ChainStore
     mempool: Mempool
     /** Absent if the node signs nothing. */
-    batches?: BatchesInHand
+    batches?: HeldBatches
     /** Notified of each new set, synchronously with the update of `state`. */
     sets: Pick<ValidatorSets, 'advance'>
     genesis: Pick<Genesis, 'faultModel'>
@@ -67,7 +67,7 @@ export class ChainHead {
   }) {
     this.#store = options.store
     this.#mempool = options.mempool
-    this.#batches = options.batches ?? new BatchesInHand(options.mempool)
+    this.#batches = options.batches ?? new HeldBatches(options.mempool)
     this.#sets = options.sets
     this.#faultModel = options.genesis.faultModel
     this.#selfAt = options.selfAt ?? (() => undefined)

@@ -238,8 +238,8 @@ export class BlockExecution {
     const { isPending = () => false } = this.#options
     const unsure = ids.filter((id) => !isPending(id))
     if (unsure.length === 0) return new Set()
-    const places = await this.#options.store.messagePositions(unsure)
-    return new Set(unsure.filter((_, at) => (places[at]?.height ?? 0) >= oldest))
+    const positions = await this.#options.store.messagePositions(unsure)
+    return new Set(unsure.filter((_, at) => (positions[at]?.height ?? 0) >= oldest))
   }
 }
 

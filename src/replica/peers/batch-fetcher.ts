@@ -6,8 +6,8 @@ import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../por
 
 /** Delay before fetching: most listed batches are already in flight. Under load they take up to half a block
  *  interval. */
-const patienceMinMs = 30
-const patienceMaxMs = 250
+const gossipWaitMinMs = 30
+const gossipWaitMaxMs = 250
 /** Interval between rounds of requests. */
 const roundMs = 20
 /** Delay before retrying the same batch with the same peer. */
@@ -72,14 +72,14 @@ export class BatchFetcher {
     if (this.#isStopped) return
     const { height, holders, isUrgent } = details
     const nowMs = this.#options.clock.elapsedMs()
-    const patienceMs = Math.max(
-      patienceMinMs,
-      Math.min(patienceMaxMs, this.#options.blockPace.intervalMs / 2),
+    const gossipWaitMs = Math.max(
+      gossipWaitMinMs,
+      Math.min(gossipWaitMaxMs, this.#options.blockPace.intervalMs / 2),
     )
     let want = this.#wants.get(id)
     if (want === undefined) {
       if (this.#wants.size >= wantedMax && !isUrgent) return
-      const notBeforeMs = nowMs + (isUrgent ? 0 : patienceMs)
+      const notBeforeMs = nowMs + (isUrgent ? 0 : gossipWaitMs)
       want = { id, height, holders: new Set(), isUrgent, notBeforeMs, askedMs: new Map() }
       this.#wants.set(id, want)
     }
@@ -89,7 +89,7 @@ export class BatchFetcher {
       want.isUrgent = true
       want.notBeforeMs = nowMs
     }
-    this.#scheduleRound(isUrgent ? 0 : patienceMs)
+    this.#scheduleRound(isUrgent ? 0 : gossipWaitMs)
   }
 
   /** Call when the batch arrives by any route. */

@@ -38,7 +38,7 @@ export interface GossipRepairOptions {
 /** Interval at which progress is checked. */
 const tickMs = 100
 /** Initial timeout without progress before asking peers. Backs off exponentially, up to the status interval. */
-const patienceMs = 300
+const initialTimeoutMs = 300
 /** Maximum number of non-validator peers asked at a time. */
 const otherPeersMax = 8
 /** Retry interval for fetching a block by id. */
@@ -55,7 +55,7 @@ export class GossipRepair {
   #progress = ''
   #progressMs = Number.NEGATIVE_INFINITY
   #askedMs = Number.NEGATIVE_INFINITY
-  #waitMs = patienceMs
+  #waitMs = initialTimeoutMs
   /** Minimum interval between requests for missing frames. Backs off while replies bring nothing new, because a peer
    *  can claim to know more every time. */
   #soonMs = tickMs
@@ -153,7 +153,7 @@ export class GossipRepair {
     if (progress !== this.#progress) {
       this.#progress = progress
       this.#progressMs = nowMs
-      this.#waitMs = patienceMs
+      this.#waitMs = initialTimeoutMs
       this.#soonMs = tickMs
     }
     const isUnderWay = core.heardFrom.size > 0 || core.commitmentAskedFor >= core.context.height
@@ -161,7 +161,7 @@ export class GossipRepair {
     const isDue = isUnderWay && nowMs - lastMs >= this.#waitMs
     const mayAsk = nowMs - this.#askedMs >= this.#soonMs
     if (!isDue && !(this.#isAsked && mayAsk)) return
-    const slowestMs = Math.max(patienceMs, this.#options.statusIntervalMs)
+    const slowestMs = Math.max(initialTimeoutMs, this.#options.statusIntervalMs)
     if (isDue) this.#waitMs = Math.min(2 * this.#waitMs, slowestMs)
     this.#soonMs = Math.min(2 * this.#soonMs, slowestMs)
     this.#isAsked = false

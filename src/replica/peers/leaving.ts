@@ -35,7 +35,7 @@ export function leavingOf({
   readonly sets: ValidatorSets
   readonly keys: Pick<Keys, 'votingKey'>
   readonly head: Pick<ChainHead, 'state'>
-  readonly heights: Pick<PeerHeights, 'powerAt' | 'believable'>
+  readonly heights: Pick<PeerHeights, 'powerAt' | 'knownFinal'>
   readonly mempool: Pick<Mempool, 'stats'>
 }): Leaving | undefined {
   const from = sets.leftAt(keys.votingKey)
@@ -44,7 +44,7 @@ export function leavingOf({
   const power = heights.powerAt(from - 1)
   const needed = sets.newest.thresholds.faultyMax + 1
   const waiting = mempool.stats().pinnedBatches
-  const behind = Math.max(0, heights.believable - head.state.height)
+  const behind = Math.max(0, heights.knownFinal - head.state.height)
   const isNeeded = power < needed || waiting > 0 || behind > behindMax
   return { from, power, needed, waiting, behind, mayStop: !isNeeded }
 }

@@ -5,14 +5,14 @@
 import { heightsAhead } from '../../codec/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Height, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { BatchFetcher } from './batch-fetcher.ts'
 
 export interface MissingBatchesOptions {
   readonly store: Pick<ChainStore, 'batchHeights'>
   readonly fetcher: Pick<BatchFetcher, 'want'>
   readonly head: { readonly state: { readonly height: Height } }
-  readonly batches: Pick<BatchesInHand, 'get'>
+  readonly batches: Pick<HeldBatches, 'get'>
   readonly onFatal: (error: unknown) => void
 }
 
@@ -29,7 +29,7 @@ export class MissingBatches {
   onCommitment(commitment: PoolCommitment): void {
     const { store, fetcher, batches, onFatal } = this.#options
     const { height, entries, validator } = commitment
-    if (!this.#isLookedAt(commitment)) return
+    if (!this.#isRelevant(commitment)) return
     const unknown = entries.map(({ batchId }) => batchId).filter((id) => batches.get(id) === undefined)
     if (unknown.length === 0) return
     store.batchHeights(unknown).then((heights) => {
@@ -45,7 +45,7 @@ export class MissingBatches {
     for (const height of this.#first.keys()) if (height <= finalHeight) this.#first.delete(height)
   }
 
-  #isLookedAt(commitment: PoolCommitment): boolean {
+  #isRelevant(commitment: PoolCommitment): boolean {
     const { height, validator, bytes } = commitment
     const final = this.#options.head.state.height
     if (height <= final || height > final + heightsAhead) return false

@@ -20,7 +20,7 @@ import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'
 import type { Attesting } from '../attesting/attesting.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
@@ -39,7 +39,7 @@ export interface PeerAnswersOptions {
     | 'readHeaderWithIds'
     | 'readSetLinks'
   >
-  readonly batches: Pick<BatchesInHand, 'get'>
+  readonly batches: Pick<HeldBatches, 'get'>
   readonly sets: Pick<ValidatorSets, 'members'>
   readonly signingGate: { reportedHeight(core: CoreState, head: PeerAnswersOptions['head']): Height }
   readonly attesting: Pick<Attesting, 'answer' | 'lists'>

@@ -62,7 +62,7 @@ export class PeerHeights {
 
   /** The highest height known to be final: either more than the tolerated Byzantine power claims it, so that one claim
    *  is honest, or a later set is proven. 0 if neither applies. */
-  get believable(): Height {
+  get knownFinal(): Height {
     const { provenFrom, newest } = this.#sets
     const proven = Math.max(0, provenFrom - 1)
     let claimed = 0

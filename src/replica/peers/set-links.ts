@@ -40,7 +40,7 @@ export class SetLinks {
   #finalization: Certificate | undefined
   /** The first retained block of each peer that was asked. */
   readonly #firstBlocks = new Map<PeerId, Height>()
-  #isTold = false
+  #hasWarned = false
 
   constructor(options: SetLinksOptions) {
     this.#options = options
@@ -94,8 +94,8 @@ export class SetLinks {
     for (const known of this.#firstBlocks.keys())
       if (!connected.includes(known)) this.#firstBlocks.delete(known)
     this.#firstBlocks.set(peer, firstBlock)
-    if (this.#isTold || connected.some((each) => (this.#firstBlocks.get(each) ?? 0) <= next)) return
-    this.#isTold = true
+    if (this.#hasWarned || connected.some((each) => (this.#firstBlocks.get(each) ?? 0) <= next)) return
+    this.#hasWarned = true
     log.warn(
       { firstBlock },
       `all connected peers have pruned block ${next}; connect to one that keeps all blocks, or set "history: eras" to use state sync`,

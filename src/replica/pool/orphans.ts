@@ -109,10 +109,10 @@ export class Orphans {
     const ready = [...this.#orphans.values()].filter(
       ({ batch, from, missing }) => missing.size === 0 && this.#mempool.hasRoomFor(batch, from),
     )
-    const byBringer = Map.groupBy(ready, ({ batch, from }) =>
+    const byRelayer = Map.groupBy(ready, ({ batch, from }) =>
       from.kind === 'peer' ? from.peer : from.kind === 'lister' ? from.validator : batch.author,
     )
-    const turns = [...byBringer.values()].flatMap((own) => {
+    const turns = [...byRelayer.values()].flatMap((own) => {
       const bySize = own.slice(1).sort((a, b) => a.batch.bytes.length - b.batch.bytes.length)
       return [...own.slice(0, 1), ...bySize].map((orphan, turn) => ({ orphan, turn }))
     })

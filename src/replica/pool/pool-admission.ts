@@ -7,7 +7,7 @@ import type { AddResult, Mempool, Origin } from '../../mempool/index.ts'
 import { checkReservedMessage, isReserved, oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Batch, BatchId, Height, MessageId, TimeMs } from '../../types/index.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock } from '../ports.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 import type { Orphan, Orphans } from './orphans.ts'
@@ -42,7 +42,7 @@ export interface PoolAdmissionOptions extends AdmissionContext {
   readonly core: Pick<CoreState, 'commitments'>
   readonly clock: Clock
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
-  readonly batches: Pick<BatchesInHand, 'offer' | 'answered'>
+  readonly batches: Pick<HeldBatches, 'offer' | 'answered'>
   readonly poolWork: Pick<PoolWork, 'notify'>
   readonly onFatal: (error: unknown) => void
 }
@@ -276,8 +276,8 @@ export class PoolAdmission {
     const { store, mempool } = this.#options
     const ids = batches.flatMap(({ messageIds }) => messageIds).filter((id) => !mempool.hasMessage(id))
     if (ids.length === 0) return new Set()
-    const places = await store.messagePositions(ids)
-    return new Set(ids.filter((_, at) => (places[at]?.height ?? 0) >= this.#oldest))
+    const positions = await store.messagePositions(ids)
+    return new Set(ids.filter((_, at) => (positions[at]?.height ?? 0) >= this.#oldest))
   }
 
   #invalidReserved(batches: readonly Batch[]): MessageId[] {

@@ -7,7 +7,7 @@ import { mark } from '../../util/marks.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { ChainStore, PoolBatch } from '../../storage/index.ts'
 import type { BatchId, Message, MessageId } from '../../types/index.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import { latestExpiry } from './expiry.ts'
 import type { Lease } from './lease.ts'
 import type { OwnBatches } from './own-batches.ts'
@@ -20,7 +20,7 @@ export interface RenewalOptions extends CheckOptions {
   readonly mempool: Mempool
   readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly own: Pick<OwnBatches, 'make' | 'publish'>
-  readonly batches: Pick<BatchesInHand, 'isListed'>
+  readonly batches: Pick<HeldBatches, 'isListed'>
   readonly lease: Pick<Lease, 'isEnding' | 'reset'>
   readonly onFatal: (error: unknown) => void
 }
@@ -67,8 +67,8 @@ export class Renewal {
     const ids = own.flatMap(({ batch, receivedAt }) =>
       batch.messageIds.filter((_, at) => receivedAt > time || !hasLapsed(batch.messages[at])),
     )
-    const places = await store.messagePositions(ids)
-    await this.#replace(own, new Set(ids.filter((_, at) => places[at] === undefined)))
+    const positions = await store.messagePositions(ids)
+    await this.#replace(own, new Set(ids.filter((_, at) => positions[at] === undefined)))
     return saved.filter((each) => !isOwn(each))
   }
 

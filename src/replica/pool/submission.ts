@@ -115,11 +115,11 @@ export class Submissions {
     const { keys, mempool } = this.#options
     const ids = prepared.map(({ id }) => id)
     const known = new Set(ids)
-    const places = await this.#placesOf(ids)
-    const [first] = places
-    const isFinal = places.every(
-      (place, at) =>
-        place !== undefined && place.height === first?.height && place.index === first.index + at,
+    const positions = await this.#positionsOf(ids)
+    const [first] = positions
+    const isFinal = positions.every(
+      (position, at) =>
+        position !== undefined && position.height === first?.height && position.index === first.index + at,
     )
     if (isFinal) return accepted(ids, known)
     const name = ids.join()
@@ -130,7 +130,7 @@ export class Submissions {
     const isPendingAsGroup = mempool.holdsOnlyAsGroup(ids)
     const elsewhere = ids.findIndex(
       (id, at) =>
-        places[at] !== undefined || this.#waiters.has(id) || (!isPendingAsGroup && mempool.hasMessage(id)),
+        positions[at] !== undefined || this.#waiters.has(id) || (!isPendingAsGroup && mempool.hasMessage(id)),
     )
     if (elsewhere >= 0) {
       const reason = 'this message was already sent outside this group; give it another timestamp'
@@ -190,12 +190,14 @@ export class Submissions {
   }
 
   /** Each message's position in the chain; undefined if it is absent or older than the deduplication window. */
-  async #placesOf(ids: readonly MessageId[]): Promise<(MessagePosition | undefined)[]> {
+  async #positionsOf(ids: readonly MessageId[]): Promise<(MessagePosition | undefined)[]> {
     const { store, head } = this.#options
-    const places = await store.messagePositions(ids)
+    const positions = await store.messagePositions(ids)
     const { set, height } = head.state
     const oldest = oldestThatCounts(set, height + 1)
-    return places.map((place) => (place !== undefined && place.height >= oldest ? place : undefined))
+    return positions.map((position) =>
+      position !== undefined && position.height >= oldest ? position : undefined,
+    )
   }
 
   /** Limits of the next height, which apply to this node's new batches. */
@@ -313,13 +315,13 @@ export class Submissions {
 
   /** Returns the messages that are not in the chain, and acknowledges the rest. */
   async #newOf(items: readonly Pending[]): Promise<Pending[]> {
-    const places = await this.#placesOf(items.map(({ id }) => id))
+    const positions = await this.#positionsOf(items.map(({ id }) => id))
     for (const [at, { id }] of items.entries()) {
-      if (places[at] === undefined) continue
+      if (positions[at] === undefined) continue
       for (const { known } of this.#waiters.get(id) ?? []) known.add(id)
       this.#answer(id, true)
     }
-    return items.filter((_, at) => places[at] === undefined)
+    return items.filter((_, at) => positions[at] === undefined)
   }
 
   #answer(id: MessageId, isAccepted: boolean): void {

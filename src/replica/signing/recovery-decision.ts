@@ -21,7 +21,7 @@ export interface RecoverySituation {
   /** Rules of the next two heights. If they differ, every condition must hold under both. */
   readonly rules: readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
   readonly self: ValidatorIndex
-  readonly told: ReadonlyMap<ValidatorIndex, PeerReport>
+  readonly reports: ReadonlyMap<ValidatorIndex, PeerReport>
   /** Validators to which this node is connected. */
   readonly reached: ReadonlySet<ValidatorIndex>
   /** Final heights that validators have claimed since this node started, including in relayed heartbeats. */
@@ -58,8 +58,8 @@ const quietAloneMs = 5_000
  *  anyway, unless their frames are relayed. In that case replies from all reachable validators suffice: after a short
  *  wait if heartbeats show that the rest of a quorum is not ahead, and otherwise after the quiet period. */
 export function hasAsked(situation: RecoverySituation): boolean {
-  const { rules, self, told, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
-  const answered = [...told]
+  const { rules, self, reports, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
+  const answered = [...reports]
     .filter(([, { final, reportedFrom = 0 }]) => final <= next && reportedFrom <= next)
     .map(([validator]) => validator)
   const isQuorumWith = (validators: readonly ValidatorIndex[]) =>
@@ -75,8 +75,8 @@ export function hasAsked(situation: RecoverySituation): boolean {
 
 /** Undefined while the gap must stay open. */
 export function decideRecovery(situation: RecoverySituation): RecoveryEnd | undefined {
-  const { rules, self, told, reached, next, sinceMs, nowMs, isDecided, above } = situation
-  const recovery = [...told].filter(([, { isWitness, final }]) => isWitness && final < next)
+  const { rules, self, reports, reached, next, sinceMs, nowMs, isDecided, above } = situation
+  const recovery = [...reports].filter(([, { isWitness, final }]) => isWitness && final < next)
   const isQuorumOfAll = rules.every(({ powers, thresholds }) =>
     isQuorum(thresholds, powerOf(powers, namesOf(recovery))),
   )
@@ -85,11 +85,11 @@ export function decideRecovery(situation: RecoverySituation): RecoveryEnd | unde
   const quietEndMs = sinceMs + (others.size === 0 ? quietAloneMs : quietMs)
   if (nowMs < quietEndMs) return undefined
   const hasAnswered = (validator: ValidatorIndex) => {
-    const answer = told.get(validator)
+    const answer = reports.get(validator)
     return answer?.isComplete === true && answer.askedMs >= quietEndMs
   }
   const isNeeded = rules.every((each) => needsAll(each, self))
-  const areWitnesses = [...others].every((each) => hasAnswered(each) && told.get(each)?.isWitness)
+  const areWitnesses = [...others].every((each) => hasAnswered(each) && reports.get(each)?.isWitness)
   const isEnough =
     isDecided &&
     !isUninformed(situation) &&
@@ -100,10 +100,10 @@ export function decideRecovery(situation: RecoverySituation): RecoveryEnd | unde
 /** Whether only an operator can close the gap: too many validators have lost their records or are offline, or this
  *  validator is a quorum by itself, or it is required although f > 0. */
 export function needsDecision(situation: RecoverySituation): boolean {
-  const { rules, self, told, sinceMs, nowMs, isDecided } = situation
+  const { rules, self, reports, sinceMs, nowMs, isDecided } = situation
   if (isDecided || isUninformed(situation)) return false
   const isLost = (validator: ValidatorIndex) =>
-    nowMs - sinceMs > 2 * quietMs && told.get(validator)?.isWitness !== true
+    nowMs - sinceMs > 2 * quietMs && reports.get(validator)?.isWitness !== true
   return !rules.every((each) => {
     const others = othersOf(each.powers, self)
     const able = others.filter((other) => !isLost(other))
@@ -136,6 +136,6 @@ function othersOf(powers: readonly number[], self: ValidatorIndex): ValidatorInd
   return [...powers.keys()].filter((each) => each !== self && (powers[each] ?? 0) > 0)
 }
 
-function namesOf(told: readonly (readonly [ValidatorIndex, PeerReport])[]): ValidatorIndex[] {
-  return told.map(([validator]) => validator)
+function namesOf(reports: readonly (readonly [ValidatorIndex, PeerReport])[]): ValidatorIndex[] {
+  return reports.map(([validator]) => validator)
 }

@@ -36,7 +36,7 @@ export interface SigningRecoveryOptions {
     ): Promise<void>
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
-  readonly heights: Pick<PeerHeights, 'believable' | 'claimed'>
+  readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed'>
   readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'set' | 'nextSet'> }
   readonly transport: Pick<Transport<'status' | 'view'>, 'ask' | 'peers'>
   readonly answers: Pick<PeerAnswers, 'status'>
@@ -62,7 +62,7 @@ export function signsAbove({ faultModel }: Pick<Genesis, 'faultModel'>): number 
 export class SigningRecovery {
   readonly #options: SigningRecoveryOptions
   readonly #asking = new Set<PeerId>()
-  readonly #told = new Map<ValidatorIndex, PeerReport>()
+  readonly #reports = new Map<ValidatorIndex, PeerReport>()
   #gap: string | undefined
   /** When this process started or detected the gap. */
   #sinceMs: number
@@ -100,8 +100,8 @@ export class SigningRecovery {
     if (this.#options.signingGate.maySign) return []
     const { rules, self } = this.#situation
     const isAwaited = (validator: ValidatorIndex) => {
-      const told = this.#told.get(validator)
-      return told === undefined || (this.#gap !== undefined && !told.isWitness)
+      const report = this.#reports.get(validator)
+      return report === undefined || (this.#gap !== undefined && !report.isWitness)
     }
     const powers = rules[0]?.powers ?? []
     return [...powers.keys()].filter((each) => each !== self && (powers[each] ?? 0) > 0 && isAwaited(each))
@@ -137,7 +137,7 @@ export class SigningRecovery {
   }
 
   get #isBehind(): boolean {
-    return this.#options.heights.believable > this.#options.head.state.height
+    return this.#options.heights.knownFinal > this.#options.head.state.height
   }
 
   #poll(): void {
@@ -149,7 +149,7 @@ export class SigningRecovery {
       // The signer lost its record, or another node has closed the gap.
       this.#gap = gap?.name
       this.#sinceMs = clock.elapsedMs()
-      this.#told.clear()
+      this.#reports.clear()
       this.#hasRelay = false
       onChange()
     }
@@ -180,19 +180,19 @@ export class SigningRecovery {
       for (const frame of frames) onFrame(frame, peer)
       onStatus(peerId, status)
       if (gap !== this.#gap) return
-      const { finalHeight: final, holding: told } = status
+      const { finalHeight: final, holding: held } = status
       if (validator === undefined) {
         this.#hasRelay ||= this.#needsRelay && final <= height
         return
       }
-      const isWitness = told.height > 0 && told.height <= final + 1
+      const isWitness = held.height > 0 && held.height <= final + 1
       // A peer that is further ahead reports no signatures: they are for heights that this node cannot accept yet.
-      const last = this.#told.get(validator)
+      const last = this.#reports.get(validator)
       // A validator may have several nodes. A non-witness must not mask a witness's reply.
       if (!isWitness && last?.isWitness === true && askedMs - last.askedMs < 2 * askEveryMs) return
       const before = last?.reportedFrom ?? Number.POSITIVE_INFINITY
       const reportedFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
-      this.#told.set(validator, { askedMs, final, isComplete: final < height, isWitness, reportedFrom })
+      this.#reports.set(validator, { askedMs, final, isComplete: final < height, isWitness, reportedFrom })
     } catch (error) {
       log.debug({ peer: peerId, error }, "a validator did not report this validator's previous signatures")
     } finally {
@@ -217,7 +217,7 @@ export class SigningRecovery {
     return {
       rules: [set, nextSet].map((each) => rulesOf({ ...each, faultModel: genesis.faultModel })),
       self: sets.indexOf(keys.votingKey) ?? -1,
-      told: this.#told,
+      reports: this.#reports,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
       claimed: this.#options.heights.claimed,
       hasRelay: this.#hasRelay,

@@ -171,7 +171,7 @@ export class Signing {
     const wanted = all.filter((item) => heightOfUnsigned(item) >= this.#sets.provenFrom)
     const validator = this.#validator
     if (wanted.length === 0) return []
-    assert(validator !== undefined, 'signs without a place in the roll')
+    assert(validator !== undefined, 'signs without a validator index')
     const requests = wanted.map(requestOf)
     const signatures = await this.#signEach(requests)
     return wanted.flatMap((item, at) => {

@@ -19,7 +19,7 @@ export interface ForkSearchOptions {
 }
 
 /** Minimum interval between searches with the same peer. */
-const patienceMs = 60_000
+const searchIntervalMs = 60_000
 
 export class ForkSearch {
   readonly #options: ForkSearchOptions
@@ -50,7 +50,7 @@ export class ForkSearch {
     this.#isSearching = true
     const connected = new Set(transport.peers().map(({ peerId }) => peerId))
     for (const known of this.#notBeforeMs.keys()) if (!connected.has(known)) this.#notBeforeMs.delete(known)
-    this.#notBeforeMs.set(peer, nowMs + patienceMs)
+    this.#notBeforeMs.set(peer, nowMs + searchIntervalMs)
     this.#search(peer, height)
       .catch(onFatal)
       .finally(() => {

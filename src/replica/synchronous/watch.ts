@@ -23,7 +23,7 @@ export interface SynchronyOptions
     Omit<ForkSearchOptions, 'onFork' | 'clock'>,
     Pick<ForksOptions, 'evidence' | 'onFork'> {
   readonly sets: Pick<ValidatorSets, 'next'>
-  readonly heights: Pick<PeerHeights, 'believable'>
+  readonly heights: Pick<PeerHeights, 'knownFinal'>
   /** This node's index at a height; undefined if it signs nothing there. */
   readonly selfAt: (height: Height) => ValidatorIndex | undefined
   /** Undefined if the node signs nothing at any height. */
@@ -54,7 +54,7 @@ export class Synchrony {
     this.#log = log
     const askAll = () => gossipRepair.askAll()
     const mayVote = () =>
-      selfAt(head.state.height + 1) !== undefined && heights.believable <= head.state.height
+      selfAt(head.state.height + 1) !== undefined && heights.knownFinal <= head.state.height
     this.#away = signing === undefined ? undefined : new Away({ ...options, reachesQuorum, mayVote, askAll })
     this.#forks = new Forks({
       ...options,

@@ -5,11 +5,11 @@ import type { ChainState } from '../../chain/index.ts'
 import type { CoreState, RestoredHeight } from '../../consensus/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { BatchId, Height, PoolCommitment } from '../../types/index.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Transport } from '../ports.ts'
 
 export interface LostCommitmentsOptions {
-  readonly batches: Pick<BatchesInHand, 'get'>
+  readonly batches: Pick<HeldBatches, 'get'>
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
   /** Requests a batch from peers. */
   readonly fetch: (id: BatchId, height: Height) => void

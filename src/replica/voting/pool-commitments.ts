@@ -11,7 +11,7 @@ import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
 import { certainBatches, listBatches } from '../../sequencing/index.ts'
 import type { BatchId, BlockId, Height, PoolCommitment } from '../../types/index.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
@@ -23,12 +23,12 @@ export interface PoolCommitmentsOptions {
   readonly mempool: Mempool
   readonly head: ChainHead
   readonly core: Pick<CoreState, 'blocks' | 'commitments' | 'context'>
-  readonly batches: Pick<BatchesInHand, 'get' | 'list'>
+  readonly batches: Pick<HeldBatches, 'get' | 'list'>
   readonly pendingWrites: PendingWrites
   readonly clock: Clock
   readonly sets: Pick<ValidatorSets, 'at' | 'newest'>
   /** Provides the highest height known to be final from validators' claims. Nothing is listed up to that height. */
-  readonly heights: { readonly believable: Height }
+  readonly heights: { readonly knownFinal: Height }
   readonly work: Pick<BlockWork, 'executed'>
   readonly lost: Pick<LostCommitments, 'has'> | undefined
 }
@@ -59,7 +59,7 @@ export class PoolCommitments {
     // K1: one per height. The core asks again if the pool drains and refills before it sees the last commitment.
     if (height <= this.#lastHeight || this.#options.lost?.has(height) === true) return undefined
     // A syncing node would otherwise write and sign a useless commitment for every block.
-    if (height <= heights.believable) return undefined
+    if (height <= heights.knownFinal) return undefined
     const rules = sets.at(height)
     assert(rules !== undefined, 'commits to a height whose validators are not known')
     // Anything pending now may end up in the previous block. The core needs such a commitment only to show presence.

@@ -3,13 +3,13 @@
 // the validator that signed it then replaces it (D11, lost-commitments.ts).
 import type { CoreState } from '../../consensus/index.ts'
 import type { BatchId, Height, PoolCommitment, Statement } from '../../types/index.ts'
-import type { BatchesInHand } from '../blocks/batches-in-hand.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Inputs, Log } from '../ports.ts'
 import type { LostCommitments } from './lost-commitments.ts'
 
 interface UnbackedCommitmentsOptions {
   readonly core: Pick<CoreState, 'context' | 'commitments' | 'synchrony'>
-  readonly batches: Pick<BatchesInHand, 'get' | 'isNeeded'>
+  readonly batches: Pick<HeldBatches, 'get' | 'isNeeded'>
   readonly clock: Pick<Clock, 'schedule'>
   readonly inputs: Inputs
   readonly lost: Pick<LostCommitments, 'isLost'> | undefined
@@ -17,7 +17,7 @@ interface UnbackedCommitmentsOptions {
 }
 
 /** Well below the one minute of D11, so that the others accept the replacement when it arrives. */
-const patienceMs = 15_000
+const timeoutMs = 15_000
 /** The one minute of D11, minus an allowance for clock skew between a validator's nodes. */
 const replacedAfterMs = 50_000
 
@@ -33,7 +33,7 @@ export class UnbackedCommitments {
   /** Call when this validator, as leader, could not build a block. */
   onUnbuildable(height: Height): void {
     const { clock } = this.#options
-    if (this.#needsAll) clock.schedule(patienceMs, () => this.#forget(height))
+    if (this.#needsAll) clock.schedule(timeoutMs, () => this.#forget(height))
   }
 
   /** Whether the core must ignore this commitment. It counts again as soon as its batches arrive. */

@@ -48,9 +48,9 @@ class ObservedPeerScores extends PeerScores {
     this.#onBlamed = onBlamed
   }
 
-  override punish(peer: PeerId, reason: string, points?: number): void {
+  override penalize(peer: PeerId, reason: string, points?: number): void {
     this.#onBlamed(peer, reason)
-    super.punish(peer, reason, points)
+    super.penalize(peer, reason, points)
   }
 }
 
@@ -63,8 +63,8 @@ export class Inbound {
 
   constructor(options: InboundOptions) {
     const { genesis, sets, verifier, handler, now, onSeen, onBlamed } = options
-    const isTrusted = (peer: PeerId) => sets.isWelcome(peer)
-    const onCutOff = (peer: PeerId, reason: string) => {
+    const isTrusted = (peer: PeerId) => sets.isRecentMember(peer)
+    const onBanned = (peer: PeerId, reason: string) => {
       onBlamed(peer, `banned for ${reason}`)
       this.#admission.forget(peer)
     }
@@ -73,7 +73,7 @@ export class Inbound {
       handler.onFrame(frame, from)
     }
     this.#options = options
-    this.peerScores = new ObservedPeerScores({ rules: defaultSettings, isTrusted, now, onCutOff }, onBlamed)
+    this.peerScores = new ObservedPeerScores({ rules: defaultSettings, isTrusted, now, onBanned }, onBlamed)
     this.#slots = new RequestSlots(isTrusted)
     this.#admission = new Admission({
       ...options,
@@ -120,7 +120,7 @@ export class Inbound {
       // Failures are reported by the links.
       const records = createResponder({ ...rules, answers, onPushed, onFailed: () => {} })(name, body, from)
       if (records !== undefined) return await listOf(records)
-      peerScores.punish(from, `a request for ${name}: malformed`)
+      peerScores.penalize(from, `a request for ${name}: malformed`)
       return undefined
     } finally {
       release()

@@ -26,11 +26,11 @@ interface WireOptions {
   /** Delivers a request to a peer and returns its response. Never responds if either is lost. */
   readonly carry: (request: CarriedRequest) => void
   readonly after: (delayMs: number, action: () => void) => void
-  readonly punish: (peer: PeerId, reason: string) => void
+  readonly penalize: (peer: PeerId, reason: string) => void
 }
 
 export function createWire(options: WireOptions): Transport {
-  const { isAlive, peers, broadcast, carry, after, rules, punish } = options
+  const { isAlive, peers, broadcast, carry, after, rules, penalize } = options
   const request = (peer: PeerId, name: RequestName, body: Uint8Array): Promise<readonly Uint8Array[]> =>
     new Promise((resolve, reject) => {
       const answer = (records: readonly Uint8Array[]) => {
@@ -47,7 +47,7 @@ export function createWire(options: WireOptions): Transport {
       yield* await request(peer, name, body)
     },
     badReply: ({ name }, peer, reason) => {
-      punish(peer, `a reply to ${name}: ${reason}`)
+      penalize(peer, `a reply to ${name}: ${reason}`)
       return new Error(reason)
     },
   }
@@ -57,7 +57,7 @@ export function createWire(options: WireOptions): Transport {
     },
     peers,
     ask: createRequester(carrier, rules),
-    reportPeer: punish,
+    reportPeer: penalize,
   }
 }
 

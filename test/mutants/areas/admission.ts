@@ -51,7 +51,7 @@ export default [
   },
   {
     name: 'validators-share-slots',
-    patch: { file: 'network/requests/slots.ts', from: 'if (this.#isValidator(from))', to: 'if (false)' },
+    patch: { file: 'network/requests/slots.ts', from: 'if (this.#isTrusted(from))', to: 'if (false)' },
     killedBy: 'a validator finds its slots',
   },
   {

@@ -20,8 +20,8 @@ export default [
     name: 'signs-shown-list',
     patch: {
       file: 'replica/attesting/attesting.ts',
-      from: 'this.lists.cards.learn(request.cards, from)',
-      to: 'this.lists.cards.all = () => [...request.cards]',
+      from: 'this.lists.bindings.learn(request.cards, from)',
+      to: 'this.lists.bindings.all = () => [...request.cards]',
     },
     killedBy: 'EA6: a node signs its own list',
   },

@@ -83,7 +83,7 @@ export default [
   {
     name: 'listed-batch-dropped',
     patch: [
-      { file: 'replica/blocks/batches-in-hand.ts', from: 'this.#listed.get(id)?.batch ??', to: '' },
+      { file: 'replica/blocks/held-batches.ts', from: 'this.#listed.get(id)?.batch ??', to: '' },
       {
         file: 'replica/blocks/chain-head.ts',
         from: '.filter((id) => !this.#batches.isKeptAt(id, height))',

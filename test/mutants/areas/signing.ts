@@ -175,7 +175,7 @@ export default [
       {
         file: gapEnd,
         from: 'from: next + above,',
-        to: 'from: Math.max(next, ...[...told.values()].map(({ final }) => final)) + above,',
+        to: 'from: Math.max(next, ...[...reports.values()].map(({ final }) => final)) + above,',
       },
       { file: gapEnd, from: 'isWitness && final < next', to: 'isWitness' },
     ],

@@ -70,7 +70,7 @@ test('lines wait for room where lines before them were accepted', async (t) => {
 })
 
 test('lines do not wait for ever', async (t) => {
-  const { node, post } = callsTo(t, { streamedPatienceMs: 150 }, new CrowdedNode(1_000))
+  const { node, post } = callsTo(t, { streamedWaitMaxMs: 150 }, new CrowdedNode(1_000))
   const reply = await post('/v1/messages', twoGroups.join('\n'), ndjson)
   assert.deepEqual([reply.statusCode, reply.json().ids.length], [503, 1_000])
   assert.equal(node.attemptsLeft, 997)
@@ -83,7 +83,7 @@ test('lines do not wait where too much waits already', async (t) => {
 })
 
 test('many streams that wait for room ask for it no more often than one', async (t) => {
-  const { node, post } = callsTo(t, { streamedPatienceMs: 1_000 }, new CrowdedNode(10_000))
+  const { node, post } = callsTo(t, { streamedWaitMaxMs: 1_000 }, new CrowdedNode(10_000))
   const body = twoGroups.join('\n')
   const replies = await Promise.all(Array.from({ length: 20 }, () => post('/v1/messages', body, ndjson)))
   for (const reply of replies) assert.deepEqual([reply.statusCode, reply.json().ids.length], [503, 1_000])
@@ -101,7 +101,7 @@ test('streams that wait are let in one after another', async (t) => {
 })
 
 test('lines that wait for room leave others half of the memory for bodies', async (t) => {
-  const limits = { maxBodyBytesInFlight: 300_000, streamedPatienceMs: 2_000 }
+  const limits = { maxBodyBytesInFlight: 300_000, streamedWaitMaxMs: 2_000 }
   const { call, node, post } = callsTo(t, limits, new CrowdedNode(10_000))
   const first = twoGroups.slice(0, 1_000).map((line) => `${line}\n`)
   const pieces = async function* () {

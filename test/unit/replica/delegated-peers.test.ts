@@ -22,7 +22,7 @@ test('a vouched peer counts as a node of its validator, up to a number and a tim
     [...'abcdef'].map((name) => sets.members.get(peer(name))),
     [undefined, 1, 1, 1, 1, undefined],
   )
-  assert.deepEqual([sets.isWelcome(peer('b')), sets.isWelcome(peer('a'))], [true, false])
+  assert.deepEqual([sets.isRecentMember(peer('b')), sets.isRecentMember(peer('a'))], [true, false])
   assert.ok(changes > 0)
   // A validator's own node key says more than any voucher.
   const own = genesis.validators[0]?.peerId ?? assert.fail()
@@ -38,7 +38,7 @@ test('a vouched peer that has gone is no node of its validator until it is back,
   const sets = new ValidatorSets(genesis)
   sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
   sets.noteGone(peer('a'))
-  assert.deepEqual([sets.members.has(peer('a')), sets.isWelcome(peer('a'))], [false, true])
+  assert.deepEqual([sets.members.has(peer('a')), sets.isRecentMember(peer('a'))], [false, true])
   sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
   assert.equal(sets.members.get(peer('a')), 1)
   const own = genesis.validators[0]?.peerId ?? assert.fail()
@@ -67,9 +67,9 @@ test('several nodes of one validator have one say about heights, the highest of 
     heights.note(from, { finalHeight, holding: { height: finalHeight + 1 } })
   for (const name of ['a', 'b', 'c']) sets.addDelegation(peer(name), { validator: 1, until: later }, now)
   for (const [at, name] of ['a', 'b', 'c'].entries()) notify(peer(name), 10 + at)
-  assert.equal(heights.believable, 0)
+  assert.equal(heights.knownFinal, 0)
   notify(genesis.validators[2]?.peerId ?? assert.fail(), 11)
-  assert.equal(heights.believable, 11)
+  assert.equal(heights.knownFinal, 11)
 })
 
 test('a voucher has one encoding', () => {

@@ -162,15 +162,15 @@ describe('Sets', () => {
     assert.deepEqual([sets.voterAt(2, keyOf(2)), sets.voterAt(3, keyOf(2))], [2, undefined])
     assert.equal(sets.members.has(peerOf(2)), true, 'it still has to make block 2')
     sets.advance(2, second)
-    assert.deepEqual([sets.members.has(peerOf(2)), sets.isWelcome(peerOf(2)), changes], [false, true, 1])
+    assert.deepEqual([sets.members.has(peerOf(2)), sets.isRecentMember(peerOf(2)), changes], [false, true, 1])
     assert.deepEqual(
       [sets.indexOf(keyOf(2)), sets.leftAt(keyOf(2)), sets.leftAt(keyOf(1))],
       [2, 3, undefined],
     )
     for (let height = 3; height <= 65; height++) sets.advance(height, second)
-    assert.equal(sets.isWelcome(peerOf(2)), true)
+    assert.equal(sets.isRecentMember(peerOf(2)), true)
     sets.advance(66, second)
-    assert.equal(sets.isWelcome(peerOf(2)), false)
+    assert.equal(sets.isRecentMember(peerOf(2)), false)
   })
 
   test('goes by a proven later set for claims, but never for the heights before it', async () => {

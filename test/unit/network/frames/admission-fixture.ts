@@ -32,9 +32,9 @@ export function anAdmission({
   const ahead: Height[] = []
   const counters = new Counters()
   const verifier = chain.verifier()
-  const rules = { framesPerSecond, bytesPerSecond, banMs: 1_000, validatorBanMs: 1_000 }
+  const rules = { framesPerSecond, bytesPerSecond, banMs: 1_000, trustedBanMs: 1_000 }
   const now = () => clock.ms
-  const peerScores = new PeerScores({ rules, isTrusted: () => false, now, onCutOff: () => {} })
+  const peerScores = new PeerScores({ rules, isTrusted: () => false, now, onBanned: () => {} })
   const admission = new Admission({
     genesis: chain.genesis,
     sets: fixedSets(chain.genesis),

@@ -77,8 +77,8 @@ test('a bundle with such a frame is neither forwarded nor blamed on its bringer'
   const peer = 'a peer' as PeerId
   const sha256Hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex') as Hash
   const now = () => 0
-  const rules = { framesPerSecond: 100, bytesPerSecond: 1e6, banMs: 1, validatorBanMs: 1 }
-  const peerScores = new PeerScores({ rules, isTrusted: () => false, now, onCutOff: () => {} })
+  const rules = { framesPerSecond: 100, bytesPerSecond: 1e6, banMs: 1, trustedBanMs: 1 }
+  const peerScores = new PeerScores({ rules, isTrusted: () => false, now, onBanned: () => {} })
   const admission = new Admission({
     genesis: chain.genesis,
     sets: { ...earlier, members: new Map() },

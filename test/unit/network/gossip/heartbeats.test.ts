@@ -22,7 +22,7 @@ function aNode({
     genesis: { hash: hash.repeat(32), chainId: 'test' },
     sets: { members: new Map(members.map((peer, at) => [peer, indexOf(at)])) },
     signer: signerOf(seed),
-    peerScores: { allowFrame: () => true, punish: () => seen.blamed++ },
+    peerScores: { allowFrame: () => true, penalize: () => seen.blamed++ },
     counters: { add: () => {} },
     handler: { heightWindow: () => ({ final: 7 }), onHeartbeat: (each: object) => seen.heard.push(each) },
     nowMs: () => nowMs + clock.aheadMs,

@@ -47,14 +47,14 @@ function aBook({
 test('dials a validator as soon as an address of it is known, once at a time', () => {
   const { book, duePeers } = aBook()
   assert.deepEqual(duePeers(), [])
-  book.learn(c, [address(1)], 'hearsay')
+  book.learn(c, [address(1)], 'pex')
   assert.deepEqual(duePeers(), [c])
   assert.deepEqual(duePeers(), [], 'it is being dialled')
 })
 
 test('lets the validator with the smaller id dial first', () => {
   const { book, clock, duePeers } = aBook()
-  book.learn(a, [address(1)], 'hearsay')
+  book.learn(a, [address(1)], 'pex')
   assert.deepEqual(duePeers(), [])
   clock.ms = 700
   assert.deepEqual(duePeers(), [a])
@@ -62,7 +62,7 @@ test('lets the validator with the smaller id dial first', () => {
 
 test('redials a validator for ever, with pauses from 0.3 s that double up to 10 s', () => {
   const { book, clock, duePeers } = aBook()
-  book.learn(c, [address(1)], 'hearsay')
+  book.learn(c, [address(1)], 'pex')
   const pauses: number[] = []
   let failedAt = 0
   for (let attempt = 0; attempt < 60; attempt++) {
@@ -77,7 +77,7 @@ test('redials a validator for ever, with pauses from 0.3 s that double up to 10 
 
 test('dials soon again when a connection is lost', () => {
   const { book, clock, duePeers } = aBook()
-  book.learn(c, [address(1)], 'hearsay')
+  book.learn(c, [address(1)], 'pex')
   duePeers()
   book.dialled(at(c), { peer: c, address: address(1) })
   assert.deepEqual(duePeers(new Set([c])), [])
@@ -99,7 +99,7 @@ test('leaves a peer alone that was cut off', () => {
 
 test('dials strangers only while peers are wanted, and forgets those that never answer', () => {
   const { book, clock, duePeers } = aBook({ wantedPeers: 1 })
-  book.learn(stranger, [address(1)], 'hearsay')
+  book.learn(stranger, [address(1)], 'pex')
   assert.deepEqual(duePeers(new Set([a])), [])
   for (let attempt = 0; attempt < 8; attempt++) {
     clock.ms += 10_000
@@ -133,7 +133,7 @@ test('dials a bootstrap address without an id, for ever, and learns who is there
 test('keeps sure addresses whatever others claim, and few of either', () => {
   const { book } = aBook()
   book.learn(c, [address(1)], 'itself')
-  for (let port = 100; port < 150; port++) book.learn(c, [address(port)], 'hearsay')
+  for (let port = 100; port < 150; port++) book.learn(c, [address(port)], 'pex')
   assert.equal(book.addressesOf(c).length, 5)
   assert.equal(book.addressesOf(c)[0], address(1))
   assert.deepEqual(book.sure(), [{ peer: c, addresses: [address(1)] }])
@@ -159,13 +159,13 @@ test('takes no address of oneself, of another peer, or that nobody can dial', ()
 
 test('never grows beyond its bound, and keeps validators and bootstrap peers in it', () => {
   const { book } = aBook()
-  book.learn(c, [address(1)], 'hearsay')
+  book.learn(c, [address(1)], 'pex')
   book.addBootstrap({ address: address(2), peer: stranger })
   const many = aChain({ count: 120 }).genesis.validators.map(({ peerId }) => peerId)
   const suffixed = many.flatMap((id) =>
     Array.from({ length: 10 }, (_, index) => `${id.slice(0, -1)}${'123456789A'[index]}` as PeerId),
   )
-  for (const id of suffixed) book.learn(id, [address(3)], 'hearsay')
+  for (const id of suffixed) book.learn(id, [address(3)], 'pex')
   assert.equal(book.known().length, 1_000)
   assert.ok([c, stranger].every((id) => book.known().some(({ peer }) => peer === id)))
 })
@@ -184,7 +184,7 @@ test('an address that dialled well or was configured stays first, whatever the p
   book.dialled(target, { peer: c, address: address(2) })
   const bridges = [11, 12, 13, 14, 15, 16, 17, 18].map((port) => address(port))
   book.learn(c, bridges, 'itself')
-  for (let port = 100; port < 200; port++) book.learn(c, [address(port)], 'hearsay')
+  for (let port = 100; port < 200; port++) book.learn(c, [address(port)], 'pex')
   book.lost(c)
   assert.deepEqual(places(3), [address(2), address(1), address(11)])
 })
@@ -192,7 +192,7 @@ test('an address that dialled well or was configured stays first, whatever the p
 test('every address of a peer gets its turn before it rests, and then the best one again', () => {
   const { book, clock, places } = aBook()
   book.learn(c, [address(1), address(2), address(3)], 'itself')
-  book.learn(c, [address(4)], 'hearsay')
+  book.learn(c, [address(4)], 'pex')
   assert.deepEqual(places(4), [1, 2, 3, 4].map(address))
   assert.equal(clock.ms, 0, 'without a pause')
   assert.deepEqual(places(1), [address(1)])
@@ -202,11 +202,11 @@ test('every address of a peer gets its turn before it rests, and then the best o
 test('addresses from others displace only earlier ones from others that failed', () => {
   const { book, places } = aBook()
   const said = [1, 2, 3, 4].map(address)
-  book.learn(c, said, 'hearsay')
-  book.learn(c, [address(5)], 'hearsay')
+  book.learn(c, said, 'pex')
+  book.learn(c, [address(5)], 'pex')
   assert.deepEqual(book.addressesOf(c), said)
   places(1)
-  book.learn(c, [address(5), address(6)], 'hearsay')
+  book.learn(c, [address(5), address(6)], 'pex')
   assert.deepEqual(book.addressesOf(c), [2, 3, 4, 5].map(address))
 })
 
@@ -214,7 +214,7 @@ test('a live validator is tried soon, however many are dead', () => {
   const validators = aChain({ count: 300 }).genesis.validators.map(({ peerId }) => peerId)
   const { book, clock } = aBook({ validators })
   const live = validators[299] as PeerId
-  for (const peer of validators) book.learn(peer, [address(1)], 'hearsay')
+  for (const peer of validators) book.learn(peer, [address(1)], 'pex')
   let waitedMs = 0
   for (let round = 0; round < 20; round++) {
     // All that are dialled swallow packets for four seconds; the live one was away at first too.
@@ -232,13 +232,13 @@ test('strangers that others made up push out none that is known better', () => {
   book.learn(stranger, [address(1)], 'itself')
   const many = aChain({ count: 120 }).genesis.validators.map(({ peerId }) => peerId)
   for (const id of many)
-    for (const end of '123456789A') book.learn(`${id.slice(0, -1)}${end}` as PeerId, [address(3)], 'hearsay')
+    for (const end of '123456789A') book.learn(`${id.slice(0, -1)}${end}` as PeerId, [address(3)], 'pex')
   assert.deepEqual(book.addressesOf(stranger), [address(1)])
 })
 
 test('a stranger being dialled counts as one that is wanted', () => {
   const { book, duePeers } = aBook({ wantedPeers: 1 })
-  for (const peer of [stranger, ...moreStrangers]) book.learn(peer, [address(1)], 'hearsay')
+  for (const peer of [stranger, ...moreStrangers]) book.learn(peer, [address(1)], 'pex')
   assert.equal(duePeers().length, 1)
   assert.equal(duePeers().length, 0)
 })
@@ -257,7 +257,7 @@ test('the loss of a connection does not end the rest of a peer that was disconne
 test('keeps the address of a peer that is not allowed, and dials it once it is', () => {
   let isAllowed = false
   const { book, clock, duePeers } = aBook({ allows: () => isAllowed })
-  book.learn(stranger, [address(1)], 'hearsay')
+  book.learn(stranger, [address(1)], 'pex')
   clock.ms += 3_600_000
   assert.deepEqual(duePeers(), [])
   isAllowed = true

@@ -54,7 +54,7 @@ async function aDialler(t: TestContext, known = others) {
     handler: { loadPeers: async () => [], savePeers: async () => {}, log },
     now,
   })
-  for (const peer of known) book.learn(peer, ['/ip4/10.0.0.1/tcp/1'], 'hearsay')
+  for (const peer of known) book.learn(peer, ['/ip4/10.0.0.1/tcp/1'], 'pex')
   const tick = (ms: number) => {
     clock.ms += ms
     t.mock.timers.tick(ms)
@@ -100,7 +100,7 @@ test('a private address is dialled only if a peer of a private network has named
   const { dialler, addresses, tick } = await aDialler(t, [])
   const [first, second] = others as [PeerId, PeerId]
   dialler.learn(first, { addresses: ['/ip4/10.0.0.1/tcp/1'], scope: scopes.public, origin: 'itself' })
-  dialler.learn(second, { addresses: ['/ip4/10.0.0.2/tcp/1'], scope: scopes.private, origin: 'hearsay' })
+  dialler.learn(second, { addresses: ['/ip4/10.0.0.2/tcp/1'], scope: scopes.private, origin: 'pex' })
   for (const ms of [1_000, 100]) tick(ms)
   assert.deepEqual(addresses, [`/ip4/10.0.0.2/tcp/1/p2p/${second}`])
 })

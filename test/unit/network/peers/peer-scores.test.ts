@@ -5,7 +5,7 @@ import type { PeerId } from '../../../../src/types/index.ts'
 
 const stranger = 'stranger' as PeerId
 const validator = 'validator' as PeerId
-const rules = { framesPerSecond: 100, bytesPerSecond: 10_000, banMs: 300_000, validatorBanMs: 10_000 }
+const rules = { framesPerSecond: 100, bytesPerSecond: 10_000, banMs: 300_000, trustedBanMs: 10_000 }
 
 function aConduct(changes: Partial<typeof rules> = {}) {
   const clock = { ms: 0 }
@@ -14,7 +14,7 @@ function aConduct(changes: Partial<typeof rules> = {}) {
     rules: { ...rules, ...changes },
     isTrusted: (peer) => peer === validator,
     now: () => clock.ms,
-    onCutOff: (peer) => cutOff.push(peer),
+    onBanned: (peer) => cutOff.push(peer),
   })
   return { peerScores, clock, cutOff }
 }
@@ -23,11 +23,11 @@ test('cuts a peer off at its tenth fault in quick succession, and not at the nin
   const { peerScores, clock, cutOff } = aConduct()
   for (let fault = 1; fault <= 9; fault++) {
     clock.ms += 100
-    peerScores.punish(stranger, 'bad')
+    peerScores.penalize(stranger, 'bad')
   }
   assert.deepEqual(cutOff, [])
   assert.equal(peerScores.isBanned(stranger), false)
-  peerScores.punish(stranger, 'bad')
+  peerScores.penalize(stranger, 'bad')
   assert.deepEqual(cutOff, [stranger])
   assert.equal(peerScores.isBanned(stranger), true)
   assert.equal(peerScores.invalidCountOf(stranger), 10)
@@ -37,7 +37,7 @@ test('forgives faults that are rare', () => {
   const { peerScores, clock, cutOff } = aConduct()
   for (let fault = 1; fault <= 100; fault++) {
     clock.ms += 20_000
-    peerScores.punish(stranger, 'bad')
+    peerScores.penalize(stranger, 'bad')
   }
   assert.deepEqual(cutOff, [])
 })
@@ -45,10 +45,10 @@ test('forgives faults that are rare', () => {
 test('lets a validator back sooner than a stranger, and each begins anew', () => {
   const { peerScores, clock } = aConduct()
   for (const peer of [stranger, validator])
-    for (let fault = 1; fault <= 10; fault++) peerScores.punish(peer, 'bad')
-  clock.ms = rules.validatorBanMs - 1
+    for (let fault = 1; fault <= 10; fault++) peerScores.penalize(peer, 'bad')
+  clock.ms = rules.trustedBanMs - 1
   assert.equal(peerScores.isBanned(validator), true)
-  clock.ms = rules.validatorBanMs
+  clock.ms = rules.trustedBanMs
   assert.equal(peerScores.isBanned(validator), false)
   assert.equal(peerScores.isBanned(stranger), true)
   assert.equal(peerScores.pointsOf(validator), 0)
@@ -98,7 +98,7 @@ test('does not cut a validator off for a flood, which it may only hand on, but d
 
 test('remembers a bounded number of peers', () => {
   const { peerScores } = aConduct()
-  peerScores.punish(stranger, 'bad')
+  peerScores.penalize(stranger, 'bad')
   for (let peer = 0; peer < 2_000; peer++) peerScores.allowRequest(`p${peer}` as PeerId)
   assert.equal(peerScores.invalidCountOf(stranger), 0)
 })

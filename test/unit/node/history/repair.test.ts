@@ -17,7 +17,7 @@ test('a node that lost its database may have signed, whether or not genesis has 
   const { genesis } = await ChainBuilder.create()
   const store = await ChainStore.open({ store: new MemoryStore(), genesis })
   mkdirSync(homePaths(home).damagedDatabase)
-  const old = await openOldDatabase({ home, basis: { genesis, keys: {} }, store, log })
+  const old = await openOldDatabase({ home, localIdentity: { genesis, keys: {} }, store, log })
   await old?.close()
   assert.equal(store.signingNumber, 1)
 })
@@ -30,7 +30,7 @@ test('a node whose damaged database has blocks and no signature has never signed
   await level.close()
   const { genesis } = chain
   const store = await ChainStore.open({ store: new MemoryStore(), genesis })
-  const old = await openOldDatabase({ home, basis: { genesis, keys: {} }, store, log })
+  const old = await openOldDatabase({ home, localIdentity: { genesis, keys: {} }, store, log })
   await old?.close()
   assert.equal(store.signingNumber, 0)
 })
@@ -45,9 +45,11 @@ test('a database behind a link is repaired on its own disk, which has to be ther
     const closing: (() => Promise<void>)[] = []
     const rest = { maxOpenFiles: 64, onWrite: () => undefined, onFailure: () => undefined }
     const onOpen = (close: () => Promise<void>) => closing.push(close)
-    await openDatabase({ home, basis: { genesis, keys: {} }, log, onOpen, ...rest }).finally(async () => {
-      for (const close of closing.reverse()) await close()
-    })
+    await openDatabase({ home, localIdentity: { genesis, keys: {} }, log, onOpen, ...rest }).finally(
+      async () => {
+        for (const close of closing.reverse()) await close()
+      },
+    )
   }
   await assert.rejects(open, {
     code: 'open-failed',

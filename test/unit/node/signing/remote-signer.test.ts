@@ -34,7 +34,7 @@ test('a node with an empty database follows the chain though its signer’s vali
   const sets = new ValidatorSets(genesis)
   Object.defineProperty(sets, 'indexOf', { value: () => undefined })
   const role = await reachSigner({
-    ...{ address: { path }, basis: { genesis, keys: own }, store: { signingNumber: 0 }, sets, log },
+    ...{ address: { path }, localIdentity: { genesis, keys: own }, store: { signingNumber: 0 }, sets, log },
     onOpen: (close) => defer(t, close),
   })
   assert.deepEqual(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type NodeGlance, OperatorLog } from '../../../../src/node/status/operator-log.ts'
+import { type NodeSnapshot, OperatorLog } from '../../../../src/node/status/operator-log.ts'
 
 const notReady = { isReady: false, reason: 'no peers' } as const
 
@@ -11,10 +11,10 @@ function anObservedNode() {
   let nowMs = 1_000
   let next: (() => void) | undefined
   const node = {
-    readiness: notReady as NodeGlance['readiness'],
-    health: { state: 'well', sentence: 'All validators online.' } as NodeGlance['health'],
-    warnings: [] as NodeGlance['warnings'],
-    alarms: [] as NodeGlance['alarms'],
+    readiness: notReady as NodeSnapshot['readiness'],
+    health: { state: 'well', sentence: 'All validators online.' } as NodeSnapshot['health'],
+    warnings: [] as NodeSnapshot['warnings'],
+    alarms: [] as NodeSnapshot['alarms'],
     absent: [] as number[],
     connected: [] as number[],
     finalHeight: 0,
@@ -33,7 +33,7 @@ function anObservedNode() {
         }
       },
     },
-    glance: () => node,
+    snapshot: () => node,
     nameOf: (index) => ['a', 'b', '', 'd'][index] ?? '',
   })
   const pass = (seconds: number) => {

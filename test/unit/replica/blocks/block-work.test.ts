@@ -5,7 +5,7 @@ import { decodeFinalBlock, encodeFinalBlock, type FinalBlock } from '../../../..
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { Mempool } from '../../../../src/mempool/index.ts'
 import { FrameVerifier } from '../../../../src/network/index.ts'
-import { BatchesInHand } from '../../../../src/replica/blocks/batches-in-hand.ts'
+import { HeldBatches } from '../../../../src/replica/blocks/held-batches.ts'
 import { BlockWork } from '../../../../src/replica/blocks/block-work.ts'
 import { ChainHead } from '../../../../src/replica/blocks/chain-head.ts'
 import { BlockExecution } from '../../../../src/replica/blocks/execution.ts'
@@ -58,7 +58,7 @@ async function aFollowerOf(
   const store = await ChainStore.open({ store: disk, genesis })
   const mempool = new Mempool({ maxBytes: 1e7, maxBatches: 100, reservedAuthors: [], nextHeight: 1 })
   const trie = openTrie({ store, rule })
-  const batches = new BatchesInHand({ get: (id) => held.find((batch) => batch.id === id) })
+  const batches = new HeldBatches({ get: (id) => held.find((batch) => batch.id === id) })
   const head = new ChainHead({
     store,
     mempool,

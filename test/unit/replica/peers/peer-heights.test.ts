@@ -30,17 +30,17 @@ function statusAt(finalHeight: number, working = finalHeight + 1): PeerStatus {
 test('no height is believed that validators of the power that may lie claim alone', () => {
   const heights = heightsOf([1, 1, 1, 1])
   heights.note(peerOf(0), statusAt(1_000_000_000))
-  assert.equal(heights.believable, 0)
+  assert.equal(heights.knownFinal, 0)
   heights.note(peerOf(1), statusAt(7))
-  assert.equal(heights.believable, 7)
+  assert.equal(heights.knownFinal, 7)
   heights.note(peerOf(2), statusAt(9))
-  assert.equal(heights.believable, 9)
+  assert.equal(heights.knownFinal, 9)
 })
 
 test('one validator is believed if nobody can lie', () => {
   const heights = heightsOf([1, 1, 1], 'crash')
   heights.note(peerOf(2), statusAt(5))
-  assert.equal(heights.believable, 5)
+  assert.equal(heights.knownFinal, 5)
 })
 
 test('heights of strangers are not believed, and the oldest of them are forgotten', () => {
@@ -48,7 +48,7 @@ test('heights of strangers are not believed, and the oldest of them are forgotte
   heights.note(peerOf(0), statusAt(3))
   for (let stranger = 0; stranger <= 1_002; stranger++)
     heights.note(`stranger ${stranger}` as PeerId, statusAt(1_000 + stranger))
-  assert.equal(heights.believable, 3)
+  assert.equal(heights.knownFinal, 3)
   assert.equal(heights.statusOf('stranger 0' as PeerId), undefined)
   assert.equal(heights.statusOf('stranger 1' as PeerId)?.finalHeight, 1_001)
   assert.equal(heights.statusOf(peerOf(0))?.finalHeight, 3)
@@ -56,11 +56,11 @@ test('heights of strangers are not believed, and the oldest of them are forgotte
 
 test('all blocks before a proven set are final, whoever claims less', () => {
   const heights = heightsOf([1, 1, 1], 'byzantine', 20)
-  assert.equal(heights.believable, 19)
+  assert.equal(heights.knownFinal, 19)
   heights.note(peerOf(0), statusAt(7))
-  assert.equal(heights.believable, 19)
+  assert.equal(heights.knownFinal, 19)
   heights.note(peerOf(1), statusAt(25))
-  assert.equal(heights.believable, 25)
+  assert.equal(heights.knownFinal, 25)
 })
 
 test('who says that a height is final counts once, with any of its nodes', () => {

@@ -17,7 +17,7 @@ const lost: PeerReport = { ...witness, isWitness: false }
 /** Validator 0 works on height 10, and its record has a gap. */
 function aSituation(
   powers: number[],
-  told: Record<number, PeerReport>,
+  reports: Record<number, PeerReport>,
   {
     faultModel = 'byzantine' as FaultModel,
     ...others
@@ -26,8 +26,8 @@ function aSituation(
   return {
     rules: [{ powers, thresholds: thresholdsOf(powers, faultModel) }],
     self: 0,
-    told: new Map(Object.entries(told).map(([validator, answer]) => [Number(validator), answer])),
-    reached: new Set(Object.keys(told).map(Number)),
+    reports: new Map(Object.entries(reports).map(([validator, answer]) => [Number(validator), answer])),
+    reached: new Set(Object.keys(reports).map(Number)),
     next: 10,
     sinceMs: 0,
     nowMs: quietMs + 1,
@@ -72,9 +72,9 @@ test('heartbeats shorten the wait of a validator behind NAT, but replace no answ
 
 test('others that are a quorum end a gap at once, three heights above', () => {
   const early = { nowMs: 1, askedMs: 0 }
-  const told = { 1: { ...witness, ...early }, 2: { ...witness, ...early } }
-  assert.equal(decideRecovery(aSituation([1, 1, 1, 1], told, early)), undefined)
-  const all = { ...told, 3: { ...witness, ...early } }
+  const reports = { 1: { ...witness, ...early }, 2: { ...witness, ...early } }
+  assert.equal(decideRecovery(aSituation([1, 1, 1, 1], reports, early)), undefined)
+  const all = { ...reports, 3: { ...witness, ...early } }
   assert.deepEqual(decideRecovery(aSituation([1, 1, 1, 1], all, early)), { from: 13, isSure: true })
   assert.equal(
     decideRecovery(aSituation([1, 1, 1, 1], { ...all, 3: lost }, early)),
@@ -88,8 +88,8 @@ test('others that are a quorum end a gap at once, three heights above', () => {
 test('while the validators change, the others are a quorum of both sets', () => {
   const rulesOf = (...sets: number[][]) =>
     sets.map((powers) => ({ powers, thresholds: thresholdsOf(powers, 'byzantine') }))
-  const told = { 1: witness, 2: witness, 3: witness }
-  const end = (rules: RecoverySituation['rules']) => decideRecovery(aSituation([1], told, { rules }))
+  const reports = { 1: witness, 2: witness, 3: witness }
+  const end = (rules: RecoverySituation['rules']) => decideRecovery(aSituation([1], reports, { rules }))
   assert.deepEqual(end(rulesOf([1, 1, 1, 1], [1, 1, 1, 9])), { from: 13, isSure: true })
   assert.equal(end(rulesOf([1, 1, 1, 1], [9, 1, 1, 1])), undefined)
 })

@@ -35,7 +35,7 @@ function aValidator(powers: number[], gap?: Gap) {
   const signingGate = new SigningGate({ genesis, signing })
   const recovery = new SigningRecovery({
     ...{ genesis, signing, head: world, keys: {}, sets: { indexOf: () => world.place } },
-    heights: { believable: 0, claimed: world.claimed },
+    heights: { knownFinal: 0, claimed: world.claimed },
     signingGate,
     store: { loadFrames: async () => [] },
     transport: {

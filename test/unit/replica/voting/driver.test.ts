@@ -5,7 +5,7 @@ import { rulesOf } from '../../../../src/codec/index.ts'
 import { createState, type HeightContext, type RestoredHeight } from '../../../../src/consensus/index.ts'
 import { Mempool } from '../../../../src/mempool/index.ts'
 import { InvariantBroken } from '../../../../src/util/assert.ts'
-import { BatchesInHand } from '../../../../src/replica/blocks/batches-in-hand.ts'
+import { HeldBatches } from '../../../../src/replica/blocks/held-batches.ts'
 import type { ChainHead } from '../../../../src/replica/blocks/chain-head.ts'
 import type { Executed } from '../../../../src/replica/blocks/execution.ts'
 import { trusted } from '../../../../src/replica/ports.ts'
@@ -97,7 +97,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     head,
     work,
     pendingWrites,
-    batches: new BatchesInHand(mempool),
+    batches: new HeldBatches(mempool),
   }
   const rest = {
     ...{ ...shared, core, inputs, observe: options.observe },
@@ -105,7 +105,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     commitments: new PoolCommitments({
       ...shared,
       core,
-      heights: { believable: options.claimedHeight ?? 0 },
+      heights: { knownFinal: options.claimedHeight ?? 0 },
     }),
     proofs: new VrfProofs({ ...shared, keys: { proveVrf: () => assert.fail() } }),
     transport: { publish: () => {} },

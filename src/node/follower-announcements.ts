@@ -7,7 +7,7 @@ import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Block, PublicKey } from '../types/index.ts'
 
-interface FollowerNewsOptions {
+interface AnnouncementOptions {
   readonly network: { notifyFollowers(frames: readonly SentFrame[]): void }
   readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'> & {
     readonly sets: Pick<ValidatorSets, 'voterAt'>
@@ -24,18 +24,18 @@ const ageMs = 60
 const intervalMs = 300
 
 /** Starts announcing final blocks to followers. Returns a function that stops it. */
-export function notifyFollowers({ network, replica, votingKey, clock }: FollowerNewsOptions): () => void {
-  let untold: SentFrame | undefined
+export function notifyFollowers({ network, replica, votingKey, clock }: AnnouncementOptions): () => void {
+  let unannounced: SentFrame | undefined
   let cancel: (() => void) | undefined
-  let toldMs = Number.NEGATIVE_INFINITY
+  let announcedMs = Number.NEGATIVE_INFINITY
   const reportLater = () => {
-    const end = untold
-    untold = undefined
-    const delayMs = Math.max(ageMs, toldMs + intervalMs - clock.elapsedMs())
+    const end = unannounced
+    unannounced = undefined
+    const delayMs = Math.max(ageMs, announcedMs + intervalMs - clock.elapsedMs())
     cancel =
       end &&
       clock.schedule(delayMs, () => {
-        toldMs = clock.elapsedMs()
+        announcedMs = clock.elapsedMs()
         network.notifyFollowers([end])
         reportLater()
       })
@@ -46,11 +46,11 @@ export function notifyFollowers({ network, replica, votingKey, clock }: Follower
     if (self === undefined || height < replica.bestKnownHeight) return
     const end = { kind: 'certificate', certificate: finalization } as const
     if (block.header.leader === self) {
-      untold = undefined
+      unannounced = undefined
       network.notifyFollowers([proposalOf(block), end])
       return
     }
-    untold = end
+    unannounced = end
     if (cancel === undefined) reportLater()
   })
   return () => {

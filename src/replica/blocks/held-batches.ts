@@ -18,7 +18,7 @@ interface OrphanLookup {
   get(id: BatchId): { readonly batch: Batch } | undefined
 }
 
-export class BatchesInHand {
+export class HeldBatches {
   readonly #mempool: Pick<Mempool, 'get'>
   readonly #orphans: OrphanLookup | undefined
   /** Bounded by the entries of two commitments: a validator makes one per height, at most one height ahead. */

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BatchesInHand } from '../../../../src/replica/blocks/batches-in-hand.ts'
+import { HeldBatches } from '../../../../src/replica/blocks/held-batches.ts'
 import type { Batch, BatchId } from '../../../../src/types/index.ts'
 
 const aBatch = (id: string) => ({ id }) as Batch
 const idOf = (id: string) => id as BatchId
 
-function inHand(pooled: readonly Batch[] = []): BatchesInHand {
-  return new BatchesInHand({ get: (id) => pooled.find((batch) => batch.id === id) })
+function inHand(pooled: readonly Batch[] = []): HeldBatches {
+  return new HeldBatches({ get: (id) => pooled.find((batch) => batch.id === id) })
 }
 
 test('a batch is in hand while the pool has it, or has not answered yet', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { notifyFollowers } from '../../../src/node/follower-news.ts'
+import { notifyFollowers } from '../../../src/node/follower-announcements.ts'
 import { aChain } from '../network/signed-frames.ts'
 
 const chain = aChain()
