@@ -42,7 +42,7 @@ export default [
       from: '|| this.#isCurrent(peer)) return',
       to: '|| this.isTrusted(peer)) return',
     },
-    killedBy: 'a voucher allows nobody',
+    killedBy: 'every list allows a peer and makes it trusted; a delegation allows nobody',
   },
   {
     name: 'light-users-wait-for-debts',

@@ -9,7 +9,7 @@ export default [
       from: 'this.isCancelled(validator) || this.#hasAddress(shown)',
       to: 'this.#known.has(validator)',
     },
-    killedBy: 'EA2: two cards',
+    killedBy: 'EA2: two address bindings cancel each other in either order, and a third changes nothing',
   },
   {
     name: 'signs-former-validators',
@@ -41,7 +41,7 @@ export default [
       from: '!this.#kept.leadTo(own) &&',
       to: '!this.#kept.all.some((list) => this.#namesNewest(list)) &&',
     },
-    killedBy: 'EA7: a late card',
+    killedBy: 'EA7: a late address binding makes a list, which old contracts can accept after the next block',
   },
   {
     name: 'forgets-signed-lists',
@@ -50,12 +50,12 @@ export default [
       from: '[...this.#lists, ...this.#signed.values()]',
       to: 'this.#lists',
     },
-    killedBy: 'EA7: a list that only a stranger',
+    killedBy: 'EA7: a list that only an untrusted peer has collected gets a later one too',
   },
   {
     name: 'counts-two-cards',
     patch: { file: 'replica/attesting/kept-lists.ts', from: ' && !isUncounted(validator)', to: '' },
-    killedBy: 'EA7: the signature of a validator with two cards',
+    killedBy: 'EA7: the signature of a validator with two address bindings does not end the collection',
   },
   {
     name: 'leaves-after-one-keeper',

@@ -104,7 +104,7 @@ export default [
   {
     name: 'answered-before-disk',
     patch: { file: 'replica/pool/submission.ts', from: 'await isSaved', to: 'void isSaved' },
-    killedBy: 'a batch is told of while it is written',
+    killedBy: 'a batch is announced while it is written, and acknowledged once it is on disk',
   },
   {
     name: 'late-batch-discarded',

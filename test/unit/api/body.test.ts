@@ -13,7 +13,7 @@ async function linesIn(texts: string[], maxLineBytes = 100): Promise<string[]> {
   return lines
 }
 
-test('finds lines wherever the chunks are cut, and passes over blank ones', async () => {
+test('finds lines across any chunk boundaries, and skips blank ones', async () => {
   assert.deepEqual(await linesIn(['a\nb', 'c', 'd\n\n', ' \r\n', 'e']), ['a', 'bcd', 'e'])
   assert.deepEqual(await linesIn(['', '\n\n']), [])
   assert.deepEqual(await linesIn(['last\n']), ['last'])

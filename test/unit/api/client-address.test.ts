@@ -45,13 +45,13 @@ test('reads addresses with a port, in brackets, and IPv4 in IPv6 form', () => {
   }
 })
 
-test('a range of all addresses believes whoever connects, and nobody before', () => {
+test('a range of all addresses trusts the connecting peer, and no hop before it', () => {
   for (const range of ['0.0.0.0/0', '::/0', '10.0.0.0/00']) {
     assert.equal(seenBy([range], '172.18.0.1', '198.51.100.9, 192.0.2.1').address, '192.0.2.1', range)
   }
 })
 
-test('tells the operator of a proxy that hides its clients, and of no other', () => {
+test('warns the operator only about a proxy that hides its clients', () => {
   const nginx = { httpVersion: '1.0' }
   assert.match(seenBy([], '127.0.0.1', '192.0.2.1').advice ?? '', /trustedProxies to \[127\.0\.0\.1\]/)
   assert.match(seenBy([], '127.0.0.1', undefined, nginx).advice ?? '', /does not apply to its clients/)

@@ -34,7 +34,7 @@ function aFeed(t) {
   return { live, state, follow, pass }
 }
 
-test('a client is told at once, and again only when something changed', (t) => {
+test('a client is notified at once, and again only after a change', (t) => {
   const { state, follow, pass } = aFeed(t)
   const client = follow()
   assert.equal(client.text, 'event: live\ndata: {"height":1}\n\n')

@@ -38,7 +38,7 @@ test('names the line that is refused and the ids accepted before it', async (t) 
   }
 })
 
-test('tells where in the lines the pool was full', async (t) => {
+test('reports at which line the mempool was full', async (t) => {
   const { node, post } = callsTo(t)
   node.refusal = { kind: 'refused', code: 'pool-full', reason: 'The pool is full.', index: 1 }
   const reply = await post('/v1/messages', '{"data":""}\n{"data":"AA=="}', ndjson)

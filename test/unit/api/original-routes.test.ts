@@ -32,7 +32,7 @@ test('schedules a message with the original reply to the byte, and again when it
   assert.equal(node.pool({}).messageCount, vectors.chain.messages.length)
 })
 
-test('takes every JSON content type, and refuses others before it looks at the body', async (t) => {
+test('accepts every JSON content type, and rejects others before reading the body', async (t) => {
   const { post, call } = callsTo(t)
   for (const type of [
     'application/json',
@@ -274,7 +274,7 @@ test('says 404 of a key that is not there, and of a pending one after its time',
   assert.match(reply.body, /^No final message has this key/)
 })
 
-test('tells those who would wait beyond the bound to come again', async (t) => {
+test('asks clients beyond the waiting limit to retry', async (t) => {
   const { node, post } = callsTo(t, { maxWaiting: 0 })
   node.pendingKeys.add(keyHex)
   const reply = await post('/merkle_proof', keyBits)
@@ -353,7 +353,7 @@ test('answers unknown paths with an empty 404 and other methods with an empty 40
   }
 })
 
-test('looks at neither body nor content type where there is no such route or method', async (t) => {
+test('ignores body and content type if the route or method does not exist', async (t) => {
   const { call } = callsTo(t)
   const headers = { 'content-type': 'nonsense' }
   for (const [url, status] of [

@@ -84,7 +84,7 @@ test('compressed bodies are refused by name, and an empty one is called empty', 
   assert.equal((await post('/v1/messages', '')).json().detail, 'The body is empty.')
 })
 
-test('OPTIONS tells the methods of a route; a parameter given twice is named', async (t) => {
+test('OPTIONS lists the methods of a route; a repeated parameter is named', async (t) => {
   const { call, get } = callsTo(t)
   const options = await call({ method: 'OPTIONS', url: '//v1/status/' })
   assert.deepEqual([options.statusCode, options.headers.allow], [204, 'GET,HEAD'])

@@ -201,7 +201,7 @@ test('one stream of lines may be larger than the burst', async (t) => {
   assert.equal(reply.statusCode, 202)
 })
 
-test('believes a proxy about the address only where it is told to', async (t) => {
+test('trusts a proxy about the client address only if configured to', async (t) => {
   for (const [trustProxy, seen] of [
     [false, '127.0.0.1'],
     [true, '192.0.2.9'],

@@ -113,7 +113,7 @@ async function settle(): Promise<void> {
 const upTo = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, at) => first + at)
 
-test('tells of every block once, those before and those that come', async (test) => {
+test('streams every block once, both past and future ones', async (test) => {
   const { follow, makeBlocks } = aWorld(test)
   await makeBlocks(20)
   const sink = follow(0)
@@ -166,7 +166,7 @@ test('a slow reader holds a bounded buffer and misses nothing, and others do not
   assert.deepEqual(slow.heights, upTo(1, 50))
 })
 
-test('a reader that takes nothing is told and let go; one that takes a little is not', async (test) => {
+test('a reader that consumes nothing is notified and disconnected; a slow one is not', async (test) => {
   const { follow, makeBlocks, readers, clock } = aWorld(test)
   const stuck = follow(1, { isSlow: true })
   const slow = follow(1, { isSlow: true })
@@ -220,7 +220,7 @@ test('the buffer of a closed connection is free again', async (test) => {
   assert.equal(node.listenerCount, 1)
 })
 
-test('a namespace’s stream has its messages with their places, and no blocks without any', async (test) => {
+test('a namespace’s stream has its messages with their positions, and no blocks without any', async (test) => {
   const { follow, makeBlocks, node } = aWorld(test)
   await makeBlocks(2, 'rollup')
   await makeBlocks(3)
@@ -253,7 +253,7 @@ test('a stream of several namespaces has the messages of each, in the order of t
   )
 })
 
-test('tells of messages as they enter the pool, and a slow reader how many it missed', () => {
+test('streams messages as they enter the mempool, and reports to a slow reader how many it missed', () => {
   const node = new FakeNode()
   const pending = new PendingReaders((listener) => node.onPending(listener))
   const told = []
@@ -287,7 +287,7 @@ test('tells of messages as they enter the pool, and a slow reader how many it mi
   )
 })
 
-test('the place in a quiet namespace is told with the heartbeat, so that coming back is cheap', async (test) => {
+test('the heartbeat carries the position in a quiet namespace, so that resuming is cheap', async (test) => {
   const { follow, makeBlocks } = aWorld(test)
   const sink = follow(1, { namespace: 'rollup' })
   await makeBlocks(7)
@@ -298,7 +298,7 @@ test('the place in a quiet namespace is told with the heartbeat, so that coming 
   assert.match(sink.text, /\n\nid: 7\n\n:\n\n$/)
 })
 
-test('a block that cannot be read ends the stream instead of being passed over', async (test) => {
+test('an unreadable block ends the stream instead of being skipped', async (test) => {
   const { follow, makeBlocks, node } = aWorld(test)
   await makeBlocks(2)
   node.block = async (height) => {

@@ -36,7 +36,7 @@ test('reads a list of the fields in order as the same', () => {
   assert.equal(faultOf('[[8],1,]'), 'syntax')
 })
 
-test('passes over unknown fields, whatever they hold, and over text after the value', () => {
+test('skips unknown fields, whatever they hold, and text after the value', () => {
   const unknown = '{"a":[[],{},[{"b":[1.5e-3,null]}]],"c":"\\u0041 \\" }","d":true}'
   assert.deepEqual(contentOf(`{"x":${unknown},"data":[1],"y":-0.5,"timestamp":2}`), {
     data: [1],
@@ -127,7 +127,7 @@ test('refuses nesting beyond its bound, and takes the last that is within', () =
   assert.equal(faultOf(`{"x":${'['.repeat(1_000_000)}`), 'syntax')
 })
 
-test('names the place of what is wrong', () => {
+test('names the location of an error', () => {
   const result = read('{"data":[1,2,300],"timestamp":0}')
   assert.ok(!result.ok)
   assert.match(result.reason, /data\[2\] must be an integer from 0 to 255, at byte 13/)

@@ -179,7 +179,7 @@ test('gives the genesis file as it is', async (t) => {
   assert.equal((await get('/v1/genesis', { 'if-none-match': String(reply.headers.etag) })).statusCode, 304)
 })
 
-test('tells its limits', async (t) => {
+test('reports its limits', async (t) => {
   const { node, get } = callsTo(t, { rateLimit: false })
   const { protocol, http } = (await get('/v1/config')).json()
   assert.deepEqual(protocol, node.limits())

@@ -124,7 +124,7 @@ describe('a spammer with ever new authors and peers', () => {
   })
 })
 
-describe('a liar among the validators', () => {
+describe('a Byzantine validator', () => {
   test('whose own batches fill its part leaves the others theirs', () => {
     const pool = aPool()
     const { count } = flood(pool, fromPeer('p'), () => 'v0')

@@ -33,7 +33,7 @@ test('a clock within ten seconds of the others gives no warning, however late so
   }
 })
 
-test('a clock that is further off is told, with the direction and how far', () => {
+test('a larger clock skew is reported, with its direction and size', () => {
   for (const [aheadMs, code, words] of [
     [-40_000, 'clock-behind', /40 seconds behind the other validators' clocks/],
     [3 * 3_600_000, 'clock-ahead', /3 hours ahead of the other validators' clocks/],
@@ -55,7 +55,7 @@ test('one validator with a wrong clock does not make three others wrong', () => 
   assert.equal(watch.problem(0), undefined)
 })
 
-test('own commitments that come back tell nothing', () => {
+test('own commitments that come back say nothing about the clock', () => {
   const { watch, hear } = aMachine(60_000)
   for (const height of [1, 2, 3]) hear(height, { validator: 0, theirAheadMs: 60_000 })
   assert.equal(watch.aheadMs, undefined)
@@ -69,7 +69,7 @@ test('the warning ends when the clock is set, without another block', () => {
   assert.equal(watch.problem(0), undefined)
 })
 
-test('without commitments the time of the last block tells that a clock is behind', () => {
+test('without commitments the time of the last block shows that a clock is behind', () => {
   const { watch } = aMachine(0)
   assert.equal(watch.problem(startMs + 10_000), undefined)
   const warning = watch.problem(startMs + 200_000)
@@ -97,7 +97,7 @@ test('a machine that slept while the chain was idle has no wrong clock', () => {
   assert.equal(watch.problem(startMs), undefined)
 })
 
-test('a node that gets every commitment late is not told that its clock is ahead', () => {
+test('a node that gets every commitment late is not warned that its clock is ahead', () => {
   const { watch, hear } = aMachine(0)
   hear(1)
   for (let height = 2; height < 40; height++) hear(height, { delayMs: 40_000 })

@@ -10,7 +10,7 @@ const now = 1_000
 const later = now + 1e6
 const peer = (name: string) => name as PeerId
 
-test('a vouched peer counts as a node of its validator, up to a number and a time', async () => {
+test('a delegated peer counts as a node of its validator, within limits of number and time', async () => {
   const { genesis } = await ChainBuilder.create()
   const sets = new ValidatorSets(genesis)
   let changes = 0
@@ -33,7 +33,7 @@ test('a vouched peer counts as a node of its validator, up to a number and a tim
   assert.equal(sets.members.get(peer('b')), undefined)
 })
 
-test('a vouched peer that has gone is no node of its validator until it is back, and finds room then', async () => {
+test('a delegated peer that disconnected is not a member until it returns, and is accepted then', async () => {
   const { genesis } = await ChainBuilder.create()
   const sets = new ValidatorSets(genesis)
   sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
@@ -72,7 +72,7 @@ test('several nodes of one validator have one say about heights, the highest of 
   assert.equal(heights.knownFinal, 11)
 })
 
-test('a voucher has one encoding', () => {
+test('a delegation has one encoding', () => {
   const delegation = { validator: 258, until: 5, signature: new Uint8Array(64).fill(9) }
   const bytes = encodeDelegation(delegation)
   assert.equal(Buffer.from(bytes).toString('hex'), `01020000000000000005${'09'.repeat(64)}`)

@@ -21,7 +21,7 @@ test('a chain with a hole among its last blocks is damage, not a bug of the prog
   await assert.rejects(loadChain({ genesis, store, trie: await openStateTrie({ store }) }), damage)
 })
 
-test('a header in the place of another is not believed: the block has its own', async () => {
+test('a substituted header is not trusted: the block has its own', async () => {
   const backing = new MemoryStore()
   const { genesis, store } = await aChain(backing)
   const [third, fourth] = [3, 4].map((height) => heightKey('header', height))

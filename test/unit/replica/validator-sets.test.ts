@@ -22,7 +22,7 @@ async function aChangedChain(powers: readonly number[] = [2, 1, 1, 0]) {
   return { store, chain }
 }
 
-test('a checkpoint tells who the validators are today, and that nobody signs up to its block', async () => {
+test('a checkpoint determines the current validators, and that nobody signs up to its block', async () => {
   const { chain } = await aChangedChain()
   await chain.addBlocksUpTo(9)
   const { set } = chain.state
@@ -188,7 +188,7 @@ describe('Sets', () => {
   })
 })
 
-test('newer rules than a release knows are told from their request on, and met at their first height', async () => {
+test('an unsupported protocol version is reported from its change request on, and applies at its first height', async () => {
   const { genesis } = await ChainBuilder.create()
   const first = setOfGenesis(genesis)
   const newer = makeSet({ ...first, number: 1, protocol: 2 }, sha256)

@@ -36,7 +36,7 @@ test('takes the two heights above the final one; ignores without blame what is b
   assert.equal(counters.of('ignored_ahead'), 1)
 })
 
-test('keeps what a validator sent too early until the chain is there, and nothing of strangers', async () => {
+test("buffers a validator's early frames until the chain reaches them, but none from untrusted peers", async () => {
   const validator = chain.genesis.validators[1]?.peerId
   const { admit, frames, chainTip, clock } = anAdmission({ final: 10 })
   for (const height of [13, 14, 19]) admit(voteOf(height), 'direct', validator)

@@ -80,7 +80,7 @@ test('some versions of a proposal are forwarded, and any number is accepted from
   assert.deepEqual(admitAll('direct', leader), [...four, 'accept'])
 })
 
-test('votes and proposals of views that the core does not look at yet are not handed on; certificates are', () => {
+test('votes and proposals of views that the core does not process yet are not delivered; certificates are', () => {
   const { admit, counters } = anAdmission({ viewMax: 8 })
   const voteAt = (height: number, view: number): Frame => ({
     kind: 'vote',

@@ -51,7 +51,7 @@ test('a large commitment with a good signature is taken, and verified once', () 
   assert.equal(verifier.verifications, 1)
 })
 
-test('a commitment with more entries than its height allows is refused without a look at them', () => {
+test('a commitment with more entries than its height allows is rejected without decoding them', () => {
   const { admit, counters, verifier } = anAdmission()
   const most = verifier.context.entriesMax
   assert.equal(admit({ kind: 'pool-commitment', commitment: commitmentOf(Math.min(most, 1_001)) }), 'reject')

@@ -43,7 +43,7 @@ async function publishedOf(unread: Record<string, number>): Promise<number> {
   return published.length
 }
 
-test('strangers that read nothing do not silence gossip while validators read', async () => {
+test('untrusted peers that read nothing do not stall gossip while validators read', async () => {
   const strangers = { a: 5 * MiB, b: 5 * MiB, c: 5 * MiB, d: 5 * MiB, e: 5 * MiB }
   assert.equal(await publishedOf({ ...strangers, validator1: 0, validator2: 0, validator3: 0 }), 3)
 })
@@ -52,7 +52,7 @@ test('while most validators are behind, nothing more is published', async () => 
   assert.equal(await publishedOf({ a: 0, b: 0, c: 0, validator1: 5 * MiB, validator2: 5 * MiB }), 1)
 })
 
-test('a node that knows strangers only waits for most of them', async () => {
+test('a node with only untrusted peers waits for most of them', async () => {
   assert.equal(await publishedOf({ a: 5 * MiB, b: 5 * MiB, c: 0 }), 1)
   assert.equal(await publishedOf({ a: 5 * MiB, b: 0, c: 0 }), 3)
 })

@@ -37,7 +37,7 @@ function aNode({
 
 const heartbeat = (options = {}) => aNode(options).make() ?? assert.fail()
 
-test('a heartbeat tells the height of a validator through any relay, and a follower sends none', async () => {
+test("a heartbeat carries a validator's height through any relay, and a follower sends none", async () => {
   const follower = aNode({ seed: 2 })
   assert.equal(follower.admit(heartbeat()), 'accept')
   await Promise.resolve()
@@ -62,7 +62,7 @@ test('a relay is blamed for an altered heartbeat, which does not keep out the re
   assert.deepEqual([seen.blamed, admit(heartbeat())], [3, 'accept'])
 })
 
-test("a validator's budget is shared by all its nodes, however many it vouches for", () => {
+test("a validator's budget is shared by all its nodes, however many it delegates to", () => {
   const seeds = Array.from({ length: 20 }, (_, at) => 10 + at)
   const members = [validator, ...seeds.map((seed) => peerIdOf(signerOf(seed).publicKey))]
   const { admit, clock } = aNode({ seed: 2, members, indexOf: (at) => Math.min(at, 1) })

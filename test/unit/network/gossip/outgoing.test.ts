@@ -63,7 +63,7 @@ test('gossip is left out where every peer gets its own copy', () => {
   assert.deepEqual(waysOf({}, tell), [])
 })
 
-test('followers get batches and what is told to them, in one message, and no votes', () => {
+test('followers get batches and announcements in one message, and no votes', () => {
   assert.deepEqual(waysOf({ followers: 1 }), ['direct', 'followers within 10 ms'])
   assert.deepEqual(waysOf({ followers: 1 }, sendVote), ['direct'])
   assert.deepEqual(waysOf({ followers: 1 }, tell), ['followers within 10 ms', 'followers within 0 ms'])

@@ -33,7 +33,7 @@ function aNode(policy = {}) {
   return { sets, clock, access, allowed }
 }
 
-test('every list allows a peer and makes it trusted; a voucher allows nobody', () => {
+test('every list allows a peer and makes it trusted; a delegation allows nobody', () => {
   const lists = [
     { allowlist: [c] },
     { privatePeerIds: [c] },

@@ -97,7 +97,7 @@ test('leaves a peer alone that was cut off', () => {
   assert.deepEqual(duePeers(), [c])
 })
 
-test('dials strangers only while peers are wanted, and forgets those that never answer', () => {
+test('dials untrusted peers only while peers are wanted, and evicts those that never answer', () => {
   const { book, clock, duePeers } = aBook({ wantedPeers: 1 })
   book.learn(stranger, [address(1)], 'pex')
   assert.deepEqual(duePeers(new Set([a])), [])
@@ -170,7 +170,7 @@ test('never grows beyond its bound, and keeps validators and bootstrap peers in 
   assert.ok([c, stranger].every((id) => book.known().some(({ peer }) => peer === id)))
 })
 
-test('tells validators first', () => {
+test('lists validators first', () => {
   const { book } = aBook()
   for (const peer of [stranger, ...moreStrangers, c]) book.learn(peer, [address(1)], 'itself')
   assert.equal(book.known()[0]?.peer, c)
@@ -227,7 +227,7 @@ test('a live validator is tried soon, however many are dead', () => {
   }
 })
 
-test('strangers that others made up push out none that is known better', () => {
+test('peers that others fabricated evict none that is better known', () => {
   const { book } = aBook()
   book.learn(stranger, [address(1)], 'itself')
   const many = aChain({ count: 120 }).genesis.validators.map(({ peerId }) => peerId)
@@ -236,7 +236,7 @@ test('strangers that others made up push out none that is known better', () => {
   assert.deepEqual(book.addressesOf(stranger), [address(1)])
 })
 
-test('a stranger being dialled counts as one that is wanted', () => {
+test('an untrusted peer being dialled counts towards the wanted peers', () => {
   const { book, duePeers } = aBook({ wantedPeers: 1 })
   for (const peer of [stranger, ...moreStrangers]) book.learn(peer, [address(1)], 'pex')
   assert.equal(duePeers().length, 1)

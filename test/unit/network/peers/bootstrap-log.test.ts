@@ -24,7 +24,7 @@ function aLog() {
   return { bootstrap, fail, clock, lines }
 }
 
-test('tells why a bootstrap address fails, once for each reason, and not in the first two seconds', () => {
+test('logs why a bootstrap address fails, once for each reason, and not in the first two seconds', () => {
   const { bootstrap, fail, clock, lines } = aLog()
   bootstrap.take(`${address}/p2p/${peer}`)
   fail('refused')
@@ -39,7 +39,7 @@ test('tells why a bootstrap address fails, once for each reason, and not in the 
   ])
 })
 
-test('tells when the peer is there after all, and tells of its next absence again', () => {
+test('logs when the peer comes online after all, and logs its next outage again', () => {
   const { bootstrap, fail, clock, lines } = aLog()
   bootstrap.take(address)
   const failForLong = () => {
@@ -55,7 +55,7 @@ test('tells when the peer is there after all, and tells of its next absence agai
   assert.deepEqual(lines, [refused, 'info connected to bootstrap peer', refused])
 })
 
-test('tells of a bootstrap peer that answers and is of no use, and leaves other peers to the caller', () => {
+test('logs a bootstrap peer that answers but is unusable, and leaves other peers to the caller', () => {
   const { bootstrap, lines } = aLog()
   bootstrap.take(address)
   bootstrap.answered({ address }, peer)
@@ -92,7 +92,7 @@ test('names the cause of a failed dial', () => {
   for (const [error, reason] of causes) assert.match(dialFailure(Object.assign(new Error(), error)), reason)
 })
 
-test('tells of a silent address after its first dial, and of the one of two peers that failed', () => {
+test('logs a silent address after its first dial, and which of two peers failed', () => {
   const { bootstrap, clock, lines } = aLog()
   bootstrap.take(`${address}/p2p/${peer}`)
   bootstrap.take(`${address}/p2p/${peer}`)

@@ -42,7 +42,7 @@ test('forgives faults that are rare', () => {
   assert.deepEqual(cutOff, [])
 })
 
-test('lets a validator back sooner than a stranger, and each begins anew', () => {
+test('bans a validator for less time than an untrusted peer, and resets the score of each', () => {
   const { peerScores, clock } = aConduct()
   for (const peer of [stranger, validator])
     for (let fault = 1; fault <= 10; fault++) peerScores.penalize(peer, 'bad')

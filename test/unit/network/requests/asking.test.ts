@@ -77,7 +77,7 @@ const heightsOf = async (blocks) => {
   return heights
 }
 
-test('both sides tell their status', async () => {
+test('both sides send their status', async () => {
   const told: unknown[] = []
   const { ask } = twoSides({ status: (theirs, from) => told.push([theirs, from]) && status })
   const own = { ...status, finalHeight: 3 }
@@ -167,7 +167,7 @@ test('a reply of one record has no second one, and none at all is a broken strea
   assert.deepEqual(none.seen.blamed, [])
 })
 
-test('bytes that are no request get no answer, and an error of this node is told to it', async () => {
+test('a malformed request gets no answer, and an internal error is reported to this node', async () => {
   const bug = new Error('a bug')
   const { ask, answer, seen } = twoSides({ sets: () => Promise.reject(bug) })
   assert.equal(answer('sets', Uint8Array.of(1), asker), undefined)

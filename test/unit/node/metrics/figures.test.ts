@@ -77,7 +77,7 @@ test('a stream’s length is no time of a request', async () => {
   assert.match(text, /^diseq_http_request_seconds_count\{route="\/v1\/status"\} 1$/m)
 })
 
-test('storage with a stopwatch does the same, and tells of writes that fail as well', async () => {
+test('timed storage behaves the same, and also reports failed writes', async () => {
   const told: boolean[] = []
   const onWrite = ({ isSynced, ms }: { isSynced: boolean; ms: number }) => {
     assert.ok(ms >= 0)

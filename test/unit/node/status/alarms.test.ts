@@ -52,7 +52,7 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(namesOf({ disk: { freeBytes: 1e9, daysLeft: null } }), ['DiseqDiskNearlyFull'])
 })
 
-test('watches the disk of the database and that of the home, and tells of the one that fills up', async () => {
+test('watches the disks of the database and of the home, and reports the one that fills up', async () => {
   const state = { home: 5_000, database: 90_000, nowMs: 0 }
   const now = () => state.nowMs
   const disks = [new Disk(async () => state.home, now), new Disk(async () => state.database, now)]
@@ -66,7 +66,7 @@ test('watches the disk of the database and that of the home, and tells of the on
   assert.equal(new Disks(disks).forecast.freeBytes, 1_000)
 })
 
-test('tells for how many days the disk lasts, once it has watched it for ten minutes', async () => {
+test('forecasts how many days the disk lasts, after watching it for ten minutes', async () => {
   const state = { freeBytes: 1_000, nowMs: 0 }
   const disk = new Disk(
     async () => state.freeBytes,

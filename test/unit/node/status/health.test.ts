@@ -102,7 +102,7 @@ test('counts power where validators differ in it', () => {
   assert.match(healthOf(facts({ validators, quorum: 7 })).sentence, /tolerates losing 2 more voting power/)
 })
 
-test('tells an idle network, a young one and one that is behind apart', () => {
+test('distinguishes an idle network, a young one and one that is behind', () => {
   assert.match(
     healthOf(facts({ lastBlockAgeMs: 180_000 })).sentence,
     /^Idle\. Last block 3 minutes ago\. All validators online\./,

@@ -26,7 +26,7 @@ function commit(core: CoreState, ...validators: number[]): void {
 
 const append = { kind: 'append-block' } as Output
 
-test('tells the phases of a height as they end', () => {
+test('reports the phases of a height as they end', () => {
   const { core, at } = aWatch()
   assert.deepEqual(at(0), [])
   commit(core, 0)

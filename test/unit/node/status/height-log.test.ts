@@ -27,7 +27,7 @@ function aStore(tip) {
   }
 }
 
-test('recent blocks are told from memory, older ones from the store, and none beyond the last', async () => {
+test('recent blocks are served from memory, older ones from the store, and none beyond the last', async () => {
   const log = new HeightLog()
   log.onFinal({ height: 3, final: aFinal(3) })
   const store = aStore(3)

@@ -20,7 +20,7 @@ function membership(
 
 const leaving = { from: 9, power: 2, needed: 2, waiting: 0, behind: 0, mayStop: true }
 
-test('nothing is told of a validator that stays, nor of a node that never was one', () => {
+test('nothing is reported for a validator that stays, nor for a node that never was one', () => {
   assert.equal(membership({}), undefined)
   assert.equal(membership({ votingKey: aValidator(2).votingKey, isValidator: false }), undefined)
 })

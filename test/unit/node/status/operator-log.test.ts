@@ -46,7 +46,7 @@ function anObservedNode() {
   return { operatorLog, node, lines, pass, isWaiting: () => next !== undefined }
 }
 
-test('tells of validators that come and go, once each', () => {
+test('logs validators that connect and disconnect, once each', () => {
   const { node, lines, pass } = anObservedNode()
   node.connected = [1, 2]
   pass(2)
@@ -60,7 +60,7 @@ test('tells of validators that come and go, once each', () => {
   ])
 })
 
-test('tells that the node is ready at once, that it no longer is when that lasts', () => {
+test('logs at once that the node is ready, and that it is not only when that persists', () => {
   const { node, lines, pass } = anObservedNode()
   node.readiness = { isReady: true }
   pass(1)
@@ -143,7 +143,7 @@ test('sums up once a minute what became final, and at the end', () => {
   assert.equal(isWaiting(), false)
 })
 
-test('tells each warning when it begins, and when it ends', () => {
+test('logs each warning when it starts and when it ends', () => {
   const { node, lines, pass } = anObservedNode()
   node.warnings = [{ code: 'clock-ahead', reason: 'the clock is 20 seconds ahead' }]
   pass(2)
@@ -157,7 +157,7 @@ test('tells each warning when it begins, and when it ends', () => {
   ])
 })
 
-test('tells once when a validator joins, leaves or may be switched off', () => {
+test('logs once when a validator joins, leaves or may be shut down', () => {
   const { node, lines, pass } = anObservedNode()
   const tell = (reason: string | undefined) => {
     Object.assign(node, { membership: reason === undefined ? undefined : { reason } })
@@ -180,7 +180,7 @@ test('says the sentence again when others are away than before', () => {
   assert.deepEqual(lines.slice(1), ['warn 1 is away. {"height":0}', 'warn 3 is away. {"height":0}'])
 })
 
-test('tells an alarm that lasts with its remedy, once, and its end', () => {
+test('logs a persistent alarm with its remedy, once, and its end', () => {
   const { node, lines, pass } = anObservedNode()
   node.readiness = { isReady: true }
   for (const seconds of [9, 60]) {

@@ -19,7 +19,7 @@ test('the warning about open peers names validators, and at most three peers', (
   assert.deepEqual(warnings, [{ code: 'open-peer', reason }])
 })
 
-test('only a permissioned standby node without a quorum is told to get listed', () => {
+test('only a permissioned standby node without a quorum is advised to get listed', () => {
   const readiness = { isReady: false, code: 'no-quorum', reason: 'too few' } as const
   const { reason } = withAllowlistHint(readiness, sourcesOf('standby', {}))
   assert.equal(reason, 'too few; the other validators must have standby on their allowlists')

@@ -54,7 +54,7 @@ test('votes that others bring show that a validator is here; those of its last m
   assert.equal(presence.awayMs(1), undefined)
 })
 
-test('tells at which height a connection began, and of whom a follower has seen nothing', () => {
+test('reports at which height a connection began, and which validators a follower has not seen', () => {
   const { state, presence, pass } = aPresence({ isValidator: false })
   pass(1_000)
   Object.assign(state, { height: 7, connected: new Set([0, 1]) })

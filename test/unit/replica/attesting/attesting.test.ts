@@ -92,7 +92,7 @@ test('each validator speaks for itself alone, and one that does not know the que
   assert.deepEqual([plain(reply?.attestations), reply?.declined], [plain(words.slice(0, 3)), [4]])
 })
 
-test('a node without a vote asks three validators for all, and no lie replaces the truth', async () => {
+test('a follower asks three validators for all, and no false reply replaces a correct one', async () => {
   for (const liar of [0, 1, 2]) {
     const world = await AttestingWorld.create()
     await world.start([0, 1, 2, 3, follower].filter((at) => at !== liar))

@@ -50,7 +50,7 @@ test('too few validators make no list, and ask less and less often', async () =>
   assert(times.length < 20 && there(times.at(-1)) > 560_000, `${times}`)
 })
 
-test('EA6: a node signs its own list, whichever cards the asker shows', async () => {
+test('EA6: a node signs its own list, whichever address bindings the requester shows', async () => {
   const world = await settled([0, 1, 2, 3])
   const cards = [0, 1, 2].map((at) => world.keyOf(at))
   assert.deepEqual(await signatureOf(world, 0, { cards }), await wordOn(world, [0, 1, 2, 3], 0))
@@ -76,7 +76,7 @@ test('EA5: lists are signed for the last 64 blocks, and only of the newest valid
   assert.deepEqual([await count(70), await count(71)], [0, 1])
 })
 
-test('EA2: two cards cancel each other, whichever a node saw first, and a third changes nothing', async () => {
+test('EA2: two address bindings cancel each other in either order, and a third changes nothing', async () => {
   const world = await AttestingWorld.create()
   await world.start([0, 1, 2])
   for (const at of [0, 1, 2]) world.node(at).lists.bindings.learn([world.keyOf(3, at)], world.peerId(3))
@@ -86,7 +86,7 @@ test('EA2: two cards cancel each other, whichever a node saw first, and a third 
   assert.deepEqual(world.reports, [])
 })
 
-test('EA7: a late card makes a list, which old contracts can take after the next block', async () => {
+test('EA7: a late address binding makes a list, which old contracts can accept after the next block', async () => {
   const world = await settled([0, 1, 2])
   await world.start([3])
   await world.pass(300_000)
@@ -99,7 +99,7 @@ test('EA7: a late card makes a list, which old contracts can take after the next
   )
 })
 
-test('EA7: a list that only a stranger has collected gets a later one too', async () => {
+test('EA7: a list that only an untrusted peer has collected gets a later one too', async () => {
   const world = await settled([0, 1, 2])
   await world.addBlock()
   for (const at of [0, 1, 2]) assert.equal((await signatureOf(world, at)).length, 1)
@@ -110,7 +110,7 @@ test('EA7: a list that only a stranger has collected gets a later one too', asyn
   assert.equal(world.disks.get(0)?.lists.at(-1)?.height, 3)
 })
 
-test('EA7: the signature of a validator with two cards does not end the asking', async () => {
+test('EA7: the signature of a validator with two address bindings does not end the collection', async () => {
   const world = await settled([0, 1, 2, 3], [1, 1, 1, 1, 0])
   world.stop(2)
   await world.change([0, 0, 0, 0, 1])
@@ -168,7 +168,7 @@ test('new contracts can begin after a set went without signing, and old ones fol
   assert.equal(lastSigners(world, 1), '01')
 })
 
-test('a node without a file gets all lists, in several replies, also after a liar gave it only the last', async () => {
+test('a node without a file gets all lists, in several replies, even after a Byzantine peer sent only the last', async () => {
   const world = await settled([0], [1, 0])
   for (let power = 2; power <= 10; power += 1) {
     await world.change([power, 0])
@@ -186,7 +186,7 @@ test('a node without a file gets all lists, in several replies, also after a lia
   assert.equal(await count(), 10)
 })
 
-test('no list is taken over with false signatures, cards, powers, threshold or height, or too few signers', async () => {
+test('no list is imported with false signatures, bindings, powers, threshold or height, or too few signers', async () => {
   const world = await AttestingWorld.create()
   const list = world.listOf([0, 1, 2, 3])
   const good = await world.signed(list, [0, 1, 2])
@@ -218,7 +218,7 @@ test('no list is taken over with false signatures, cards, powers, threshold or h
   }
 })
 
-test('cards of strangers, a false signature and lists without end hold nobody up', async () => {
+test('bindings of outsiders, a false signature and endless lists stall no one', async () => {
   const world = await AttestingWorld.create()
   const own = world.keyOf(3)
   const lists = Array(8).fill(await world.signed(world.listOf([0, 1, 3]), [3]))
@@ -237,7 +237,7 @@ test('cards of strangers, a false signature and lists without end hold nobody up
   assert.deepEqual(world.reports, [`${follower}: a card that its validator did not sign`])
 })
 
-test('a write that fails is told and tried again', async () => {
+test('a failed write is reported and retried', async () => {
   const world = await AttestingWorld.create([1])
   let failures = 2
   const save = async (kept: never) => {

@@ -54,7 +54,7 @@ test('a listed batch is requested from its lister, unless this node or the chain
   assert.deepEqual(wanted, ['7 of 3', '7 of 2', '8 of 2'])
 })
 
-test('a list of a height that is over, or beyond the next, makes it want nothing: a liar can sign any', async () => {
+test('a commitment for a past height, or beyond the next, triggers no fetch: a Byzantine validator can sign any', async () => {
   const { wants, wanted, fetcher } = someWants()
   for (const height of [1, 10, 13, 2 ** 52]) wants.onCommitment(listOf(3, height, [height]))
   await turn()

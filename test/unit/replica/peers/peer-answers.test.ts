@@ -89,14 +89,14 @@ test('a request for many large batches reads no more of them than the reply has'
   assert.equal(read.length, 13)
 })
 
-test('final blocks are told as they are stored, up to the first that is not there', async () => {
+test('final blocks are served as stored, up to the first missing one', async () => {
   const { chain, answers } = await anAnsweringNode()
   const blocks = []
   for await (const bytes of answers.blocks({ from: 1, count: 3 })) blocks.push(bytes)
   assert.deepEqual(blocks, [await chain.store.readFinalBytes(1)])
 })
 
-test('status tells the chain and what is held; a block that the asker names comes with what it lacks', async () => {
+test('status reports the chain and what is held; a block that the requester names comes with what it lacks', async () => {
   const { chain, core, answers, framesOf } = await anAnsweringNode()
   const { genesisHash, finalHeight, finalBlockId, holding } = answers.status()
   assert.deepEqual([genesisHash, finalHeight, finalBlockId], [chain.genesis.hash, 1, chain.state.blockId])

@@ -27,7 +27,7 @@ function statusAt(finalHeight: number, working = finalHeight + 1): PeerStatus {
   return { genesisHash: '' as Hash, finalBlockId: '' as PeerStatus['finalBlockId'], finalHeight, holding }
 }
 
-test('no height is believed that validators of the power that may lie claim alone', () => {
+test('no height is trusted that only the tolerated Byzantine power claims', () => {
   const heights = heightsOf([1, 1, 1, 1])
   heights.note(peerOf(0), statusAt(1_000_000_000))
   assert.equal(heights.knownFinal, 0)
@@ -37,13 +37,13 @@ test('no height is believed that validators of the power that may lie claim alon
   assert.equal(heights.knownFinal, 9)
 })
 
-test('one validator is believed if nobody can lie', () => {
+test('one validator is trusted if no fault is tolerated', () => {
   const heights = heightsOf([1, 1, 1], 'crash')
   heights.note(peerOf(2), statusAt(5))
   assert.equal(heights.knownFinal, 5)
 })
 
-test('heights of strangers are not believed, and the oldest of them are forgotten', () => {
+test('heights of untrusted peers do not count, and the oldest are evicted', () => {
   const heights = heightsOf([1, 1, 1], 'crash')
   heights.note(peerOf(0), statusAt(3))
   for (let stranger = 0; stranger <= 1_002; stranger++)

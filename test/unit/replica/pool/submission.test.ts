@@ -8,7 +8,7 @@ import { aPoolNode, signer } from '../../../support/submissions.ts'
 /** Wall time stands still: no wait depends on it. */
 const wallMs = 1e12
 
-test('a batch is told of while it is written, and answered for when it is on disk', async () => {
+test('a batch is announced while it is written, and acknowledged once it is on disk', async () => {
   const happened: string[] = []
   const { promise: isWritten, resolve: written } = Promise.withResolvers<void>()
   const { submissions, store } = await aPoolNode({
@@ -46,7 +46,7 @@ test('says which messages add nothing: in the chain, in the pool, being written,
   assert.equal('duplicates' in (await submissions.submit([messageOf(5)])), false)
 })
 
-test('while more waits than blocks take in good time, clients are told to come again; what is known is still accepted, and so is what the node itself has to say', async () => {
+test('while the backlog is too long, clients are asked to retry; known messages and the node’s own are still accepted', async () => {
   const MiB = 1024 * 1024
   const { submissions, mempool, clock } = await aPoolNode({ backlogMaxMs: 1_000 })
   for (const name of ['pinnedBytes', 'pinnedGoneBytes'])

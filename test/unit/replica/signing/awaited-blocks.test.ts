@@ -35,7 +35,7 @@ test('blocks are due up to the height for which a validator waits', () => {
   assert.deepEqual(due, [10, 11])
 })
 
-test('a validator that works, and a stranger, wait for nothing', () => {
+test('a working validator and an untrusted peer cause no wait', () => {
   const { due, notify } = aNode()
   notify(9, 10)
   notify(9, 0)
@@ -43,7 +43,7 @@ test('a validator that works, and a stranger, wait for nothing', () => {
   assert.deepEqual(due, [])
 })
 
-test('a liar has three blocks a minute', () => {
+test('a Byzantine validator is limited to three blocks a minute', () => {
   const { awaited, at, due, notify } = aNode()
   notify(9, 1_000)
   for (; at.height < 20; at.height += 1) awaited.poll()

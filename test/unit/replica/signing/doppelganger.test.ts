@@ -217,7 +217,7 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     assert.equal(signing.halted, 'used-elsewhere')
   })
 
-  it('when it fetched a long chain in a gap, and others then told its last signatures', async () => {
+  it('when it fetched a long chain in a gap, and others then reported its last signatures', async () => {
     const { record, signing } = await aValidator()
     await record.startRecovery()
     const notify = (height: number) =>

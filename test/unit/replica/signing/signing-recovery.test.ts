@@ -161,7 +161,7 @@ test('the height begins again when a signer that refused everything is back with
   assert.deepEqual(changes, [0, 0, 1, 1])
 })
 
-test('a validator tells the others its status as long as it waits for its first height', async () => {
+test('a validator sends the others its status while it waits for its first height', async () => {
   const { signing, world, poll } = aValidator([1, 1, 1, 1])
   await poll()
   const toldWith = async (firstHeight: number) => {

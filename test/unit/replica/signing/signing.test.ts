@@ -32,7 +32,7 @@ async function aRecord(t: TestContext): Promise<SigningRecord> {
   })
 }
 
-test('heights below those of its record are passed over without an alarm; a second signature is one', async (t) => {
+test('heights below those of its record are skipped without an alarm; a second signature raises one', async (t) => {
   const record = await aRecord(t)
   const signing = new Signing({ record, votingKey, sets: { indexOf: () => 0, provenFrom: 0 }, log })
   assert.equal((await signing.signAll([commitment(5), notarize(5)])).length, 2)

@@ -71,7 +71,7 @@ test('one that nobody has is given up after a minute, and not where somebody has
   }
 })
 
-test('the minute counts only while the height waits and the others can tell what they have', async () => {
+test('the minute counts only while the height is stalled and the others can report what they have', async () => {
   for (const condition of ['isWanted', 'areOthersThere'] as const) {
     const { lost, told, at, after } = aValidator()
     lost.isLost(commitment('b'))
