@@ -61,7 +61,11 @@ export function withSigningCase(scenario: Scenario, given: SigningCase): Scenari
   )
   return {
     ...scenario,
-    ...{ powers, faultModel, faults, byzantine, operators: { mayDecide } },
+    powers,
+    faultModel,
+    faults,
+    byzantine,
+    operators: { mayDecide },
     observers: 0,
     incoming: 0,
     plannedChanges: [],

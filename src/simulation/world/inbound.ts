@@ -77,7 +77,9 @@ export class Inbound {
     this.#slots = new RequestSlots(isTrusted)
     this.#admission = new Admission({
       ...options,
-      ...{ peerScores: this.peerScores, counters: new Counters(), crypto: { sha256Hex } },
+      peerScores: this.peerScores,
+      counters: new Counters(),
+      crypto: { sha256Hex },
       handler: { ...handler, onFrame },
       untrustedMessagesPerSecond: defaultSettings.untrustedMessagesPerSecond,
     })
