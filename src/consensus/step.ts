@@ -39,7 +39,7 @@ export function step(state: CoreState, input: Input, nowMs = 0): Output[] {
   if (isSynchronous(state)) return stepInTime(state, input, nowMs)
   const outputs: Output[] = []
   if (!note(state, input, outputs)) return outputs
-  // F ends the height, so later inputs have no effect.
+  // A finalization ends the height, so later inputs have no effect.
   let isActing = state.context.height > 0
   while (isActing && state.finalization === undefined) isActing = rules.some((rule) => rule(state, outputs))
   return outputs

@@ -1,8 +1,9 @@
 // The mempool: this node's batches that are not yet final (protocol §2, §3.1). A batch stays while the next block
-// could include one of its messages, or while a predecessor remains, because a gap in the links would lose the order
-// of the batches around it. The pool owns its state and reads no clock; storage mirrors its results. Quotas apply only
-// on admission (`Shares`). There is no eviction: a batch stays until it is in the chain or unusable, so one
-// acknowledged with 202 survives a full pool.
+// could include one of its messages, or while one of its predecessors (its author's earlier batches, O1) is in the
+// pool. Removing it sooner would break the chain of predecessors that keeps later batches behind earlier ones.
+// The pool owns its state and reads no clock; storage mirrors its results. Quotas apply only on admission (`Shares`).
+// There is no eviction: a batch stays until it is in the chain or unusable, so one acknowledged with 202 survives a
+// full pool.
 import { isReserved, isTrailer, predecessorsOf } from '../codec/index.ts'
 import type { Batch, BatchId, Height, Message, MessageId, PublicKey, TimeMs } from '../types/index.ts'
 import { type Holder, LiveMessages } from './live-messages.ts'
@@ -19,8 +20,8 @@ import {
 interface MempoolOptions {
   /** Limit on the total charge of all batches (`chargeOf`), which approximates their memory. A quarter is reserved for
    *  proposed blocks, so voting on any block is guaranteed if this is at least 4 times the largest block's charge. A
-   *  non-validator's batch may use a fifth of three sixteenths, so its largest batches are admitted only if this is at
-   *  least 27 times their charge. */
+   *  non-validator may fill a fifth of the shared partition, which is three sixteenths of the pool, so its largest
+   *  batches are admitted only if this is at least 27 times their charge. */
   readonly maxBytes: number
   readonly maxBatches: number
   /** As for `reserveFor`. */
@@ -103,7 +104,7 @@ export function chargeOf(batch: Pick<Batch, 'bytes' | 'messages'>): number {
   return batchOverheadBytes + batch.bytes.length + messageOverheadBytes * batch.messages.length
 }
 
-/** Messages without a namespace share one. Reserved messages are not ordered. */
+/** The namespaces in which these messages need FIFO order. "No namespace" counts as one; reserved ones are exempt. */
 function namespacesOf(messages: readonly Message[]): Namespace[] {
   const namespaces = new Set<Namespace>()
   for (const message of messages) if (!isReserved(message)) namespaces.add(message.namespace)

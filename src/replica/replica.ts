@@ -31,7 +31,8 @@ export class Replica {
   readonly #options: ReplicaOptions
   readonly #parts: Parts
   readonly #listeners = new Set<(event: FinalEvent) => void>()
-  /** Frames loaded at startup. A repaired database has them for a height that its chain has not reached yet. */
+  /** Frames loaded at startup. A repair copies them from the old database, so they may be for a height that the new
+   *  chain has not reached yet. */
   #savedFrames: readonly HeightFrame[] = []
 
   /** Loads the chain's state from the store. Nothing runs before `start`. */
@@ -311,7 +312,7 @@ export class Replica {
   async #beginAgain(): Promise<void> {
     const { height } = this.head.state
     const { restored } = await loadHeight(this.#options, height + 1)
-    // The next height has already started, with the current permission to sign.
+    // If a block was appended meanwhile, the next height has already started with the current permission to sign.
     if (height !== this.head.state.height) return
     this.#parts.commitments.beginAgain()
     this.#parts.driver.beginAgain(this.#sendable(restored))

@@ -1,7 +1,7 @@
 // The remote signer's request handlers, shared by all nodes of one validator. The signing record provides double-sign
-// protection for all of them (protocol D3): it sees all requests in one order, so two nodes are as safe as one. A node
-// whose request conflicts with an earlier signature gets that signature with the refusal, so that it can send it if
-// the node that requested it is gone.
+// protection for all of them (protocol D3): it sees all requests in one order, so two nodes are as safe as one. If a
+// request conflicts with an earlier signature, the refusal includes that signature. The refused node can then
+// broadcast it, in case the node that first obtained it is gone.
 import {
   type RecoveryEnd,
   type RecordedSignature,

@@ -1,6 +1,6 @@
 // Prunes old blocks (`history: eras`). What remains equals the data of a node that used state sync (era-base.ts):
-// full blocks from height `whole` on, and only headers and ids from height `ids` up to there. The first write advances
-// the chain's first height, so after a crash the next run deletes whatever is left.
+// blocks at or above `KeptFrom.whole` in full, and only the headers and ids of those from `KeptFrom.ids` to `whole - 1`.
+// The first write advances the chain's first height, so after a crash the next run deletes whatever is left.
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BatchId, BlockId, Height, KeptFrom } from '../types/index.ts'
 import { batchCountOf, openStoredBatch, readBlockIds } from './block-records.ts'

@@ -34,7 +34,7 @@ const stallTimeoutMaxMs = 300_000
 /** After this long, any idle peer is tried, because a peer can keep a request open by trickling data. A full block
  *  takes 35 s at 500 kbit/s. */
 const anyPeerAfterMs = 60_000
-/** A large block that arrives at 200 kbit/s or more shows a slow link rather than a peer that holds it back. */
+/** 200 kbit/s. If a block takes long but arrives at least this fast, the delay is blamed on the link, not the peer. */
 const slowLinkBytesPerMs = 25
 
 interface Source {
@@ -158,8 +158,9 @@ export class BlockSync {
     this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * stallTimeoutMs, stallTimeoutMaxMs))
   }
 
-  /** Returns the first range to a replaced peer if its block arrives first after all. Otherwise peers on a slow link
-   *  could replace each other forever. Returns undefined if the block is no longer needed. */
+  /** Gives the first range back to a peer that was replaced for stalling, if it delivers before its replacement does.
+   *  Otherwise peers on a slow link could replace each other forever.
+   *  Returns undefined if the block is no longer needed. */
   #reclaim(peer: PeerId, height: Height, tookMs: number): Range | undefined {
     const [front] = this.#ranges
     if (front?.from !== height || front.waiting.length > 0) return undefined
@@ -201,7 +202,8 @@ export class BlockSync {
   }
 
   /** Selects the idle peer that has the start of the range and failed least recently. It need not have the whole range:
-   *  ranges follow the highest claim, so a false claim would otherwise leave only the peer that made it. */
+   *  ranges extend to the highest height that any peer claims, so a peer that overstates its height would otherwise
+   *  be the only candidate. */
   #sourceFor(range: Range): Source | undefined {
     const nowMs = this.#ports.elapsedMs()
     const isFront = range === this.#ranges[0]

@@ -75,8 +75,8 @@ export class Admission {
     return verdictOf([this.#deliver(frame)])
   }
 
-  /** Admits the frames of a request or reply, and returns those that pass. A pushed batch that is queued for the budget goes
-   *  to `handler.onFrame` later. */
+  /** Admits the frames of a request or reply, and returns those that pass. A pushed batch that exceeds the rate budget
+   *  (batch-budget.ts) may be queued instead, and then goes to `handler.onFrame` later. */
   verifyEach({
     frames,
     kinds,
@@ -123,8 +123,8 @@ export class Admission {
     const { bytes, from, channel } = arrival
     const kind = frameKindOf(bytes)
 
-    // 1. Size, ban, rate limits and channel. The channel is checked before deduplication: on the wrong topic, a frame that
-    // is a duplicate here would be forwarded to nodes that have not seen it.
+    // 1. Size, ban, rate limits and channel. The channel is checked before deduplication because duplicates are still
+    // forwarded: a duplicate sent on the wrong topic would otherwise spread to nodes that have not seen it.
     if (arrival.isPaid !== true) counters.add('bytes_in', bytes.length)
     if (bytes.length > this.#maxBytes[channel])
       return this.#reject(from, 'too-large', `${bytes.length} bytes`)
@@ -135,7 +135,7 @@ export class Admission {
     if (kind !== undefined && !mayCarry(arrival, kind)) return this.#reject(from, 'wrong-channel', kind)
 
     // 2. Deduplication, at the cost of one hash. A retransmission is exempt, because the node may have seen the frame and
-    // discarded it. Untrusted peers can retransmit only batches unasked.
+    // discarded it. Every reply counts as a retransmission. A push counts only if it is a batch or comes from a validator.
     const hash = crypto.sha256Hex(bytes)
     const isRetransmission =
       channel === 'reply' || (channel === 'push' && (kind === 'batch' || sets.members.has(from)))
@@ -144,7 +144,8 @@ export class Admission {
       return 'duplicate'
     }
 
-    // 3. Denial-of-service protection for the decoder: the cost of a batch, and the first signature of a large statement.
+    // 3. Denial-of-service protection before decoding: charge a batch against the rate limits, and verify the first
+    // signature of a large statement.
     const exceeded = kind === 'batch' ? this.#batchLimits.check(arrival, hash) : undefined
     if (exceeded !== undefined) return this.#drop(exceeded)
     const unsigned = verifier.faultOfClaim(bytes)
@@ -172,7 +173,7 @@ export class Admission {
     if (provesLag) this.#relevance.reportAhead(frame, from)
     if (irrelevance !== undefined) return this.#ignore(irrelevance)
 
-    // 7. Accepted. The requester may discard a retransmission, so that must not make a later copy a duplicate.
+    // 7. Accepted. A retransmission is not marked as seen: the requester may discard it, and a later copy must still pass.
     counters.add(`frames_in_${frame.kind}`)
     if (!isRetransmission) {
       this.#relevance.noteAccepted(frame, window)

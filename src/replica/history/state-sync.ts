@@ -77,8 +77,8 @@ export class StateSync {
     return isWanted && isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
   }
 
-  /** Last height before the era at which the database under repair starts; undefined if there is no such block or this
-   *  node has it. */
+  /** If the database under repair starts at an era, the last height before that era. Undefined if there is no repair,
+   *  that database starts at genesis, or this node has already reached the height. */
   get #oldBase(): Height | undefined {
     const { old, replica } = this.#options
     if (old === undefined || old.firstHeight === 1) return undefined

@@ -187,7 +187,8 @@ export class SignedState {
     return { kind: 'refused', code, asked: subject, signed: other.subject }
   }
 
-  /** Whether a signature by this key was made without this record, which would otherwise still contain it. */
+  /** Whether a signature by this key is missing although the record is complete at its height, which means that it was
+   *  made elsewhere. */
   lacks({ kind, bytes }: SigningRequest): boolean {
     const subject = subjectOf({ kind, bytes })
     if (subject === undefined || subject.height < this.first || subject.height <= this.#lateTo) return false
@@ -207,7 +208,8 @@ export class SignedState {
 
   /** Discards this height's pool commitment, whose batches are lost, so that another can be signed. */
   discardCommitment(height: Height): void {
-    // This may remove the highest height's only entry. Heights pruned because of it stay closed.
+    // The commitment may be the only entry at the highest height. Pin the lower bound first, so that signing stays
+    // disallowed at heights that have already been pruned.
     this.#from = this.first
     this.#entries.delete(keyOf({ kind: 'pool-commitment', height }))
     this.#lateTo = Math.max(this.#lateTo, height)
