@@ -198,7 +198,8 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
   }
 }
 
-/** The stored genesis hash may be corrupt, so the first block must belong to another network too.
+/** Rejects another network's database. The stored genesis hash may merely be corrupt, so a mismatch counts only if
+ *  block 1 belongs to another network too, or if the stored chain starts after block 1.
  *  @throws StorageError `other-genesis`. */
 async function requireOwnChain(stored: KeyValueStore, { genesis, context }: Network): Promise<void> {
   if (readFirstHeight(stored) > 1) checkGenesis(stored, genesis)
@@ -227,7 +228,8 @@ function signaturesOf(network: Network): AuditOptions['signatures'] {
       const { validators } = sets.newest.set
       const { faultModel } = genesis
       const checked = checkEvidence({ evidence, genesis: { validators, faultModel }, verify: verifySigned })
-      // The replay may have ended before the validator joined, while the node may have known it from a set link.
+      // An unknown validator is not a fault: the replay may have ended before it joined, while the node may have known
+      // of it from a set link.
       return checked.ok || checked.rejected === 'unknown-validator' ? undefined : checked.rejected
     },
   }

@@ -82,7 +82,7 @@ class Audit {
     const { key, stored } = entry
     const fault = this.#faultOf(entry, kindOf(key))
     if (fault !== undefined) this.#options.onProblem(`${describeKey(key)}: ${fault}`)
-    // A corrupt entry still occupies its number in the order, so update regardless of the result.
+    // A corrupt entry still occupies its number in the refusal order, so remember the number even after a fault.
     if (stored !== undefined && kindOf(key) === 'refusalOrder')
       this.#lastRefusal = numberOfRefusalOrderKey(key)
   }
@@ -150,7 +150,7 @@ class Audit {
       case 'blockHeight':
         return heightIn(stored ?? rebuilt ?? key) >= kept.ids
       case 'conviction':
-        // The rebuilt database may not know the height of the conviction.
+        // A conviction from before the rebuilt database's base is recorded there with height 0, meaning unknown.
         return rebuilt === undefined || stored === undefined || heightIn(rebuilt) > 0
       default:
         return !isEqual(key, metaKeys.firstPart)

@@ -36,7 +36,8 @@ export interface SequencedBlock {
   readonly final: FinalBlock
   /** Messages excluded from the sequence (duplicate, expired, invalid), sorted by batch, then message. */
   readonly skipped: readonly SkippedMessage[]
-  /** Whether to store its ids separately. A chain with eras retains them longer than the block. */
+  /** Whether to store the block's batch and message ids separately. A chain with eras retains them after it prunes the
+   *  block. */
   readonly keepsIds?: boolean
 }
 

@@ -79,7 +79,7 @@ export class ChainReader {
   firstHeight: Height
   /** Refetches a corrupt block and returns whether it succeeded. If unset, corruption fails the read immediately. */
   repair: ((height: Height) => Promise<boolean>) | undefined
-  /** Number of in-flight reads that repair corruption, by height. */
+  /** Number of `withRepair` calls in flight, by height. Each repairs any corruption that it finds in its block. */
   protected readonly repairedReads = new Map<Height, number>()
 
   constructor(store: KeyValueStore, genesis: Genesis) {
@@ -146,7 +146,8 @@ export class ChainReader {
     return this.repairedReads.has(height)
   }
 
-  /** Rebuilds a block's indexes from the block itself. A plain reader cannot.
+  /** Rebuilds a block's indexes from the block itself. This base class cannot write, so only `ChainStore` implements
+   *  it.
    *  @returns whether the block is intact. */
   protected rebuild(_height: Height): Promise<boolean> {
     return Promise.resolve(false)
@@ -399,8 +400,8 @@ export class ChainReader {
   }
 }
 
-/** Whether a batch's indexed height rules out that it belongs to the block at `height`. With eras a batch may reappear
- *  in a later block, where its messages have expired. */
+/** Whether a batch's indexed height rules out that it belongs to the block at `height`. A higher indexed height does
+ *  not: with eras, a later block may include the batch again, after its messages have expired. */
 function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height
 }

@@ -54,8 +54,8 @@ export const provableRoots = 64
 export interface PoolBatch {
   readonly batch: Batch
   readonly receivedAt: TimeMs
-  /** The batch was acknowledged with 202, listed or voted for, so it must be kept until it is in the chain or can no
-   *  longer be included. */
+  /** This node acknowledged the batch with 202, listed it in a pool commitment or voted for a block with it, so it must
+   *  be kept until it is in the chain or can no longer be included. */
   readonly pinned: boolean
 }
 
@@ -168,7 +168,8 @@ export class ChainStore extends ChainReader {
     operations.push(...frames)
     if (operations.length === 0) return
 
-    // Index before writing, so that the next block deletes the frame even if its height is finalized during the write.
+    // Add the keys to the frame index before writing, so that `saveFinal` finds and deletes these frames even if their
+    // height is finalized during the write.
     for (const { key } of frames) this.#frames.add(key)
     await this.store.write(operations, { sync: true })
     this.#evidence.added(evidence)
@@ -234,7 +235,7 @@ export class ChainStore extends ChainReader {
     return true
   }
 
-  /** A message is sequenced only at the position that the index records. */
+  /** Works out which messages a block skipped: all those that the message index does not record at that position. */
   async #skippedIn({ block, batches }: FinalBlock): Promise<SkippedMessage[]> {
     const { height } = block.header
     const skipped: SkippedMessage[] = []
@@ -313,7 +314,8 @@ export class ChainStore extends ChainReader {
    *  removes all pages and the checkpoint, and returns false. */
   async cutTriePages(range: PageRange): Promise<boolean> {
     if (await this.store.pages.cut(range)) return true
-    // Delete the checkpoint before new pages are written, so that they cannot be mistaken for its own.
+    // Delete the checkpoint before new pages are written, so that they cannot be mistaken for the pages that it refers
+    // to.
     await this.store.write([{ type: 'del', key: metaKeys.trieCheckpoint }], { sync: true })
     return false
   }

@@ -1,7 +1,7 @@
 // A store wrapper that gives every value a checksum. Values that nothing else verifies are checksummed by their
-// writers (checksummed.ts). The rest are derived from the blocks, but reads do not verify them, so a flipped bit would
-// change a result; this wrapper checksums those. Formats 5 and 6 lack these checksums and open unchanged: values that
-// predate this release's first write may remain without one.
+// writers (checksummed.ts). This wrapper checksums the rest. They are derived from the blocks, but a read does not
+// compare them with the blocks, so a flipped bit would change its result. Formats 5 and 6 lack these checksums and open
+// unchanged: values that predate this release's first write may remain without one.
 import { decodeAnySet } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height } from '../types/index.ts'
@@ -35,7 +35,7 @@ const hasBytes =
     length % size === rest
 /** Add each new kind either here or to `SealedKind`. */
 const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, IsOldForm>> = {
-  // Meta values that carry their own checksum have other keys.
+  // Applies only to the keys in `wrappedMeta`, not to meta values that carry their own checksum.
   meta: ({ length }) => length === 8 || length === 32 || length === 40,
   blockHead: (value) => value.length === endOfBytes(value, endOfBytes(value, 0)) + 4,
   blockBatch: (value) => value.length === endOfBytes(value, 0) + 64,
@@ -51,7 +51,8 @@ const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, Is
   validatorSet: (value) => decodeAnySet(value, sha256).ok,
   setLink: (value) => value.length === endOfBytes(value, endOfBytes(value, 0)),
 }
-/** Kinds of self-describing length, where a flipped bit could mimic the legacy form. Their keys start with a height. */
+/** Kinds of variable length, where a flipped bit could make a checksummed value look like the legacy form. Their keys
+ *  start with a height, so the legacy form is accepted only below `checkedFrom`. */
 const heightKinds: ReadonlySet<number> = new Set(
   (['blockHead', 'blockBatch', 'header', 'spans', 'skipped', 'blockIds'] as const).map((kind) => kinds[kind]),
 )

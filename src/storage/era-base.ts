@@ -1,4 +1,4 @@
-// Builds the database for state sync (protocol E6). Its **base** is the last block before an era. To continue from
+// Builds the database for state sync (protocol §3.9). Its **base** is the last block before an era. To continue from
 // there a node needs the validator sets so far, the last blocks in full, and one era's worth of ids for deduplication.
 // The tip is written last: a database without it is incomplete.
 import { type BlockIds, encodeBlockIds, type FinalBlock } from '../codec/index.ts'

@@ -1,4 +1,4 @@
-// Prepares a database built by state sync (protocol E6) to replace the node's current one.
+// Prepares a database built by state sync (protocol §3.9) to replace the node's current one.
 import type { Genesis } from '../types/index.ts'
 import { ChainStore } from './chain-store.ts'
 import type { KeyValueStore } from './key-value.ts'

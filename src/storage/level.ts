@@ -166,11 +166,11 @@ export class LevelStore implements KeyValueStore {
     })().catch((error: unknown) => {
       throw this.#guard.fail(writeFailure(error))
     })
-    // Drop the results, which would otherwise retain a chain of all writes.
+    // Discard the settled results. Each would refer to the previous one, keeping those of all writes in memory.
     this.#written = Promise.allSettled([earlier, writing]).then(() => undefined)
     await writing
-    // LevelDB writes in this order, so the wait is short. A write can succeed before an earlier one's failure is
-    // reported.
+    // A write can succeed before an earlier one's failure is reported, so wait for the earlier ones too. The wait is
+    // short, because LevelDB performs writes in this order.
     await earlier
     this.#guard.assertWhole()
   }

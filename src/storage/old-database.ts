@@ -1,6 +1,6 @@
-// Salvages a corrupt database that has been moved aside. Every block still readable saves a network request, but is
-// verified as in block sync. LevelDB's repair runs first and drops unreadable tables and entries. Data that no peer
-// has, such as pending messages, is carried over.
+// Salvages a corrupt database that has been moved aside. Blocks that are still readable need not be fetched from peers,
+// but are verified as in block sync. LevelDB's repair runs first and drops unreadable tables and entries. Data that no
+// peer has, such as pending messages, is carried over.
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

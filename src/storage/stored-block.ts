@@ -37,7 +37,7 @@ export async function readPieces(
   const stored = raw.get(headKey)
   const batches: { name: string; batch: Decoded<Batch> }[] = []
   const range = { gte: blockBatchKey(height, 0), lt: blockBatchKey(height + 1, 0) }
-  // One more than a block's maximum, enough to detect an extra key.
+  // Read one more batch than a block may have, which is enough to detect an extra key.
   for await (const [key, value] of raw.iterate({ ...range, limit: context.limits.maxBlockBatches + 1 })) {
     const bytes = wholeValue(store, key, value)
     batches.push({ name: describeKey(key), batch: bytes.ok ? readStoredBatch(bytes.value, context) : bytes })

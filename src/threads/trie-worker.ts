@@ -21,7 +21,8 @@ function serve(port: MessagePort, data: TrieThreadData): void {
   const reader = new PageFileReader(data.directory)
   const trie = new LocalStateTrie({ ...data, source: reader, hash: sha256 })
   let pieces: Iterator<PagePiece> = [].values()
-  /** Files before this page are released when their write is complete. */
+  /** The first page that the latest checkpoint needs. Earlier files are closed at the next append, by which time that
+   *  checkpoint has been written. */
   let releasable = 0
   const nextPiece = () => {
     const { done, value } = pieces.next()

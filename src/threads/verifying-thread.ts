@@ -12,7 +12,8 @@ import {
 import type { Log } from '../replica/ports.ts'
 import type { Hash, Height, VrfPublicKey } from '../types/index.ts'
 
-/** A block's VRF proof, and the previous block's, whose output is the beacon in this one's input. */
+/** A block's VRF proof. Its input contains the beacon, which is derived from the previous block's proof, so that proof
+ *  is included too. */
 export interface VrfClaim {
   readonly publicKey: VrfPublicKey
   readonly genesisHash: Hash

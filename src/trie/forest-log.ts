@@ -48,7 +48,8 @@ export class ForestLog {
   #descriptorId = 0
   /** The log has the open trie's leaves up to this height. */
   #loggedHeight = 0
-  /** Covers what the last block appended. Written with the next block, by which time most of that has been fsynced. */
+  /** The checkpoint for the pages that the last block appended. It is written with the next block, by which time most
+   *  of those pages have been fsynced. */
   #checkpoint: NewCheckpoint | undefined
 
   /** @param range the pages that the first trie needs. */

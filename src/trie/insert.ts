@@ -89,8 +89,8 @@ class Insertion {
   }
 
   /** Inserts the range's leaves, which all belong below page `ref`, and adds the new page to the slots: one entry, or
-   *  several if the page had to split. Returns false and adds nothing if all the leaves already exist. If the entry is
-   *  a leaf (`ref` undefined), the range can only hold its own key. */
+   *  several if the page had to split. Returns false and adds nothing if all the leaves already exist. `ref` is
+   *  undefined for a leaf entry; the range can then only hold a duplicate of that leaf. */
   #addBelow(ref: PageRef | undefined, newest: number, start: number, end: number): boolean {
     if (ref === undefined || start === end) return false
     const page = this.#pages.load(ref)

@@ -194,7 +194,8 @@ export class LocalStateTrie implements StateTrie {
     // Nothing to close: this trie holds no resources.
   }
 
-  /** `pastMax` + 1 blocks back, because callers count from the previous block until the latest is stored. */
+  /** The oldest searchable height. It is `pastMax` + 1 blocks back, because until the latest block is stored, callers
+   *  still count `pastMax` from the block before it. */
   get #oldestHeight(): number {
     return this.height - 1 - this.#pastMax
   }

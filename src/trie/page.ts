@@ -9,7 +9,8 @@
 // · 0 for a leaf, for a page the bit of its own first branch u8 · newest height below u48 · for a leaf its index u32
 // and two zeros, for a page its number u48
 //
-// A page's key is that of any leaf below it: they all share the bits before the page's own bit.
+// A page's own bit is the first at which the leaves below it differ. They all share the bits before that one, so the
+// key of any of them serves as the page's key.
 
 import { bitOf, HASH_BYTES, KEY_BITS } from './encoding.ts'
 import {

@@ -128,13 +128,14 @@ export class TriePages {
     else this.#slabs.leave(ref)
   }
 
-  /** Frees mostly empty slabs by compacting their live pages. Call it once per latest trie, and never during an
-   *  insertion. Until the next call, the previous trie remains usable, as do all tries built on either. */
+  /** Frees mostly empty slabs by compacting their live pages. Call it once each time a new trie becomes the latest, and
+   *  never during an insertion. Until the next call, the previous trie remains usable, as do all tries built on the
+   *  previous or the latest one. */
   compact(): void {
     this.#slabs.compact()
   }
 
-  /** Call once the group is part of the latest trie. */
+  /** Call when the result of an `insertGroup` has become the latest trie, so that `discard` ignores its slabs. */
   keep({ slabs }: { readonly slabs: readonly Slab[] }): void {
     this.#slabs.keep(slabs)
   }

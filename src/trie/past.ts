@@ -37,7 +37,7 @@ export class PastTries {
   note(height: number, before: PagedTrie, changedBuckets: readonly number[]): void {
     const hashes = new Map(changedBuckets.map((bucket) => [bucket, hashOf(partOf(before, bucket))]))
     this.#notes.push({ height, before: hashes })
-    // Until the block is stored, callers count from the previous one.
+    // Keep one extra block: until this block is stored, callers still count `blocksMax` from the previous one.
     const oldest = height - 1 - this.#blocksMax
     if (this.#notes.length > this.#blocksMax + 1) this.#notes.shift()
     for (const each of this.#rebuilt.keys()) if (each < oldest) this.#rebuilt.delete(each)

@@ -16,8 +16,8 @@ const usefulShare = 0.6
 const spareMax = 1024
 /** Free slabs that go unused for this many blocks are left to the garbage collector. */
 const spareBlocks = 64
-/** Maximum number of sparse slabs that wait for the next block. Reads alone can exceed it on an idle chain; the slabs
- *  are then compacted immediately and left to the garbage collector. */
+/** Maximum number of sparse slabs whose compaction waits for the next block. Reads alone can exceed it on an idle
+ *  chain; the slabs are then compacted immediately and left to the garbage collector. */
 const sparseMax = 1024
 
 /** A bump allocator that fills one slab after another. */
@@ -106,8 +106,8 @@ export class SlabAllocator {
     for (const slab of slabs) this.#giveBack(slab)
   }
 
-  /** Compacts sparse slabs. Call it once between two latest tries, with no insertion or read in progress. The next call
-   *  makes their memory available for new pages. */
+  /** Compacts sparse slabs. Call it once each time a new trie becomes the latest, with no insertion or read in
+   *  progress. The next call makes their memory available for new pages. */
   compact(): void {
     this.#dropIdleSpares()
     for (const slab of this.#left) this.#giveBack(slab)

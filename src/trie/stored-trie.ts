@@ -207,7 +207,8 @@ export class StoredTrie {
   #replace(ref: PageRef): void {
     const writing = this.#writing
     if (writing?.pending.has(ref) === true) {
-      // The page stays in memory until it is written, so its size is subtracted only then.
+      // The checkpoint in progress keeps this page in memory until it is written. `grownBytes` already subtracts its
+      // size, so add that back; `#givePages` subtracts it later.
       ref.isReplaced = true
       if (ref.page !== undefined) this.#dirtyBytes += pageCostBytes(ref.page)
       return
@@ -297,7 +298,8 @@ export class StoredTrie {
   #writePiece({ pending, ...checkpoint }: Writing): StoredTrieWrites {
     const pages = this.#givePages(pending)
     if (pending.size > 0) return { pages, checkpoint: undefined }
-    // Until this write completes, blocks execute on the previous trie, which may need the pages that would be deleted.
+    // Postpone the record by a block if this block began the checkpoint and the record would delete pages. Until this
+    // block's write completes, blocks execute on the previous trie, which may need those pages.
     const { height, firstId } = checkpoint
     if (height === this.#height && firstId > this.#firstId) return { pages, checkpoint: undefined }
     this.#writing = undefined

@@ -1,5 +1,6 @@
 // A run's blocked Bloom filter. It avoids nearly all reads, because most ids that a node looks up are new. An id is a
-// SHA-256 hash, so its own bytes select the bits. Grinding ids to saturate a line only causes wasted reads.
+// SHA-256 hash, so its own bytes select the bits. An attacker who searches for ids that set all bits of a cache line
+// only causes wasted reads.
 import type { Entries } from './entries.ts'
 
 /** These give a false positive rate of about 1 in 500. */

@@ -3,7 +3,8 @@
 import { randomInt } from 'node:crypto'
 import { bytesOf, countOf, type Entries, entryBytes, isSameId, viewOf } from './entries.ts'
 
-/** Secret multipliers that prevent hash flooding with ground ids. They affect only the table's layout. */
+/** Secret multipliers that prevent hash flooding: an attacker cannot search for ids that collide in the table. They
+ *  affect only the table's layout. */
 const [firstFactor, secondFactor] = [2 * randomInt(2 ** 31) + 1, 2 * randomInt(2 ** 31) + 1]
 const firstCapacity = 64
 

@@ -37,7 +37,8 @@ import { entryPageCount, Run, runOf, sortLog } from './run.ts'
 /** Number of entries at which the log is full, including the write that reaches it. The log is read at startup. */
 export const defaultPartMessages = 2 ** 17
 
-/** Entries merged per new entry. Each is merged twice, so merging keeps up while running at most half the time. */
+/** Entries merged per new entry. Each entry is merged twice on its way to the top level, so at this rate merging keeps
+ *  up while running at most half the time. */
 const mergedPerEntry = 4
 /** Minimum work per write, so that even with small blocks a merge finishes within a few thousand blocks. */
 const mergedMin = 1_024
@@ -144,7 +145,8 @@ export class MessageIndex {
       const pages = await this.#store.getMany(some.map(({ key }) => key))
       for (const [position, { run, key, idsAt }] of some.entries()) {
         const page = pages[position]
-        // A concurrent merge or pruning deleted the page. The write that retires a run deletes none of its pages.
+        // A concurrent merge or pruning deleted the page, so search again. Pages are deleted only by writes after the
+        // one that retires their run, so by then the run is no longer in `#runs`.
         if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo)
         searchPage(this.#ensure(key, page), { wanted, idsAt, onFound })
       }
@@ -190,7 +192,8 @@ export class MessageIndex {
     await running
   }
 
-  /** The change owns the merge until it is written, so the merge restarts after a failed write. */
+  /** Moves the merge in progress into the change; `#apply` moves it back. If the write fails, the merge is thus dropped
+   *  and later starts over. */
   #beginChange(): Change {
     const merge = this.#merge
     this.#merge = undefined

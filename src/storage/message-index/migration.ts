@@ -37,7 +37,8 @@ export async function migrateIndex(
   const [first, last] = [await endKey(store, false), await endKey(store, true)]
   if (first === undefined || last === undefined) return
   onProgress(0)
-  // Delete these first, because only the legacy entries mark the migration as unfinished.
+  // Delete the other legacy keys first. A migration resumes only while legacy entries remain, so keys deleted after the
+  // last entry could be left behind by a crash.
   const others = [metaKeys.firstPart]
   for await (const key of store.keys(allOf('messageFilter'))) others.push(key)
   await store.write(others.map(del), { sync: true })

@@ -74,7 +74,7 @@ async function* segmentsOf(view: IndexView, search: Search): AsyncGenerator<Segm
   const head = headOf(view, namespace, stored && openSegment([key, stored]))
   if (head === undefined) return
   if (isReverse) yield head
-  // A reader at the end of a namespace needs no iterator.
+  // Skip the older segments if the search starts within the head, as it does for a reader that has caught up.
   if (head.countBefore > 0 && comparePositions(low, head.runs[0] ?? low) < 0) {
     const [gte, middle, lt] = [segmentKey(namespace, low), segmentKey(namespace, high), endOf(namespace)]
     const ranges = isReverse

@@ -16,7 +16,8 @@ export interface Run extends MessagePosition {
 export interface Segment {
   /** Height of the namespace's first message, which may have been pruned since. */
   readonly firstHeight: Height
-  /** Number of the namespace's messages in earlier segments. Counts are differences of these, so pruning rewrites nothing. */
+  /** Number of the namespace's messages in earlier segments. A message count is computed as the difference of two such
+   *  totals, so pruning need not rewrite any segment. */
   readonly countBefore: number
   /** Ascending; at least one. */
   readonly runs: readonly Run[]
@@ -109,7 +110,8 @@ export function headKey(namespace: string): Buffer {
   return key
 }
 
-/** @param last the position of the segment's last message, so a seek finds the first segment that reaches a position. */
+/** @param last the position of the segment's last message. Seeking to any position then finds the first segment that
+ *  ends at or after it. */
 export function segmentKey(namespace: string, last: MessagePosition): Uint8Array {
   const name = Buffer.from(namespace)
   const writer = new ByteWriter().u8(kinds.namespaceSegment).u8(name.length).raw(name)

@@ -53,7 +53,7 @@ export abstract class PageSource implements TriePageSource {
 /** First page of a chunk, as a view. @throws StorageError `corrupted`, also if the chunk ends within the page. */
 function firstPageIn(chunk: Buffer, id: number): Uint8Array {
   const page = pageIn(chunk, 0, id)
-  // No page is that long, so the length field is corrupt.
+  // The read buffer is larger than any page, so a page that ends beyond the chunk has a corrupt length field.
   if (page === undefined) throw cutShort(id)
   return page
 }

@@ -1,5 +1,5 @@
-// Reads trie page files while another thread of the process appends to and deletes them (page-files.ts). The writer
-// requests only pages that have already been written (`StateTrie.append`).
+// Reads trie page files while another thread of the process appends to and deletes them (page-files.ts). The reader is
+// asked only for pages that have already been written (see `StateTrie.append`).
 import { readdirSync } from 'node:fs'
 import { firstPageOf, PageSource } from './page-bytes.ts'
 import { ReadDescriptors, readFailure } from './read-descriptors.ts'

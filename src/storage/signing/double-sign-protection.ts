@@ -111,12 +111,13 @@ export const heightsKept = 3
 export class SignedState {
   /** The record is complete from this height up. Nothing is signed below it. */
   #from: Height = 0
-  /** Up to this height, signatures that the record lacks may still appear, and do not indicate another process. */
+  /** Up to this height, peers may still deliver earlier signatures by the key that the record lacks. Those do not mean
+   *  that another process is using the key. */
   #lateTo: Height = 0
   /** Highest signed height. */
   #top: Height = 0
-  /** Keyed by height, view and kind. Grows with a height's views, but so do the view timeouts: a few thousand entries
-   *  after a day without a quorum. */
+  /** Keyed by height, view and kind. Grows with every view of a height, but slowly, because the view timeouts grow too:
+   *  a few thousand entries after a day without a quorum. */
   #entries = new Map<string, RecordedSignature>()
   readonly #faultModel: FaultModel
 

@@ -29,7 +29,7 @@ export function marksOfOld(
     kept.filter(({ subject }) => isWanted(subject.kind)).map(({ subject }) => subject.height)
   const votes = heightsOf((kind) => kind !== 'pool-commitment')
   const commitments = heightsOf((kind) => kind === 'pool-commitment')
-  // A mark without its entry came from another record.
+  // A high-water mark with no signature at its height came from another record, so signing starts above it.
   const votesFrom = votes.includes(voteHeight) ? voteHeight : voteHeight + 1
   const commitmentsFrom = !commitments.includes(commitmentHeight)
     ? commitmentHeight + 1

@@ -11,8 +11,8 @@ import type { SigningRecord } from './signing-record.ts'
 /** Acquires a signing record's lock and resolves with a function that releases it.
  *  @param path the record's path. @throws StorageError `home-locked` while another process holds it; `open-failed`. */
 export async function lockRecord(path: string): Promise<() => Promise<void>> {
-  // LevelDB would create the directory, so a record behind a symlink would appear lost, or start over under the mount
-  // point.
+  // The directory may be on a disk that is not mounted. LevelDB would create it, and a record behind a symlink would
+  // then appear lost, or a new one would be started under the mount point.
   if (!existsSync(dirname(path)))
     throw new StorageError(
       'open-failed',

@@ -155,8 +155,8 @@ export class SigningRecord {
     return this.#content.gap === undefined && this.#content.state.lacks(signed)
   }
 
-  /** Whether evidence at this height implies another process: a single record never double-signs, even at a height that
-   *  it has pruned. */
+  /** Whether evidence against this key at this height means that another process is using the key. A single record
+   *  never double-signs, so this holds even at heights that it has pruned. */
   answersFor(height: Height): boolean {
     const { from, lateTo } = this.#content.state
     return this.#content.gap === undefined && height >= from && height > lateTo
@@ -186,8 +186,9 @@ export class SigningRecord {
     })
   }
 
-  /** Call with the signing number of each database that is used with this record. That database may not have been
-   *  available when the operator opened the gap, and this saves a second confirmation. */
+  /** Call with the signing number of each database that is used with this record. If a gap is open, the record's number
+   *  is raised above the database's. That database may not have been available when the operator opened the gap, and
+   *  would otherwise make the record look stale and require a second confirmation. */
   async coverInRecovery(databaseNumber: number): Promise<void> {
     const { gap, number } = this.#content
     if (gap !== undefined && databaseNumber > number) await this.startRecovery(databaseNumber, gap)

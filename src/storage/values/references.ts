@@ -11,8 +11,8 @@ import {
 import type { WriteOperation } from '../key-value.ts'
 import { kinds } from '../keys.ts'
 
-/** Values in one lane share files. They are written once and deleted in roughly the same order, so whole files can be
- *  reclaimed. */
+/** A lane is a class of values that share files (see `laneOf`). Its values are written once and deleted in roughly the
+ *  same order, so whole files can be reclaimed. */
 export type Lane = number
 
 export interface Reference {

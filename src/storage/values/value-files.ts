@@ -236,7 +236,8 @@ async function listsIfUnused(store: ReferenceStore, file: number): Promise<Uint8
   return lists
 }
 
-/** Opening takes a few microseconds and avoids a descriptor cache for thousands of files. */
+/** Opens the file for each read. That takes a few microseconds, and avoids a descriptor cache for thousands of
+ *  files. */
 function readAt(path: string, { offset, length }: Reference): Uint8Array | undefined {
   let descriptor: number
   try {
