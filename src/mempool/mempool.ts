@@ -19,9 +19,9 @@ import {
 
 interface MempoolOptions {
   /** Limit on the total charge of all batches (`chargeOf`), which approximates their memory. A quarter is reserved for
-   *  proposed blocks, so voting on any block is guaranteed if this is at least 4 times the largest block's charge. A
-   *  non-validator may fill a fifth of the shared partition, which is three sixteenths of the pool, so its largest
-   *  batches are admitted only if this is at least 27 times their charge. */
+   *  proposed blocks, so voting on any block is guaranteed if this is at least 4 times the largest block's charge. The
+   *  shared partition is three sixteenths of the pool, and a non-validator may fill a fifth of that partition. So its
+   *  largest batches are admitted only if this limit is at least 27 times their charge. */
   readonly maxBytes: number
   readonly maxBatches: number
   /** As for `reserveFor`. */
@@ -62,7 +62,8 @@ interface PooledBatch {
   readonly isPinned: boolean
   /** Its predecessors that are still in the pool. They were all received earlier. */
   readonly after: readonly BatchId[]
-  /** Whether this is an own batch that must not be published yet, because its trailer omits a pending predecessor. */
+  /** Whether this node created the batch and must not publish it yet, because its trailer omits a pending
+   *  predecessor. */
   readonly isWithheld: boolean
 }
 
@@ -123,7 +124,7 @@ export class Mempool {
   readonly #shares: Shares
   /** The newest pinned batch of each namespace. */
   readonly #tails = new Map<Namespace, BatchId>()
-  /** Batches without a live message, which stay only for their predecessors. */
+  /** Batches without a live message, which stay only until their predecessors have left the pool. */
   readonly #spent = new Set<Entry>()
   readonly #refused: Record<RefusalReason, number> = {
     'author-quota': 0,

@@ -1,17 +1,17 @@
 // Mempool quotas, which bound memory and keep one spammer from starving others. Admission rejects and never evicts. A
 // rejected batch is not lost to the network, because its author keeps it and retransmits it.
 //
-// Author keys are free, so a per-author quota alone limits no one. A peer costs one of a few connections, but an
-// honest peer relays everyone's batches, including a spammer's. Only the validators and this node are known in
-// advance. So the pool is divided into partitions, each a fixed fraction of the whole, none of which can exhaust
-// another:
+// Author keys are free, so a per-author quota alone limits no one. Peers are scarcer, since each takes one of a few
+// connections, but a per-peer quota is not enough either: an honest peer relays everyone's batches, including a
+// spammer's. Only the validators and this node are known in advance. So the pool is divided into partitions, each a
+// fixed fraction of the whole, none of which can exhaust another:
 //
 // - local: batches from this node's clients. Gossip cannot crowd them out.
 // - author, per validator: batches signed by the validator's node, whichever peer relays them. No one else can create
 //   such batches, so spam through the same peers cannot keep them out.
-// - lister, per validator: batches fetched because the validator's commitment lists them. An honest validator has
-//   admitted them, so an honest batch that was rejected amid spam gets in this way. A Byzantine validator that lists a
-//   spammer's batches fills only its own partition.
+// - lister, per validator: batches fetched because the validator's commitment lists them. An honest validator lists
+//   batches that it has admitted, so an honest batch that this node rejected amid spam gets in this way. A Byzantine
+//   validator that lists a spammer's batches fills only its own partition.
 // - block: missing batches of a proposed block, without which this node could not vote for it. Power > f lists them,
 //   so an honest validator has admitted them.
 // - shared: the rest, open to all. A peer (or a lister beyond its partition) may hold at most half as much as remains
@@ -58,7 +58,7 @@ export type PartName = 'local' | 'authors' | 'listers' | 'block' | 'shared'
  *  validators. `authors` and `listers` are split evenly among validators. The block partition must fit a block of the
  *  smallest messages, whose charge is 45 times their size. */
 const sixteenths = { local: 4, authors: 3, listers: 2, block: 4 } as const
-/** A peer's usage of the shared partition, times this number, may not exceed its free space. */
+/** A peer's usage of the shared partition, times this number, may not exceed the partition's free space. */
 const peerDivisor = 2
 const authorDivisor = 4
 

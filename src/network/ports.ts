@@ -51,7 +51,7 @@ export interface SynchronousWindow {
   readonly heightsAhead: number
   /** For a height beyond the next, the highest view whose votes and proposals are accepted. */
   viewMaxOf(height: Height): View
-  /** Whether a notarization is strong, which makes it a second version. */
+  /** Whether a notarization is strong, in which case it is forwarded even after a plain one for the same block. */
   isStrong(certificate: Certificate): boolean
 }
 
@@ -112,7 +112,8 @@ interface ValidatorPeers {
   readonly newest: ReadonlySet<PeerId>
   /** Validators of the next two heights. */
   readonly next: ReadonlySet<PeerId>
-  /** First height of the newest set, while only a link or a checkpoint proves it. */
+  /** First height of the newest set, while this node knows that set only from a link (protocol §3.8) or a
+   *  checkpoint. */
   readonly provenFrom: Height | undefined
   /** For validators of earlier sets, the time of that set's last block, if this process has seen it. */
   readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>

@@ -43,7 +43,8 @@ export type VerifySigned = (signed: {
   readonly key: PublicKey
 }) => boolean
 
-/** The maximum entries that any genesis allows. This chain's own limit has no bearing on what was signed. */
+/** The most commitment entries that any genesis allows. A commitment above this chain's own limit was still signed, so
+ *  it counts as evidence. */
 const anyEntriesMax = Math.floor((1024 * 1024) / commitmentEntryBytes)
 
 /** Returns the conflict between two payloads from one validator, in either order. Undefined if an honest validator
@@ -88,7 +89,8 @@ export function makeEvidence({
 }
 
 /** Checks whether evidence convicts a validator. The chain decides whether it is the first against that validator.
- *  @param genesis `validators` is the newest set's full list, because indexes and keys are permanent. */
+ *  @param genesis `validators` is the newest set's full list. It serves for evidence of any height, because indexes and
+ *  keys are permanent. */
 export function checkEvidence({
   evidence,
   genesis,

@@ -48,7 +48,7 @@ export function checkAttached({
 
 /** The block time, a power-weighted median: the least t such that commitments with time ≤ t hold at least half of the
  *  attached power, but no less than the previous block's time + 1. Byzantine validators hold less than half of any
- *  quorum, so honest clocks bound it.
+ *  quorum, so the median lies between the times of honest validators.
  *  @param commitments must pass `checkAttached`. */
 export function blockTime({
   commitments,

@@ -1,10 +1,10 @@
-// Retention rules for pruning and state sync: the blocks and ids that a node needs on a chain with eras (protocol E6,
-// E7).
+// Retention rules for pruning and state sync: the blocks and ids that a node needs on a chain with eras (protocol
+// §3.9).
 import type { Height, KeptFrom } from '../types/index.ts'
 import { type EraPlan, eraStart, previousEraStart } from './eras.ts'
 
-/** Number of full blocks before an era that are retained with it. They determine its first leaders (L2), and peers of
- *  every release request this many during state sync. */
+/** Number of full blocks before an era that are retained with it. They determine the era's first leaders (L2), and
+ *  peers request this many during state sync, whichever release they run. */
 export const eraLeadBlocks = 64
 
 /** How many blocks into an era nodes wait before pruning the era before last. This gives state syncs to the previous

@@ -19,7 +19,8 @@ type Cost = (candidate: Candidate) => number
  *  @param pool oldest first.
  *  @param previous the commitments attached to the previous block.
  *  @param block the block's capacity. A batch costs the sum of its shares of both limits.
- *  @returns the merged queue, and the `heads` of the two queues that guarantee progress. */
+ *  @returns the merged queue, and the `heads`: the first batch of the carried-over queue and of the oldest-first queue.
+ *  Always listing those guarantees progress. */
 export function queuesOf({
   pool,
   previous,
@@ -67,8 +68,9 @@ function fairShares(pool: Queue, { validators }: ValidatorSet, cost: Cost): Queu
   return interleave([...shares.values()].map(amongAuthors), cost)
 }
 
-/** Sorts one author's batches by the cost of the longest chain that each belongs to. A chain is a namespace's backlog,
- *  so a quiet namespace goes first no matter how many others are flooded. */
+/** Sorts one author's batches by the cost of the longest chain that each belongs to. A chain is a sequence of batches
+ *  linked as predecessors (O1), which is a namespace's backlog, so a quiet namespace goes first no matter how many
+ *  others are flooded. */
 function shortestChainFirst(own: Queue, cost: Cost): Queue {
   const behind = new Map<BatchId, number>()
   for (const candidate of own.toReversed()) {

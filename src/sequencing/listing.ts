@@ -9,8 +9,8 @@ import { type Candidate, type Listed, queuesOf } from './inclusion-queues.ts'
 /** Fraction of a block that the queues fill. A full block drops its newest batches first, and validators choose
  *  slightly different batches, so without headroom a new batch could not overtake a backlog. */
 const queuedPart = 3 / 4
-/** How far a listed time may run ahead of the clock. Each batch in a chain is listed 1 ms after its predecessor, so
- *  without a bound a long chain could skew block times. */
+/** How far a listed time may run ahead of the clock. Each batch is listed at least 1 ms after its predecessor, so
+ *  without a bound a long chain of predecessors could skew block times. */
 const aheadMaxMs = 100
 
 interface Choice {
@@ -29,9 +29,9 @@ export interface Listing extends Pick<PoolCommitment, 'time' | 'entries'> {
 
 /** Returns the content of a commitment, or undefined if it must wait for the previous block to become final.
  *  @param leaving batches that leave the pool if the previous block becomes final. That block may still be abandoned,
- *  so they are listed again whenever a successor is.
- *  @param certain batches that any block at the previous height includes (`certainBatches`), which need no such
- *  entry. */
+ *  so they are listed again whenever one of their successors is listed.
+ *  @param certain batches that any block at the previous height includes (`certainBatches`). These need not be listed
+ *  again. */
 export function listBatches({
   leaving = new Set(),
   certain = () => new Set(),
@@ -56,8 +56,8 @@ export function listBatches({
   return { time: entries.reduce((last, { receivedAt }) => Math.max(last, receivedAt), now), entries, batches }
 }
 
-/** O3: each batch's receive time, adjusted to follow its predecessors' times. A batch is omitted if a predecessor is,
- *  or if its time would be too far ahead. */
+/** O3: each batch's receive time, adjusted to follow its predecessors' times. A batch is omitted if one of its
+ *  predecessors is omitted, or if its time would be too far ahead of the clock. */
 function listedTimes(pool: readonly Candidate[], now: TimeMs): Map<BatchId, TimeMs> {
   const times = new Map<BatchId, TimeMs>()
   for (const { batch, receivedAt, after } of pool) {

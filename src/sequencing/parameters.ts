@@ -19,8 +19,8 @@ export function checkParameters(
   const { protocol, limits } = wanted
   if (protocol < set.protocol)
     return `the request downgrades to protocol ${protocol}, but protocol ${set.protocol} is in effect`
-  // After a decrease, a pending batch might fit no block and would hold up the queue forever. Lowering K has no such
-  // effect.
+  // After a decrease, a pending batch might fit no block and would hold up the queue forever. Lowering
+  // `maxCommitmentEntries` has no such effect.
   const lowered = limitNames.find(
     (name) => name !== 'maxCommitmentEntries' && limits[name] < set.limits[name],
   )

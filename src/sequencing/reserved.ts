@@ -35,7 +35,8 @@ export function evidenceOfMessage(message: Message): Decoded<Evidence> {
 }
 
 /** Wraps a change request in a message.
- *  @param timestamp must differ on each retry: a batch stays in the chain even if its block skipped the request. */
+ *  @param timestamp must differ on each retry. A batch stays in the chain even if its block skipped the request, so an
+ *  identical batch would be dropped as a duplicate. */
 export function messageOfSetChange(change: SignedRequest, timestamp: number): Message {
   return { namespace: validatorsNamespace, data: encodeSetChange(change), timestamp }
 }

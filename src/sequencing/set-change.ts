@@ -46,7 +46,8 @@ export interface ChangeContext {
 }
 
 /** Returns why a block cannot include a request (rules S5 a to e), or undefined if it can. Anyone can submit a request,
- *  so approvals are verified before it is decoded, and its keys, the most expensive check, are validated last. */
+ *  so its approvals are verified before it is decoded. Validating its keys is the most expensive check and comes
+ *  last. */
 export function checkSetChange({
   change,
   changeContext,
@@ -165,8 +166,8 @@ function checkAlive(
   { request, ready, approvals }: SetChange,
   changeContext: ChangeContext,
 ): string | undefined {
-  // A protocol upgrade requires validators to run a release that supports it. An approval shows that; a commitment
-  // does not.
+  // A protocol upgrade requires validators to run a release that supports it. A validator's approval shows that it runs
+  // such a release; its commitment does not.
   const isNewer = request.protocol > changeContext.set.protocol
   const others = isNewer ? approvals.map(({ validator }) => validator) : changeContext.attached
   if (others === undefined) return undefined

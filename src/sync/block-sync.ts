@@ -8,9 +8,9 @@ import type { ReceivedBlock, SyncPorts } from './ports.ts'
 const rangeBlocks = 32
 /** Maximum number of parallel range downloads, each from a different peer. */
 const rangesAhead = 3
-/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOf`. Above it, backpressure applies: the next
- *  blocks are read from their peer only as fast as blocks are applied, and later ones are requested again. Each
- *  download in progress may exceed the limit by one block. */
+/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOf`. Above it, backpressure applies: the
+ *  earliest unfinished download is read only as fast as blocks are applied, and later downloads are cut off and
+ *  requested again. Each download in progress may exceed the limit by one block. */
 export const waitingMaxBytes = 32 * 1024 * 1024
 /** Memory overhead of a decoded message, batch and signature, measured and rounded up. */
 const messageBytes = 300
@@ -26,13 +26,13 @@ const penaltyMaxMs = 10 * penaltyMs
 /** Download timeout. The blocks received so far are used, and another peer gets the rest of the range. */
 const rangeMaxMs = 30_000
 /** Stall timeout: after waiting this long for the next blocks to apply, the node requests them from another idle peer
- *  that has delivered before. Identities are free, and each could otherwise delay all later blocks for a full download
- *  timeout. The timeout doubles each time, because the next peer may be just as slow and both downloads share this
- *  node's link. */
+ *  that has delivered before. Peer ids are free to create, and without this timeout each new peer could delay all later
+ *  blocks for a full download timeout. The timeout doubles each time, because the next peer may be just as slow and
+ *  both downloads share this node's link. */
 const stallTimeoutMinMs = 2_000
 const stallTimeoutMaxMs = 300_000
-/** After this long, any idle peer is tried, because a peer can keep a request open by trickling data. A full block
- *  takes 35 s at 500 kbit/s. */
+/** After a stall this long, any idle peer is tried, even one that has never delivered, because the current peer can
+ *  keep a request open by trickling data. A full block takes 35 s at 500 kbit/s. */
 const anyPeerAfterMs = 60_000
 /** 200 kbit/s. If a block takes long but arrives at least this fast, the delay is blamed on the link, not the peer. */
 const slowLinkBytesPerMs = 25
@@ -220,7 +220,7 @@ export class BlockSync {
   async #download(source: Source, asked: Range): Promise<void> {
     let range = asked
     const { from } = range
-    // Another peer gets the rest of the range.
+    // Request only the blocks that this peer has. Another peer gets the rest of the range.
     const end = Math.min(range.end, source.finalHeight + 1)
     let startedMs = this.#ports.elapsedMs()
     let next = from
@@ -231,7 +231,7 @@ export class BlockSync {
           this.#ports.reportPeer(source.peer, 'sent blocks that were not requested')
           break
         }
-        // Another peer has the range now, or the tip has passed it.
+        // If the range is no longer in the list, another peer has taken it over or the tip has passed it.
         const current = this.#ranges.includes(range)
           ? range
           : this.#reclaim(source.peer, next, this.#ports.elapsedMs() - startedMs)
@@ -262,7 +262,7 @@ export class BlockSync {
 
   #arrived(source: Source, range: Range, received: ReceivedBlock): void {
     source.isProven = true
-    // A replacement was faster, so this node's link is not the cause.
+    // The peer that replaced a stalled one delivered first, so this node's link did not cause the stall.
     if (range.stallTimeoutMs > stallTimeoutMinMs) this.#stallTimeoutMs = stallTimeoutMinMs
     range.waiting.push({ received, previous: range.last, verified: undefined })
     range.last = received.block

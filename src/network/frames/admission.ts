@@ -51,8 +51,9 @@ export class Admission {
     this.#relevance = new Relevance(options)
   }
 
-  /** Admits a gossip message, which is a frame or a bundle of frames. The message is forwarded as a whole, and a peer that
-   *  finds an invalid frame in it penalizes the forwarder. So every frame is verified, and the worst decides the verdict. */
+  /** Admits a gossip message, which is a frame or a bundle of frames. The message is forwarded as a whole, and a peer
+   *  that finds an invalid frame in it penalizes the forwarder. So every frame is verified, and the worst outcome
+   *  decides the verdict. */
   admitMessage({
     channel,
     bytes,

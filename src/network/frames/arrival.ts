@@ -18,8 +18,8 @@ export interface Arrival {
   readonly isPaid?: boolean
 }
 
-/** Whether a frame counts against its sender's rate limit. This node asked for a reply, and a queued batch was counted
- *  when it arrived. */
+/** Whether a frame counts against its sender's rate limit. A reply does not, because this node asked for it. Nor does a
+ *  queued batch, which was counted when it arrived. */
 export function isMetered({ channel, isPaid }: Arrival): boolean {
   return channel !== 'reply' && isPaid !== true
 }

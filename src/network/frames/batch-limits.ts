@@ -41,7 +41,8 @@ export class BatchLimits {
     const count = messageCountOf(bytes)
     if (isMetered(arrival) && (!peerScores.allowMessages(from, count) || hasSmallOrderNonce(bytes)))
       return 'rate'
-    // Only a later validator set can allow a larger batch, and decoding it could cost ten times as much.
+    // A batch above the known limits is valid only if a later validator set raises them. It is dropped undecoded,
+    // because decoding it could cost ten times as much.
     const { maxBatchBytes, maxBatchMessages } = sets.newest.set.limits
     if (count > maxBatchMessages || bytes.length > maxBatchBytes + frameOverheadBytes) return 'unknown-set'
 
@@ -56,8 +57,8 @@ export class BatchLimits {
     return isQueued ? 'deferred' : 'rate'
   }
 
-  /** Call with each new verified batch. Only one that comes from its author shows a validator's load, because anyone can
-   *  replay old ones. */
+  /** Call with each new verified batch. A batch counts as a validator's load only if its author sent it, because anyone
+   *  can replay old batches. */
   noteAccepted({ author, messages }: Batch, from: PeerId): void {
     if (this.#options.sets.members.has(from) && peerIdOf(author) === from)
       this.#budget.noteValidatorsBatch(messages.length)

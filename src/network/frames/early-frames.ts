@@ -8,8 +8,8 @@ const heightsKept = 6
 /** Per-sender limits: enough for what one validator sends and forwards at these heights. */
 const framesOfPeer = 128
 const bytesOfPeer = 512 * 1024
-/** A validator that lost its signing record assumes that none of its frames stays in flight for a minute (protocol
- *  D8). */
+/** Maximum age of a buffered frame. It must be short, because a validator that lost its signing record assumes that
+ *  none of its frames stays in flight for a minute (protocol D8). */
 const keptMs = 10_000
 
 export interface EarlyFrame {

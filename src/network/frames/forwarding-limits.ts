@@ -26,7 +26,8 @@ type LimitedFrame = Exclude<Frame, { kind: 'batch' | 'block' }>
 
 export class Statements {
   /** Bounded by the window's views × kinds × validators, for two heights. In the synchronous model: for the heights of
-   *  its window, plus as many again of a chain that is far ahead. Certificates require a quorum. */
+   *  this node's window, plus as many again at the tip of a chain that is far ahead. Certificates are bounded because
+   *  each requires a quorum. */
   readonly #byHeight = new Map<Height, Map<string, number>>()
   /** Evidence count per validator, across all heights, because one piece is enough to convict. */
   readonly #evidence = new Map<ValidatorIndex, number>()

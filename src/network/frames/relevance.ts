@@ -44,7 +44,8 @@ export class Relevance {
 
     const uselessness = this.#statements.uselessnessOf(frame, window)
     if (uselessness !== 'repeated' || channel !== 'direct' || frame.kind !== 'proposal') return uselessness
-    // Proposals on their leader's own stream are not forwarded, so they may repeat.
+    // A proposal that arrives on its leader's own direct stream is not forwarded, so the limit on versions does not
+    // apply to it.
     const leader = this.#options.sets.newest.set.validators[frame.proposal.leader]
     return leader?.peerId === from ? undefined : uselessness
   }
@@ -81,7 +82,8 @@ export class Relevance {
     return spared && { ...spared, channel: 'direct', mustVerify: true }
   }
 
-  /** In the synchronous model the window itself is wide enough (protocol V8t). */
+  /** Buffers a validator's frame for a height beyond the window. The synchronous model needs no buffer, because its
+   *  window is wide enough (protocol V8t). */
   #bufferEarly(frame: Frame, arrival: Arrival, { final, synchronous }: HeightWindow): void {
     const { sets, now } = this.#options
     if (synchronous !== undefined || !sets.members.has(arrival.from)) return
@@ -89,9 +91,9 @@ export class Relevance {
     this.#early.keep(early, final + heightsAhead)
   }
 
-  /** Buffers a surplus vote instead of verifying it, and returns whether it did. This applies only to a validator's first
-   *  vote of a kind and view, sent by one of its own nodes: a second may be evidence, even if the core has not counted
-   *  the first yet, and no one else has a reason to send it. */
+  /** Buffers a surplus vote instead of verifying it, and returns whether it did. This applies only to a validator's
+   *  first vote of a kind and view, sent by one of its own nodes. A second vote may be evidence, even if the core has
+   *  not counted the first yet. And no other node has a reason to send that validator's vote. */
   #spare(spared: SparedVote, window: HeightWindow): boolean {
     const { vote, from } = spared
     if (this.#options.sets.members.get(from) !== vote.validator) return false
@@ -105,7 +107,8 @@ export class Relevance {
 export function outsideOf({ final, synchronous }: HeightWindow, frame: Frame): 'old' | 'ahead' | undefined {
   const height = heightOf(frame)
   if (height === undefined) return undefined
-  // A certificate proves how far others are, which a validator of the synchronous model has to know (protocol V8t).
+  // A certificate proves how far ahead the others are, which a validator in the synchronous model has to know (protocol
+  // V8t).
   const isProof = synchronous !== undefined && frame.kind === 'certificate'
   if (!isProof && height > final + (synchronous?.heightsAhead ?? heightsAhead)) return 'ahead'
   // Evidence is useful as long as the chain does not have it.

@@ -1,5 +1,5 @@
-// Verifies signatures and caches the valid ones, so that a known vote is free inside a certificate, and a known
-// commitment inside a proposal.
+// Verifies signatures and caches the valid ones, so that a known vote is not verified again inside a certificate, nor a
+// known commitment inside a proposal.
 import { signatureBytes } from '../../codec/index.ts'
 import { type SigningKind, signingInput } from '../../crypto/domain.ts'
 import type { Hash, PublicKey } from '../../types/index.ts'
@@ -37,7 +37,8 @@ export interface Signed {
 
 /** Cache capacity. At about 250 bytes each, 5 MB in total. */
 const rememberedSignatures = 20_000
-/** Hex digests have 64 characters. Shorter payloads are used directly, without hashing. */
+/** Payloads up to this size go into the cache key unhashed. They cannot be mistaken for a hex digest, which has 64
+ *  characters. */
 const shortBytes = 63
 
 /** Creates an empty cache of valid signatures. */

@@ -1,5 +1,5 @@
-// Holds surplus votes, whose verification is skipped (protocol §4). Such a vote can still become evidence (E1) if a
-// conflicting one arrives later.
+// Holds surplus votes: those that arrive after their certificate is complete, and are therefore not verified (protocol
+// §4). Such a vote can still become evidence (E1) if a conflicting one arrives later.
 import type { Height, PeerId, Vote } from '../../types/index.ts'
 
 export interface SparedVote {

@@ -301,7 +301,8 @@ export class FrameVerifier {
     return fault('no-offence', 'the two signatures do not contradict')
   }
 
-  /** A key keeps its index forever, even without voting power. A higher index may belong to an incoming validator. */
+  /** A key keeps its index forever, even without voting power. An index beyond the newest known set may belong to an
+   *  incoming validator. */
   #faultOfAccused(
     validator: ValidatorIndex,
     height: Height,

@@ -72,7 +72,8 @@ export function gossipOptions({
       appSpecificWeight: 1,
       // Whole networks may share one address (containers, one machine).
       IPColocationFactorWeight: 0,
-      // A stalled process also breaks gossip promises, so only repeated offenses count.
+      // An honest peer whose process stalls also fails to deliver messages that it announced (IHAVE), so only repeated
+      // offenses count.
       behaviourPenaltyWeight: -1,
       behaviourPenaltyThreshold: 20,
       behaviourPenaltyDecay: 0.9,

@@ -168,9 +168,9 @@ export class Gossip {
     }
   }
 
-  /** Median send backlog of the connected validators, or of other peers if there are none. A few slow validators delay
-   *  no one and are eventually disconnected. While a validator is connected, untrusted peers that stop reading have no
-   *  effect. */
+  /** Median send backlog of the connected validators, or of other peers if there are none. Because it is the median, a
+   *  few slow validators delay no one, and they are eventually disconnected. While a validator is connected, untrusted
+   *  peers that stop reading have no effect. */
   #backlogBytes(): number {
     const { isValidator } = this.#options
     const all = this.#options.connections()

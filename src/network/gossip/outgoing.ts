@@ -30,16 +30,17 @@ export interface OutgoingOptions {
 /** Blocks cannot be sent as frames. */
 export type SentFrame = Exclude<Frame, { readonly kind: 'block' }>
 
-/** How long gossip buffers frames. `uncovered`: some validators depend on forwarding. `covered`: only followers depend
- *  on gossip. `followers`: they need a batch once its block is final, a few packets later. */
+/** How long gossip buffers frames. `uncovered`: direct streams do not reach every validator, so some depend on
+ *  forwarding. `covered`: only followers depend on gossip. `followers`: on the followers' topic, whose subscribers need
+ *  a batch only once its block is final, a few packets later. */
 const gossipDelayMs = { uncovered: 4, covered: 40, followers: 10 } as const
 
 /** Only the leader needs a pool commitment immediately. Copies for the others wait up to this long to share a packet
  *  with this validator's vote. If no proposal arrives, their view starts that much later. */
 const commitmentDelayMs = 50
 
-/** Caps the fallback to full gossip. Otherwise one untrusted peer that does not subscribe as a follower could make a
- *  validator gossip every vote to all of them. */
+/** With more non-validator peers than this, the node does not fall back to gossiping every frame. Otherwise one
+ *  untrusted peer that does not subscribe as a follower could make a validator gossip every vote to all its peers. */
 const fullGossipPeersMax = 4
 
 export class Outgoing {
@@ -81,13 +82,13 @@ export class Outgoing {
     }
   }
 
-  /** Whether to gossip every frame for a peer that does not subscribe as a follower. Otherwise it must request
-   *  blocks. */
+  /** Whether to gossip every frame for a peer that does not subscribe as a follower. Without that gossip, such a peer
+   *  must request blocks. */
   #needFullGossip(followers: readonly PeerId[]): boolean {
     return followers.length <= fullGossipPeersMax && !this.#options.gossip.areFollowing(followers)
   }
 
-  /** Whether direct streams alone can deliver a large batch. Older releases do not accept them. */
+  /** Whether direct streams alone can deliver a large batch. Older releases do not accept `direct-batches` streams. */
   #canSendLarge({ length }: Uint8Array, followers: readonly PeerId[]): boolean {
     const { directBatches, otherValidators, isSynchronous } = this.#options
     if (isSynchronous || this.#needFullGossip(followers)) return false
@@ -114,8 +115,8 @@ export class Outgoing {
   }
 }
 
-/** Whether validators are waiting for the frame. They build view 0's certificates themselves from the votes that they
- *  all receive, and gossip them to other nodes. */
+/** Whether validators are waiting for the frame. They do not wait for view 0's notarization or finalization: each
+ *  builds these from the votes that all of them receive, and gossips them to other nodes. */
 function isUrgent(frame: Frame): boolean {
   return (
     frame.kind !== 'certificate' || frame.certificate.view > 0 || frame.certificate.kind === 'nullification'

@@ -63,8 +63,8 @@ export class PeerAccess {
     return this.listed.has(peer) || this.#sets.validatorPeers.newest.has(peer)
   }
 
-  /** Whether this node is replaying old blocks that a current peer also has, so that it does not need their
-   *  validators. */
+  /** Whether this node is replaying old blocks that a current peer also has, so that it does not need to connect to the
+   *  validators of those blocks. */
   #isSuperseded(): boolean {
     const { provenFrom } = this.#sets.validatorPeers
     if (provenFrom === undefined) return false

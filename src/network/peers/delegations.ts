@@ -10,7 +10,7 @@ interface DelegationOptions {
   readonly wallClock: () => TimeMs
 }
 
-/** Delegations are issued for one day. */
+/** Longest remaining lifetime that is accepted. Delegations are issued for one day. */
 const lifetimeMaxMs = 2 * 86_400_000
 
 /** Registers a valid delegation. Returns false if its signature is invalid, which is the peer's fault. */
@@ -21,7 +21,7 @@ export function acceptDelegation(
 ): boolean {
   const publicKey = sets.newest.set.validators[validator]?.votingKey
   const nowMs = wallClock()
-  // This node may not know the validator yet, and clocks may be skewed.
+  // Ignored without a penalty: this node may not know the validator yet, and clocks may be skewed.
   if (publicKey === undefined || until <= nowMs || until > nowMs + lifetimeMaxMs) return true
   const bytes = encodeDelegationBody({ peer, until })
   const message = signingInput({ kind: 'validator-node', genesisHash: genesis.hash, bytes })

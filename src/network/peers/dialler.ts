@@ -44,7 +44,7 @@ const resolveEveryMs = 5 * 60_000
 const resolveAloneEveryMs = 5_000
 /** Maximum addresses accepted from DNS during one run. */
 const resolvedMax = 256
-/** Fewer consecutive rejections may just be restarts of the peer. */
+/** A peer is reported after this many consecutive rejections. Fewer may just be restarts of the peer. */
 const refusalsReported = 3
 /** After this long without a peer, the node reports the bootstrap peers that it does not allow. */
 const aloneReportedMs = 3_000
@@ -180,7 +180,7 @@ export class Dialler {
     })
   }
 
-  /** A follower needs only one peer that accepts it. */
+  /** Whether a peer's rejection is worth reporting. A follower needs only one peer that accepts it. */
   #isRefusalRelevant(peer: PeerId): boolean {
     const { self, isValidator, access } = this.#options
     return isValidator(self) || access.listed.has(peer) || [...this.#connected].every((each) => each === peer)

@@ -17,7 +17,7 @@ interface BudgetLimits {
   readonly burst: number
   /** Maximum credit per party. */
   readonly creditMax: number
-  /** Debt at which per-party credits are suspended, so that new parties cannot raise the total. */
+  /** Debt at which per-party credits are suspended, so that the credits of new parties cannot raise total usage. */
   readonly debtMax: number
   /** Interval at which queued jobs are checked. */
   readonly tickMs: number
@@ -35,7 +35,8 @@ interface Account {
   used: number
 }
 
-/** Beyond this, the oldest idle account is evicted, in case one was used again after `forget`. */
+/** Beyond this, the oldest idle account is evicted. A party that is charged after `forget` gets a new account, which
+ *  would otherwise never be removed. */
 const accountsMax = 2_000
 
 export class FairBudget<Party> {

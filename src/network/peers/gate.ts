@@ -19,7 +19,8 @@ interface GateOptions extends BudgetClock {
   readonly onConnection: (peer: PeerId, connection: MultiaddrConnection) => void
 }
 
-/** Both sides may have dialled, and dead connections linger undetected. More would take slots from other peers. */
+/** A peer may need several connections: both sides may have dialled, and dead connections linger undetected. More than
+ *  this would take slots from other peers. */
 const connectionsOfPeerMax = 4
 
 export function createConnectionGater(options: GateOptions): ConnectionGater {

@@ -2,7 +2,7 @@
 // budget by fair queueing. Hosts that trusted peers have connected from get a separate budget and queue.
 import { type BudgetClock, FairBudget } from './fair-budget.ts'
 
-/** A whole network may start at once. */
+/** The burst is large because a whole network may start at once. */
 const limits = { perSecond: () => 10, burst: 128, creditMax: 2, debtMax: 600, tickMs: 20 }
 /** Maximum handshakes queued or in progress, in each of the two queues. */
 export const pendingHandshakesMax = 128

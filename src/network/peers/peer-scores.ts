@@ -22,7 +22,8 @@ export interface PeerScoresOptions {
 }
 
 /** A peer is disconnected at this many points, reached by ten faults in quick succession. Points halve every minute, so
- *  rare faults are forgiven and ten faults always add up to slightly less than ten. */
+ *  rare faults are forgiven. That decay also keeps ten faults slightly below ten points, which is why the limit is
+ *  lower. */
 export const pointsMax = 9.5
 const pointsHalfLifeMs = 60_000
 /** Frames over the rate limit are dropped. Only a sustained flood of 2,000 disconnects a peer. */

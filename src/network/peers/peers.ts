@@ -64,7 +64,8 @@ const greetFailuresMax = 6
 const statusSilenceFactor = 1.5
 /** The first peer exchanges are close together, because the first peers asked may not know any others yet. */
 const firstExchangesMs = [0, 1_000, 3_000]
-/** Gossip opens and closes streams while a connection is set up. */
+/** How long gossip may be down before the node reconnects. Gossip opens and closes streams while a connection is set
+ *  up. */
 const gossipGraceMs = 8_000
 const downloadProtocol = /\/(blocks|ids|sets)\/1$/
 /** Cooldown for a peer that is on another chain or is not a DISEQ node. */

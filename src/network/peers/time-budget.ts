@@ -8,7 +8,7 @@ import { type BudgetClock, FairBudget } from './fair-budget.ts'
 interface TimeBudgetOptions extends BudgetClock {
   /** Percentage of the main thread, from 1 to 100. */
   readonly percent: number
-  /** CPU time of the main thread, as of the scheduler's last tick. */
+  /** CPU time of the main thread, as of the last tick of the operating system's scheduler. */
   readonly cpuMs: () => number
   readonly isTrusted: (peer: PeerId) => boolean
   /** Whether this node can finalize blocks without any untrusted peer. */
@@ -25,8 +25,8 @@ interface Session {
   readonly unpaid: Set<Payment>
 }
 
-/** The share on a node that may depend on untrusted peers for the chain: a follower, or a validator without a direct
- *  quorum. */
+/** The untrusted peers' share of the main thread on a node that may depend on untrusted peers for the chain: a
+ *  follower, or a validator without a direct quorum. */
 const dependentPercent = 90
 const burstSeconds = 1
 const debtMaxSeconds = 60

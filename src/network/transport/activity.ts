@@ -16,7 +16,8 @@ interface Watched {
 const tickMs = 1_000
 /** Added to the ping interval, to tolerate a process that stalls for a few seconds. */
 const silenceGraceMs = 15_000
-/** Nodes exchange their status periodically, so a live peer is never silent for both three intervals and this long. */
+/** Nodes exchange their status periodically, so a live peer is never silent for more than three status intervals or
+ *  this long, whichever is longer. */
 const responsiveMinMs = 6_000
 /** How long a peer may leave the socket's send buffer full. */
 const blockedMaxMs = 60_000

@@ -134,7 +134,8 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       // The address book limits concurrent dials. A dial queued here would time out before it started.
       maxParallelDials: dialsMax,
       inboundConnectionThreshold: inboundPerHostPerSecond,
-      // Never reached: the library would reject validators too, so the gater evicts handshakes first (handshakes.ts).
+      // Never reached. At this limit the library would reject validators too, so the gater evicts handshakes before
+      // that (handshakes.ts).
       maxIncomingPendingConnections: 4 * pendingHandshakesMax,
       // dialler.ts handles reconnects, because libp2p gives up (measured).
       reconnectRetries: 0,

@@ -57,8 +57,8 @@ export function meter(
   pay(0)
 }
 
-/** Most handlers of a chunk run in promise continuations. Node drains the microtask queue before it runs a tick queued
- *  from it. */
+/** Runs `action` after all pending microtasks, because most handlers of a chunk run in promise continuations. Node
+ *  drains the microtask queue before it runs a `nextTick` callback that a microtask has queued. */
 function afterMicrotasks(action: () => void): void {
   queueMicrotask(() => process.nextTick(action))
 }
