@@ -35,8 +35,9 @@ const problemPrefix = 'urn:diseq:problem:'
 export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange): Promise<ReceivedReply> {
   const accept = 'application/json'
   const post = { method: 'POST', headers: { 'content-type': 'application/json', accept }, body: json ?? null }
-  // Force revalidation: caches keep final blocks forever, but another network may now be at this address. In a browser
-  // the header would cost a CORS preflight; elsewhere the option may be unsupported (Cloudflare Workers reject it).
+  // Force revalidation: caches keep final blocks forever, but another network may now be at this address. Browsers use
+  // fetch's `cache` option, because a `cache-control` header would cost a CORS preflight. Other platforms use the
+  // header, because they may not support the option (Cloudflare Workers reject it).
   const get =
     pageOrigin() === undefined
       ? { headers: { accept, 'cache-control': 'max-age=0' } }
@@ -49,7 +50,7 @@ export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange)
     })
     const text = await textOf(response, node)
     const { ok, redirected, status, statusText, headers } = response
-    // Most redirects turn a POST into a GET.
+    // Most redirects turn a POST into a GET, so report the redirect as the cause of the failure.
     if (redirected && !ok && json !== undefined) {
       const sentence = `${node} redirects to ${new URL(response.url).origin}: use that address`
       throw new ClientError('bad-reply', sentence, { node, status })

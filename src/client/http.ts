@@ -92,7 +92,8 @@ export async function requestJson(options: HttpOptions, request: Request): Promi
       lastError = error
     }
   }
-  // The block exists, and a node that failed may still have it.
+  // A node has pruned the block, so the block exists and a 404 would be misleading. Another node's failure is reported
+  // first, because that node may still have the block.
   if (pruned !== undefined) throw lastError ?? pruned
   if (notFound !== undefined) return notFound
   throw lastError ?? new TypeError('a client needs the address of at least one node')

@@ -14,8 +14,8 @@ import { jsonOf, type Submission, submitTo } from './submission.ts'
 import { mayHaveArrived } from './unreachable.ts'
 import { overdueMs, type ResendHook, statesOf } from './waiting.ts'
 
-/** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and how long a failed node gets
- *  no extra copies. */
+/** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and for how long after a
+ *  failure a node is left out of the fanout. */
 const copyGraceMs = 1_000
 const copyPauseMs = 10_000
 
@@ -200,8 +200,8 @@ export class Outbox {
     }
   }
 
-  /** Resends an entry to a node, preserving order. New messages also fail over to that node, unless it is not ready
-   *  either. */
+  /** Resends an entry to a node, preserving order. If that node is ready, it also becomes the first choice for new
+   *  messages. */
   async #moveTo(node: string, entry: Entry, http: HttpOptions): Promise<void> {
     const lane = this.#lanes.find((each) => each.node === node)
     if (lane === undefined) return

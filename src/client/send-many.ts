@@ -39,8 +39,8 @@ interface Sender {
   send(messages: Group, options: SendOptions): Promise<States>
 }
 
-/** Window size per node, in groups read but not yet yielded. Waiting for finality takes several block times, and in
- *  ordered mode one request fills while another is in flight. */
+/** Window size per node, in groups read but not yet yielded. The window is larger if finality is awaited, which takes
+ *  several block times, and in ordered mode, where groups queue for the next request while one is in flight. */
 const windowPerNode = { spread: 1, spreadAwaited: 4, ordered: 8 } as const
 /** Maximum JSON overhead per message, excluding its data and namespace. */
 const fieldBytes = 80
@@ -68,7 +68,8 @@ export async function* sendMany(
       sent = Promise.reject(error)
       hasMore = false
     }
-    // The error is thrown in order, later. Until then it must not count as an unhandled rejection.
+    // The loop below throws a failure only after yielding all earlier groups. Until then the failure must not count as
+    // an unhandled rejection.
     sent.catch(() => undefined)
     underWay.push(sent)
     return hasMore

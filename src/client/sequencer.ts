@@ -100,9 +100,9 @@ export class NamespaceSequencer {
     }
   }
 
-  /** Verifies that a batch from any source is the next one after block `after`. Unless its sequencer had `withSets`, it
-   *  is rejected as `other-validators` if the validator set has changed since the last call of `nextBatch`, which
-   *  learns of such changes. */
+  /** Verifies that a batch from any source is the next one after block `after`. This sequencer learns of validator set
+   *  changes only in `nextBatch`. A batch from after a change that it has not learned of is rejected as
+   *  `other-validators`, unless the sequencer that produced the batch had `withSets`. */
   verifyBatch(
     batch: Pick<SequencedBatch, 'proofs'>,
     after: TrustedBlock,

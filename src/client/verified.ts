@@ -119,7 +119,8 @@ export class VerifiedClient {
       if (proven === undefined) return undefined
       found.push(proven)
     }
-    // Some of them may have been resent in a later era.
+    // With eras, some of the messages may have been sequenced again in a later era, and a proof is by default for the
+    // latest position. So all proofs are taken from the oldest block found.
     const oldest = Math.min(...found.map(({ block }) => block.header.height))
     const proofs: unknown[] = []
     for (const { id, block, proof } of found)
@@ -201,7 +202,8 @@ export class VerifiedClient {
             node,
           })
         heights.push(proven?.block.header.height ?? 0)
-        // A node that is catching up may lag by more than a message's lifetime.
+        // A node that is catching up may lag by more than a message's lifetime, so its height could yield an expiry
+        // that has already passed. Ask the next node too.
         if (isReady !== true) continue
         this.#expiryAt = nodes.indexOf(node)
         break
@@ -232,7 +234,8 @@ export class VerifiedClient {
     return (await this.#outbox.send(list, { isGroup: false, withReceipt: true }, read)).answer
   }
 
-  /** Also undefined if the nodes are too old to support lookup by height. */
+  /** The proof that a message is in the block at `height`. Undefined if no node proves that, or if the nodes are too
+   *  old to support lookup by height. */
   async #proofAt(id: string, height: number): Promise<unknown> {
     try {
       return (await this.message(id, { height }))?.proof
@@ -309,8 +312,8 @@ export class VerifiedClient {
   }
 }
 
-/** The client never requests validator set links. A node that included some could prove a block with sets that the
- *  client has not recorded. */
+/** Whether a proof has no validator set links; the client never requests them. A proof with links could pass
+ *  verification with sets that the client has not recorded. */
 function isBare(proof: unknown): boolean {
   return typeof proof === 'object' && proof !== null && !('sets' in proof)
 }

@@ -34,7 +34,7 @@ export function watchdog(
 interface RetryBudget {
   /** When to stop waiting, on the `now` clock of the options. */
   readonly deadline: number
-  /** If a node has responded before, it is retried while unreachable. */
+  /** Whether a node has already responded. If so, `unreachable` counts as a transient failure and is retried. */
   readonly hasAnswered: boolean
 }
 
@@ -151,7 +151,8 @@ export async function statesOf(
       return { node, states }
     throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
   } catch (error) {
-    // Nodes too old for this route treat the path as a GET route for a single message.
+    // A node that is too old for this route matches the path to its GET route for a single message, and rejects the
+    // POST.
     if (!(error instanceof ClientError) || (error.status !== 405 && error.status !== 404)) throw error
     return { node: error.node, states: await statesOneByOne(http, ids, startAt) }
   }

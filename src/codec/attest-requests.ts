@@ -20,8 +20,8 @@ export type AttestSubject =
   | ({ readonly kind: 'batch' } & NamespaceBlocks)
 
 export type AttestRequest =
-  /** With `isForAll`, the responder queries all validators. Otherwise it answers only for itself, so requests cannot
-   *  loop. */
+  /** With `isForAll`, the responder collects attestations from all validators. Without it, the responder answers only
+   *  for itself and sends no further requests, so requests cannot loop. */
   | (AttestSubject & { readonly isForAll: boolean })
   /** The responder adopts the address bindings, then signs its own list. */
   | { readonly kind: 'attesters'; readonly height: Height; readonly cards: readonly AddressBinding[] }

@@ -24,7 +24,7 @@ export interface IdsRequest {
 
 /** Maximum blocks per request. */
 export const maxRequestedIds = 4096
-/** A reply ends with the block that takes it to this size. */
+/** Size limit of a reply. The block that reaches the limit is still included, as the last one. */
 export const maxIdsReplyBytes = 4 * 1024 * 1024
 const maxHeaderBytes = 1024
 const maxBlockMessages = Math.floor(maxConfigurableBytes / minMessageBytes)

@@ -34,7 +34,7 @@ function colonsIn(json: string): number {
     } else if (character >= '-' && character < ':') {
       const start = at
       while ('+-.0123456789Ee'.includes(json[at + 1] ?? ' ')) at += 1
-      // The shortest number that is rounded to an integer is 1e-324.
+      // Short numbers need no check: the shortest one that parsing rounds to an integer is 1e-324, with six characters.
       if (at - start >= 5) requireExact(json.slice(start, at + 1))
     }
   }

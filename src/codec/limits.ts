@@ -26,13 +26,15 @@ export const minMessageBytes = 9
 export const batchOverheadBytes = 36
 /** batch id and time. */
 export const commitmentEntryBytes = 40
-/** Minimum and maximum D in the synchronous model. A busy machine alone would violate a smaller D. */
+/** Minimum and maximum of the synchronous model's delay bound D. With a smaller D, a busy machine would be enough to
+ *  violate the bound. */
 export const deltaMsBounds = [250, 60_000] as const
 /** Suits validators on one continent. */
 export const defaultDeltaMs = 1_000
 /** Largest frame to which the synchronous model's delay bound applies. */
 export const smallFrameMaxBytes = 64 * 1024
-/** K in the synchronous model, whose pool commitments are small frames. */
+/** The maximum entries (K) in a pool commitment in the synchronous model, where a commitment must fit in a small
+ *  frame. */
 export const maxSynchronousEntries = 1_600
 
 export const defaultLimits: ProtocolLimits = {

@@ -110,8 +110,8 @@ const pushedMaxBytes = 4 * MiB + 128 * 1024
 /** Time for a block of 4 MiB at 56 kbit/s, or on a 500 kbit/s link that nine connections share. */
 const slowLinkMaxMs = 600_000
 
-/** For requests that try peers in sequence, where a peer that trickles its reply delays the next. 4 MiB at 280
- *  kbit/s. */
+/** A shorter limit for requests that try peers in sequence, where a peer that trickles its reply delays the request to
+ *  the next peer. Enough for 4 MiB at 280 kbit/s. */
 const sequentialMaxMs = 120_000
 
 const ofFrames = {
@@ -161,7 +161,7 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
     /** Links to the validator sets that follow blocks above a height. The requester verifies them. */
     sets: {
       requestMaxBytes: 8,
-      // A reply ends with the link that takes it to `maxSetLinksBytes`.
+      // A reply may exceed `maxSetLinksBytes` by its last link.
       recordMaxBytes: maxSetLinksBytes + maxSetBytes + MiB,
       timeoutMs: 10_000,
       slowLinkMaxMs: sequentialMaxMs,
@@ -267,7 +267,7 @@ export type Ask<Names extends RequestName = RequestName> = <Name extends Names>(
   request: RequestOf<Name>,
 ) => Replied<Name>
 
-/** Like `Ask`, but as one function per request kind that supplies the reply itself. */
+/** Like `Ask`, but with one function per request kind, which takes only the request and returns the reply. */
 export type RepliesTo<Names extends RequestName> = {
   readonly [Name in Names]: (request: RequestOf<Name>) => Replied<Name>
 }
@@ -309,7 +309,7 @@ export function fitting(
 /** Size of the largest final block of any set: header, commitments, finalization, batches. */
 function finalBlockMaxBytes(genesis: Genesis): number {
   const { limits } = decodingLimits(genesis)
-  // K keeps the entries of all commitments together below 1 MiB.
+  // K, the limit on a pool commitment's entries, keeps the entries of all commitments together below 1 MiB.
   const entries = Math.min(MiB, commitmentEntryBytes * maxValidators * limits.maxCommitmentEntries)
   const commitments = 128 * maxValidators + entries
   const certificate = 128 + 66 * maxValidators

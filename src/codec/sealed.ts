@@ -20,7 +20,8 @@ export interface SealedData {
   readonly opensAt: TimeMs
   /** The message's one-time key. */
   readonly key: PublicKey
-  /** For each point, starting at 1: its encrypted share and the hash of the plaintext share, 32 bytes each. */
+  /** One entry per Shamir evaluation point, starting at 1: the encrypted share and the hash of the plaintext share, 32
+   *  bytes each. */
   readonly points: readonly { readonly share: Uint8Array; readonly check: Uint8Array }[]
   readonly body: Uint8Array
 }
@@ -64,7 +65,8 @@ export function decodeSealed(
   }))
 }
 
-/** A request to open a sealed message. An empty call only makes an idle chain produce a block. */
+/** Encodes a call: a request that the validators open a sealed message. A call without a message only makes an idle
+ *  chain produce a block. */
 export function encodeCall(message?: Message): Uint8Array {
   const writer = new ByteWriter().raw(tags.call)
   return (message === undefined ? writer : writer.raw(encodeMessage(message))).finish()

@@ -16,7 +16,7 @@ import { type ByteReader, type Decoded, DecodeError, decodeAll, unwrap } from '.
 import { maxSetBytes, maxSetLinks, readPlan, readProtocol } from './sets.ts'
 import { ByteWriter } from './writer.ts'
 
-/** A reply ends with the link that takes it to this size. */
+/** Size limit of a reply. The link that reaches the limit is still included, as the last one. */
 export const maxSetLinksBytes = 4 * 1024 * 1024
 const maxHeaderBytes = 1024
 /** number, until, protocol, eraBlocks, limits and the count of validators. */

@@ -58,8 +58,8 @@ export function decodeSet(bytes: Uint8Array, sha256: Sha256): Decoded<ValidatorS
   return { ok: false, reason: newerProtocol(decoded.value.protocol) }
 }
 
-/** Like `decodeSet`, but also accepts a newer protocol version if the encoding is known. That always holds for a
- *  chain's first such set, because the previous version defines its encoding. */
+/** Like `decodeSet`, but also accepts a set of a newer protocol version if its encoding is known. The first set with a
+ *  new version always has a known encoding, because the previous version defines how it is encoded. */
 export function decodeAnySet(bytes: Uint8Array, sha256: Sha256): Decoded<ValidatorSet> {
   let protocol = 0
   const decoded = decodeAll(bytes, (reader) => {

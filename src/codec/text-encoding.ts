@@ -162,8 +162,8 @@ function guessOf(line: Uint8Array): string {
   if (/[^\0-\x7f\ufffd]/.test(rest)) return ` throughout: "${shortened(rest)}"; fix the characters marked �`
   const text = new TextDecoder('windows-1252').decode(line).trim()
   const others = text.match(/[^\0-\x7f]/g)?.length ?? 0
-  // Mostly accented text is not Western: Cyrillic, Greek, Chinese and other encodings use those bytes for their
-  // letters.
+  // Text that reads as mostly accented letters in Windows-1252 is not in a Western language: Cyrillic, Greek, Chinese
+  // and other encodings use those bytes for their own letters.
   if (!cleanText.test(text) || 2 * others > text.length)
     return ` but in a legacy encoding such as Windows-1251, Shift_JIS or GB18030; ${convert('ENCODING')}`
   return `; it is "${shortened(text)}" if it was saved as Windows-1252 (Latin-1); ${convert('WINDOWS-1252')}`

@@ -7,8 +7,8 @@ const dateTime =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(Z|UTC|[-+ ]\d\d(?::?\d\d)?)?$/i
 const example = '2030-01-31T12:00:00Z'
 
-/** Accepts RFC 3339 with a time zone, or milliseconds since the Unix epoch. Error reasons are worded to follow the
- *  input's name. */
+/** Accepts RFC 3339 with a time zone, or milliseconds since the Unix epoch. An error's reason is worded so that the
+ *  caller can prefix it with the name of the input. */
 export function parseTime(input: string): Decoded<TimeMs> {
   const text = input.trim()
   if (/^\d{10}$/.test(text))

@@ -39,7 +39,8 @@ export async function attesterChanges({
     if (believed.height > furthest.height) furthest = believed
     for (const next of [...kept].reverse()) {
       if (next.height <= believed.height || ways.has(next)) continue
-      // Several lists may share a height, so a list identified only by height may need every signature.
+      // Several lists may share a height. If the caller gave only a height, the contract may hold a different list than
+      // the one assumed here, so send every listed signature instead of the fewest.
       const isGuessed = believed === start && typeof after === 'number'
       const signed = (isGuessed ? listedOf : fewestOf)(believed, next.attestations)
       if (powerOfAttesters(signed) < believed.threshold) continue
@@ -51,8 +52,9 @@ export async function attesterChanges({
   return { calls: ways.get(furthest) ?? [], isComplete: false }
 }
 
-/** The validator set may change and then change back. The contract must still advance past the intermediate lists, or
- *  anyone could relay one of them later. */
+/** Whether a contract that trusts `believed` is up to date. Matching `aim` is not enough, because the validator set may
+ *  change and then change back. The contract must still advance past the intermediate lists, or anyone could relay one
+ *  of them later. */
 function isThere(believed: List, aim: List, kept: readonly List[]): boolean {
   const content = contentOfList(aim)
   const later = kept.filter(({ height }) => height > believed.height)

@@ -12,7 +12,7 @@ interface Signed {
 
 export type List = AttesterList<Attester>
 
-/** A Byzantine node could send an endless sequence of lists. */
+/** Limit on the pages fetched, because a Byzantine node could send an endless sequence of lists. */
 const pagesMax = 256
 
 /** Drops signatures that do not recover to their address, because a single one would make the contract reject the

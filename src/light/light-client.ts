@@ -175,7 +175,8 @@ export class LightClient {
         return answer
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
-        // A node that did not respond may still have a block that others have pruned.
+        // Choose the error to report: `other-chain` takes precedence. A pruned block ranks last, because a node that
+        // did not respond may still have that block.
         if (failure === undefined || (failure.code !== 'other-chain' && !isPruned(error))) failure = error
         this.#onFailure(error)
         if (error.code === 'bad-proof') await this.#compareTip(node)

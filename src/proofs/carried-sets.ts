@@ -35,8 +35,8 @@ export function verdictOn<T extends object>(
   })
 }
 
-/** Adds a hint to failures that suggest the wrong genesis file. Signatures cover the genesis hash, so any valid one
- *  rules that out.
+/** Runs `check`, and adds a hint to failures that suggest the wrong genesis file. Signatures cover the genesis hash, so
+ *  one valid signature shows that the file is the right one, and no hint is added.
  *  @param first the proof's oldest final header, if it has one. */
 function explained<T>(trust: Trust, first: unknown, check: () => T): T {
   try {
@@ -46,7 +46,8 @@ function explained<T>(trust: Trust, first: unknown, check: () => T): T {
     const { reason, detail } = error
     if (reason !== 'other-chain' && reason !== 'other-validators' && reason !== 'bad-signature') throw error
     if (isSignedByKnown(trust, (first as { finalization: unknown }).finalization)) throw error
-    // The genesis validators sign the first link, so a missing link cannot explain a different set there.
+    // An unknown validator set could mean that a link is missing, but not in the first link, which the genesis
+    // validators sign. There it means that the proof is from another chain.
     const isOther = reason === 'other-validators' && hasField(first, 'set')
     throw new ProofRefused(isOther ? 'other-chain' : reason, `${detail}; ${otherGenesisHint}`)
   }

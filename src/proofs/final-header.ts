@@ -138,7 +138,8 @@ function readFinality(trust: Trust, value: unknown, { id, header }: ProvenHeader
     ensure(holds(signed), 'bad-signature', `of validator ${signed.validator}`)
   const { view } = certificate
   if (trust.genesis.faultModel !== 'synchronous') return { view, signers, power }
-  // Any other finalization also has a quorum, so the two overlap in at least power + Q − W.
+  // Any other finalization has at least a quorum Q of the total power W, so the signers of the two overlap in at least
+  // power + Q − W. That equals power − faultyMax, because Q = W − faultyMax.
   return { view, signers, power, liarsNeeded: power - thresholds.faultyMax }
 }
 

@@ -12,7 +12,8 @@ export function isOutgrown(trust: Pick<Trust, 'sets'>): boolean {
   )
 }
 
-/** The minimum current power of any quorum of the earlier set, allowing fractions of validators. */
+/** The least voting power that any quorum of the earlier set holds today. This is a lower bound, because it lets the
+ *  quorum include a fraction of a validator. */
 function leastPowerToday({ powers, thresholds }: TrustedSet, today: readonly number[]): number {
   const members = powers.flatMap((power, index) => (power > 0 ? [{ power, now: today[index] ?? 0 }] : []))
   members.sort((a, b) => a.now / a.power - b.now / b.power)

@@ -67,8 +67,8 @@ export function verifyTrie({
 }
 
 /** Verifies that a key's data is present in or absent from a range of blocks. `proof` may be text or parsed. If `key`
- *  (hex) is given, it must be for that key. Absence must cover blocks `from` and `to`; inclusion must overlap their
- *  range. */
+ *  (hex) is given, the proof must be for that key. The range of an absence proof must include `from` and `to`; the
+ *  range of an inclusion proof only has to overlap `from` to `to`. */
 export function verifyTrieRange({
   trust,
   proof,

@@ -49,7 +49,7 @@ interface HeldBid extends Callable {
   readonly auction: Auction
 }
 
-/** Its own call is the empty one. */
+/** An auction has a call of its own: the empty call, which makes an idle chain produce a block past the deadline. */
 interface Auction extends Callable {
   readonly opensAt: TimeMs
   readonly bids: HeldBid[]
@@ -61,7 +61,7 @@ const callAgainMs = 5_000
 /** Limits of one request. As base64 it stays below the 1 MiB that proxies allow by default. */
 const callsMax = 256
 const callsMaxBytes = 640 * 1024
-/** Bound on the bids in memory. Each counts for its size and its bookkeeping. */
+/** Memory limit for held bids. Each bid is charged its size plus `bookkeepingBytes`. */
 const heldMaxBytes = 256 * 1024 * 1024
 const bookkeepingBytes = 2_048
 
@@ -70,7 +70,7 @@ export class Auctions {
   readonly #auctions = new Map<TimeMs, Auction>()
   readonly #bids = new Map<MessageId, HeldBid>()
   #heldBytes = 0
-  /** Of the last block. */
+  /** The time of the last block that was added. */
   #time: TimeMs
 
   constructor(rules: AuctionRules, time: TimeMs) {
@@ -95,7 +95,9 @@ export class Auctions {
     return auction
   }
 
-  /** Takes the next block. @param trust knows its validator set. @throws RangeError if too many bids are held. */
+  /** Processes the next block.
+   *  @param trust must include the block's validator set.
+   *  @throws RangeError if too many bids are held. */
   add(trust: Trust & SealingTrust, { header, messages }: NamespaceBlock, nowMs: number): void {
     this.#time = header.time
     for (const each of messages) {
@@ -162,7 +164,7 @@ export class Auctions {
     const opensAt = peekSealed(message)?.opensAt
     // In a chain with eras anybody can replay an unsigned bid. It still counts once.
     if (opensAt === undefined || !counts(opensAt, time) || this.#bids.has(id)) return
-    // `verifySealed` checks the sender's signature. This is the other condition of a signed message.
+    // A signed message needs a valid signature, which `verifySealed` checks below, and a valid expiry, checked here.
     const blocksLeft = (message.expiresAt ?? -1) - height
     const sender =
       blocksLeft >= 0 && blocksLeft < signedLifeBlocks ? decodeEnvelope(message.data)?.sender : undefined
@@ -189,9 +191,11 @@ export class Auctions {
     const auction = called === undefined ? this.#inOrder()[0] : bid?.auction
     if (auction === undefined) return
     const target: Callable = bid ?? auction
-    // Another reader was first. That delays this one's call only once, so nobody can keep it from calling.
+    // Another reader has already sent this call, so postpone ours. It is postponed only once, so that other readers'
+    // calls cannot suppress it indefinitely.
     if (this.#time >= auction.opensAt) target.callAtMs ??= nowMs + callAgainMs
-    // The call came too early, because this clock is ahead of block time. Each retry waits as long as all before it.
+    // The call landed in a block before the deadline, because the local clock is ahead of block time. Retry with
+    // exponential backoff: each wait is as long as all earlier waits together.
     else if (target.callAtMs !== undefined)
       target.callAtMs = Math.min(target.callAtMs, 2 * nowMs - (auction.dueAtMs ?? nowMs))
   }

@@ -182,11 +182,13 @@ async function* read(
     for (const block of blocks) auctions.add(trust, block, now())
     for (let round = auctions.takeComplete(); round !== undefined; round = auctions.takeComplete())
       yield round
-    // The answers may be in the next page. A short one need not be the last: nodes cut pages of large blocks.
+    // The validators' answers may be in the next page, so read it before sending calls. Even a short page may not be
+    // the last, because nodes shorten pages of large blocks.
     if (blocks.length === pageBlocks || (blocks.length > 0 && light.tip.time < startedAt)) continue
     const maxMessageBytes = trust.sets.at(-1)?.set.limits.maxMessageBytes ?? 0
     const calls = auctions.takeCalls({ wallMs: Date.now(), nowMs: now(), maxMessageBytes })
-    // The chain ignores a message that it already has. Nobody knows this timestamp early enough to send the call ahead.
+    // The chain skips duplicate messages, so an identical call sent before the deadline would suppress this one. Taking
+    // the timestamp from the latest block id prevents that, because nobody can predict the id.
     const timestamp = Number.parseInt(light.tip.id.slice(0, 8), 16)
     if (calls.length > 0)
       await caller.send(calls.map((data) => ({ namespace, data, timestamp }))).catch((error: unknown) => {
@@ -210,7 +212,7 @@ async function blockAt(client: VerifiedClient, height: number): Promise<TrustedB
   return block && { height, id: block.id, time: block.time }
 }
 
-/** A proven block from before `time`, found in doubling steps back from the height that a node reports. */
+/** A proven block from before `time`. Searches backwards from the height that a node reports, doubling the step. */
 async function blockBefore(
   client: VerifiedClient,
   options: ClientOptions,

@@ -28,12 +28,12 @@ import { shareAt, xor } from './shamir.ts'
 /** The X25519 function of RFC 7748: a 32-byte scalar times a 32-byte u-coordinate. */
 export type X25519 = (scalar: Uint8Array, point: Uint8Array) => Uint8Array
 
-/** A chain, and the primitives to use. By default X25519 is portable code. */
+/** The chain's genesis hash and the cryptographic primitives to use. `x25519` defaults to the portable code. */
 export interface SealingTrust extends SenderTrust {
   readonly x25519?: X25519 | undefined
 }
 
-/** The consecutive points that a validator holds: one for each unit of its power. */
+/** The consecutive Shamir evaluation points whose shares a validator holds: one for each unit of its power. */
 export interface Points {
   readonly first: number
   readonly count: number
@@ -56,11 +56,11 @@ export interface Sealed extends SealedData {
 
 type Terms = Pick<SealedData, 'setNumber' | 'opensAt'>
 
-/** A call adds at most this to the size of a message. */
+/** A call (a request to open a sealed message) contains that message, and is at most this much larger. */
 export const callOverheadBytes = 128
 const pointsMax = 255
 const paddingBytes = 256
-/** The sender of an unsigned message. It has small order, so it is nobody's key. */
+/** Stands in for the sender of an unsigned message. This point has small order, so it cannot be a valid key. */
 const nobody = '00'.repeat(32) as PublicKey
 const utf8 = new TextEncoder()
 
@@ -81,7 +81,8 @@ export function committeeOf(set: ValidatorSet, faultModel: FaultModel): Committe
   return { ...thresholdsOf(counts, faultModel), set, members, maxBytes }
 }
 
-/** Z2, as far as it does not depend on a validator set. Undefined for any other message. */
+/** Checks the parts of Z2 (well-formedness) that do not depend on a validator set. Undefined if the message is not
+ *  sealed or fails them. */
 export function verifySealed(trust: SenderTrust, message: Message): Sealed | undefined {
   const envelope = decodeEnvelope(message.data)
   const inner = { ...message, data: envelope?.content ?? message.data }
@@ -101,7 +102,7 @@ export function verifySealed(trust: SenderTrust, message: Message): Sealed | und
   return { ...sealed, id: messageIdOf(message, trust.sha256), sizeBytes: encodeMessage(message).length }
 }
 
-/** The rest of Z2. */
+/** Checks the parts of Z2 that depend on the validator set: its number, the count of points and the size limit. */
 export function isFor(committee: Committee, sealed: SealedData & { readonly sizeBytes: number }): boolean {
   const { setNumber, points, sizeBytes } = sealed
   const { set, powerTotal, maxBytes } = committee
@@ -113,7 +114,8 @@ export function peekSealed({ data }: Message): SealedData | undefined {
   return decodeSealed(decodeEnvelope(data)?.content ?? data)
 }
 
-/** Z3. Everything follows from the secret, so a reader that recovers it can check that the shares were dealt correctly.
+/** Z3. Encrypts the content and deals the shares of its secret. All keys and shares are derived from the secret, so a
+ *  reader that recovers it can check that the shares were dealt correctly.
  *  @param secret 32 random bytes, never used before. */
 export function deal(
   trust: SealingTrust,
@@ -142,7 +144,8 @@ export function deal(
   return { ...terms, key, points, body }
 }
 
-/** The message with this sealed data, which its one-time key binds to the other fields and to the sender. */
+/** Builds a message from sealed data and signs it with the one-time key. The signature binds the data to the message's
+ *  other fields and to the sender. */
 export function withSealedData<Fields extends Omit<Message, 'data'>>(
   trust: SenderTrust,
   fields: Fields,
@@ -156,7 +159,8 @@ export function withSealedData<Fields extends Omit<Message, 'data'>>(
   }
 }
 
-/** Z5. What the validator with this voting key answers for its points. The key agreement never leaves this function. */
+/** Z5. A validator's answer to a call: its decrypted shares, or a signed complaint if one of them fails its check. The
+ *  X25519 shared secret never leaves this function. */
 export function answerFor(
   trust: SealingTrust,
   sealed: Sealed,
@@ -184,8 +188,9 @@ export function complaintInput({ genesis }: SenderTrust, id: MessageId): Uint8Ar
   return signingInput({ kind: 'complaint', genesisHash: genesis.hash, bytes: hexToBytes(id) })
 }
 
-/** Z7. The content, if dealing it with this secret gives exactly this data. Without that comparison a sender could deal shares
- *  that open to different contents, or that only some validators can decrypt, and choose later. */
+/** Z7. Decrypts the content, and returns it only if dealing it again with this secret reproduces the sealed data
+ *  exactly. Without that comparison a sender could deal shares that open to different contents, or that only some
+ *  validators can decrypt, and choose the outcome later. */
 export function contentOf(
   trust: SealingTrust,
   committee: Committee,
@@ -207,7 +212,8 @@ function sealedInput({ genesis, sha256 }: SenderTrust, unsigned: Message, sender
   return signingInput({ kind: 'sealed', genesisHash: genesis.hash, bytes })
 }
 
-/** K of Z3. It covers the deadline, so a copy with an earlier one decrypts to nothing. */
+/** The key derivation function K of Z3. Its input includes the deadline, so a copy of a message with an earlier
+ *  deadline cannot be decrypted. */
 function derivation({ genesis, sha256 }: SenderTrust, { setNumber, opensAt }: Terms) {
   const context = new ByteWriter().hex(genesis.hash, 32).u32(setNumber).u64(opensAt).finish()
   return (label: 'key' | 'coefficient' | 'share' | 'check' | 'body', ...parts: Uint8Array[]): Uint8Array =>
@@ -218,7 +224,8 @@ function cipher(key: Uint8Array, bytes: Uint8Array): Uint8Array {
   return xor(bytes, shake256(key, { dkLen: bytes.length }))
 }
 
-/** X25519 between two Ed25519 keys. The conversion is spelled out because libsodium's refuses keys that rule G2 allows. */
+/** X25519 between two Ed25519 keys. The public key is converted to X25519 form here, because libsodium's conversion
+ *  rejects keys that rule G2 allows. */
 function agree(
   { x25519 = curve.scalarMult }: SealingTrust,
   seed: Uint8Array,

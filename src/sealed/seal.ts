@@ -14,8 +14,8 @@ import {
   withSealedData,
 } from './scheme.ts'
 
-/** Whether a final message counts as a bid. Otherwise it missed its deadline, met another validator set than it was sealed for,
- *  or is not a well-formed sealed message. */
+/** `placed` if a final message counts as a bid. Otherwise the reason: it missed its deadline, its block has a different
+ *  validator set than it was sealed for, or it is not a well-formed sealed message. */
 export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid'
 
 /** Encrypts a message's data until `opensAt` (milliseconds since the Unix epoch), for the newest validator set of `trust`: call
@@ -35,7 +35,8 @@ export async function seal({
 }): Promise<OutgoingMessage> {
   checkMessage(message)
   if (message.namespace === undefined) throw new RangeError('namespace: a sealed message needs one')
-  // Anybody could open it at once. Seconds in place of milliseconds end here too.
+  // With a past deadline, anybody could open the message at once. This check also catches a time given in seconds
+  // instead of milliseconds.
   if (requireTime('opensAt', opensAt) <= Date.now())
     throw new RangeError(`the deadline ${new Date(opensAt).toISOString()} has passed`)
   if (sender !== undefined && !isHexOf(sender.publicKey, 32))
@@ -62,7 +63,9 @@ export async function seal({
   return whole
 }
 
-/** Whether a sealed message counts in the block with this header. Take both from `VerifiedClient.wait`, and then its `trust`. */
+/** Whether a sealed message counts in the block with this header. Take the message and header from
+ *  `VerifiedClient.wait`, and read the client's `trust` after that call, so that it includes the block's validator
+ *  set. */
 export function placementOf({
   trust,
   message,
@@ -76,7 +79,7 @@ export function placementOf({
   return sealed === undefined ? 'invalid' : placementIn(committeeAt(trust, header.height), sealed, header)
 }
 
-/** Z4. */
+/** Z4. Whether a sealed message counts in a block, given the block's committee and time. */
 export function placementIn(
   committee: Committee | string,
   sealed: Parameters<typeof isFor>[1],

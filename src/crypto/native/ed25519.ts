@@ -140,8 +140,8 @@ function mayBeSmallOrder(signature: Uint8Array): boolean {
   return pair === 0x0000 || pair === 0xffff || pair === 0xe895 || pair === 0x176a
 }
 
-/** The key's bytes if it passes all of the rule's checks. A y that is not on the curve is left to the library, where no
- *  signature verifies under it. */
+/** The key's bytes if it passes all of the rule's checks. Whether y is on the curve is left to the library, which
+ *  rejects every signature under a key that is not. */
 function bytesOfGoodKey(publicKey: PublicKey): Buffer | undefined {
   if (publicKey.length !== 2 * pointBytes || isSmallOrder(publicKey)) return undefined
   const bytes = Buffer.from(publicKey, 'hex')

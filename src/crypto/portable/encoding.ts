@@ -38,7 +38,8 @@ export function isCanonicalPoint(bytes: Uint8Array): boolean {
   const first = bytes[0] ?? 0
   const top = last & 0x7f
   const isNegative = last >= 0x80
-  // Only y ≥ p − 1 = 2^255 − 20 begins with 247 ones, and only y < 256 with as many zeros. Any other y passes.
+  // A non-canonical encoding has y ≥ p − 1 = 2^255 − 20 or y = 1, so the top 247 bits of y are all ones or all zeros.
+  // Only those two cases need a closer look; any other y passes.
   if (top === 0x7f && isFilledWith(bytes, 0xff)) return first < 0xec || (first === 0xec && !isNegative)
   if (top === 0x00 && isFilledWith(bytes, 0x00)) return first !== 1 || !isNegative
   return true

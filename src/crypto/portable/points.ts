@@ -9,8 +9,8 @@ export type Point = EdwardsPoint
 const fieldOrder = 2n ** 255n - 19n
 const squareRootOfMinusOne = pow(2n, (fieldOrder - 1n) / 4n, fieldOrder)
 
-/** The curve of RFC 8032 §5.1. noble's own `ed25519` would add signing, contexts and key exchange: 1.5 KiB more for a
- *  browser that checks a proof. */
+/** The curve of RFC 8032 §5.1, defined here because importing noble's `ed25519` would also bundle signing, contexts and
+ *  key exchange: 1.5 KiB more for a browser that checks a proof. */
 export const Point = edwards(
   {
     p: fieldOrder,
