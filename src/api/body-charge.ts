@@ -1,5 +1,6 @@
-// Charges a request body against its client's rate limit. An address may go into debt with one large body, but not
-// with many concurrent ones, however it interleaves their headers and bodies.
+// Charges a request body against its client's rate limit. One large body may cost more tokens than the address has,
+// which puts it in debt. Many concurrent bodies cannot multiply that debt, however the client interleaves their headers
+// and data.
 import { isLoopback } from './client-address.ts'
 import { ApiError } from './errors.ts'
 import { bodyBytesPerToken, type RateLimiter } from './rate-limit.ts'
@@ -22,8 +23,8 @@ export class BodyCharge {
     this.#charge(sizeBytes, 0)
   }
 
-  /** Charges for additional work on the body. @throws ApiError if the address's other requests owe more than a
-   *  burst. */
+  /** Charges for additional work on the body, expressed in bytes.
+   *  @throws ApiError if the address's debt, not counting this request's charges, exceeds the burst size. */
   add(sizeBytes: number): void {
     this.#charge(sizeBytes, (this.#limiter?.burst ?? 0) + this.#chargedBytes / bodyBytesPerToken)
   }

@@ -83,8 +83,8 @@ export function isLoopback(address: string): boolean {
   return address === '::1' || /^(::ffff:)?127\./.test(address)
 }
 
-/** Whether an address is loopback or private, as an operator's own proxy would be. On any other address, it could be a
- *  client posing as a proxy. */
+/** Whether an address is loopback or private, as that of an operator's own proxy would be. A request with proxy headers
+ *  from any other address could come from a client posing as a proxy. */
 function isOfThisSite(address: string): boolean {
   return isLoopback(address) || /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|f[cd]|fe80:)/i.test(address)
 }

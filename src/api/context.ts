@@ -40,8 +40,8 @@ export interface ApiContext {
   readonly limiter: RateLimiter | undefined
 }
 
-/** Limit on JSON arrays, objects and fields, per message of the largest request. A message has five, and clients may
- *  add fields. */
+/** A JSON body may have this many parts (arrays, objects and fields) for each message that a request may hold. A
+ *  message has five parts, and clients may add fields. */
 const partsOfMessage = 10
 /** Parsing cost of one array, object or field, expressed in bytes. */
 const bytesPerPart = 64

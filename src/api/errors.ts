@@ -118,7 +118,7 @@ export function replyWithError(
 
 export function sendError(error: ApiError, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const { retryAfterSeconds } = error.details
-  // The error must not be cached like the route's success.
+  // Override any caching headers that the route set for a successful response.
   reply.removeHeader('etag').code(error.status).header('cache-control', 'no-store')
   if (retryAfterSeconds !== undefined) reply.header('retry-after', String(retryAfterSeconds))
   // Keep the connection open and drain the rejected body. Most clients read the response only after sending
@@ -223,7 +223,7 @@ export function sentenceOfValidation(errors: readonly ErrorObject[], value: unkn
     return `${at} has the unknown field "${String(first.params.additionalProperty)}"`
   }
   if (first.keyword === 'enum') return `${at} must be one of: ${first.params.allowedValues.join(', ')}`
-  // Null only means "omitted", so do not suggest it as a type.
+  // A null value stands for an omitted field, so do not suggest null as a type.
   if (first.keyword === 'type') return `${at} must be ${String(first.params.type).replace(/,null$/, '')}`
   if (first.keyword === 'maximum' && first.instancePath.endsWith('/timestamp'))
     return `${at} ${first.message}: it is a 32-bit nonce, not a time in milliseconds`

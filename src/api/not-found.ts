@@ -27,8 +27,8 @@ export class KnownPaths {
     })
   }
 
-  /** Whether this exact path has routes, but none for this method. Another route might otherwise match its last segment
-   *  as a parameter. */
+  /** Whether this exact path has routes, but none for this method. Without this check, a route with a parameter might
+   *  take the request: GET `/v1/messages/states` would match `/v1/messages/:id`. */
   lacksMethod({ url, method }: FastifyRequest): boolean {
     const known = this.#paths.get(url.split('?', 1)[0] ?? '')
     return known !== undefined && !known.methods.has(method)

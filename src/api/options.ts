@@ -71,7 +71,7 @@ export interface ApiOptions {
   readonly headersTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly keepAliveTimeoutMs: number
-  /** Inactivity timeout for a connection with a request in progress. It exceeds every wait for a response. */
+  /** Inactivity timeout for a connection with a request in progress. It is longer than any long poll. */
   readonly idleSocketTimeoutMs: number
   readonly maxConnections: number
   /** How long `close` waits for in-flight requests. */

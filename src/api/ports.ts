@@ -244,7 +244,8 @@ export interface ValidatorsView {
   readonly validators: readonly (Validator & ValidatorActivity)[]
 }
 
-/** Root of the trie after the last final block. Null for an empty side, and for the hash of an empty trie. */
+/** Root of the trie after the last final block. `left` or `right` is null if that subtree is empty, and `hash` is null
+ *  if the whole trie is. */
 export interface StateRootView {
   readonly hash: Uint8Array | null
   readonly left: Uint8Array | null

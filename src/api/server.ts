@@ -43,8 +43,8 @@ import { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
 /** Interval at which connections are checked for header and request timeouts. */
 const connectionsCheckMs = 5_000
 
-/** Node's limit for the request line and headers. No path can be longer, so invalid parameters reach the routes' own
- *  validation. */
+/** Node's limit for the request line and headers, used as the router's limit on a parameter's length. No path can be
+ *  longer, so the router never rejects a parameter, and invalid ones reach the routes' own validation. */
 const maxHeaderBytes = 16 * 1024
 /** Route label for requests that match no route. */
 const unmatched = 'unmatched'

@@ -119,8 +119,8 @@ class MessageStream {
     for (const id of submission.ids) this.ids.push(id)
   }
 
-  /** Once some lines are accepted, later groups queue for pool capacity one request at a time, because a failed attempt
-   *  costs as much as a successful one. */
+  /** Submits a group. If the pool is full and earlier lines were already accepted, waits for capacity instead of
+   *  failing. Waiting requests retry one at a time, because a failed attempt costs as much as a successful one. */
   async #submit(group: readonly Message[]): Promise<Submission> {
     const { waits, roomLine, budget, options } = this.#context
     const submission = await this.#offer(group)

@@ -79,7 +79,8 @@ export function changedParameters(before: Parameters, after: Parameters): Change
 
 /** The mempool size needed to hold blocks and batches under these limits. */
 export function poolBytesFor({ maxBatchBytes, maxBlockBytes }: ProtocolLimits): number {
-  // Derived from the pool's shares for proposed blocks and for untrusted peers' batches (`MempoolOptions`).
+  // The pool reserves fractions of its capacity for proposed blocks and for untrusted peers' batches; the factors are
+  // derived from those fractions (`MempoolOptions`).
   return Math.max(4 * maxBlockBytes, 27 * maxBatchBytes)
 }
 

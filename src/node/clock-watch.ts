@@ -10,7 +10,8 @@ const clockMaxMs = 10_000
 /** Samples needed to estimate a validator's clock: a single commitment may have been badly delayed. */
 const samplesMin = 3
 const samplesMax = 8
-/** Maximum drift rate between two clocks, twice what NTP corrects. Old samples lose weight at this rate. */
+/** Maximum drift rate between two clocks, twice what NTP corrects. The bound that an old sample gives loosens at this
+ *  rate. */
 const driftMax = 0.001
 
 interface Sample {
@@ -29,7 +30,8 @@ interface Clocks {
 export class ClockWatch {
   readonly #clocks: Clocks
   readonly #samples = new Map<ValidatorIndex, Sample[]>()
-  /** Per validator, the smallest offset so far, minus the maximum drift up to its arrival. */
+  /** Per validator, the minimum over all samples of `offset - driftMax * arrival time`. Adding `driftMax * now` gives
+   *  an upper bound on the current offset. */
   readonly #best = new Map<ValidatorIndex, number>()
   readonly #selfOf: () => ValidatorIndex | undefined
 
@@ -49,7 +51,8 @@ export class ClockWatch {
     this.#samples.set(validator, [...samples, { height, offsetMs }].slice(-samplesMax))
   }
 
-  /** Call with each verified heartbeat on its arrival. It can clear a suspicion while the chain is idle. */
+  /** Call with each verified heartbeat on its arrival. While the chain is idle and no commitments arrive, a heartbeat
+   *  can still show that the local clock is not ahead. */
   onHeartbeat({ validator, time }: { readonly validator: ValidatorIndex; readonly time: TimeMs }): void {
     this.#noteTime(validator, time)
   }
@@ -72,7 +75,8 @@ export class ClockWatch {
       .map(([validator, samples]) => {
         const recent = own + Math.min(...samples.map(({ offsetMs }) => offsetMs))
         const atMost = own + (this.#best.get(validator) ?? 0) + driftMax * monotonicMs
-        // An old sample cannot show that the clock is behind, because that validator may have corrected its own since.
+        // An old sample can lower the estimate only to 0. It cannot show that the local clock is behind, because that
+        // validator may have corrected its own clock since.
         return Math.min(recent, Math.max(0, Math.ceil(atMost)))
       })
       .sort((a, b) => a - b)

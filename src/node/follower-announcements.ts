@@ -1,7 +1,7 @@
 // Announces final blocks to followers (protocol §4). Validators vote over direct streams, so followers cannot infer
-// finality from gossip. The leader sends its block, and every other validator periodically sends a finalization: a
-// follower may be connected to a single validator that rarely leads, and no one can withhold the last block before an
-// idle period.
+// finality from gossip. The leader sends its block, and every other validator periodically sends a finalization. The
+// latter serves a follower whose only validator rarely leads, and it keeps a leader from withholding the last block
+// before an idle period.
 import type { SentFrame } from '../network/index.ts'
 import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
@@ -17,8 +17,8 @@ interface AnnouncementOptions {
   readonly clock: Pick<Clock, 'schedule' | 'elapsedMs'>
 }
 
-/** Minimum delay before announcing the finalization of another leader's block. A follower that received it before the
- *  block would have to fetch the block. */
+/** Minimum delay before announcing the finalization of another leader's block. If the finalization arrived before the
+ *  leader's own announcement, a follower would have to fetch the block. */
 const ageMs = 60
 /** Minimum interval between such announcements. */
 const intervalMs = 300

@@ -60,7 +60,8 @@ export function createNetworkHandler(options: {
   }
 }
 
-/** Each block is announced to followers only once, so a finalization for a later height means that one was missed. */
+/** Whether this node is a follower that missed a block. Each block is announced to followers only once, so a
+ *  finalization beyond the current height means that the current height's announcement was missed. */
 function lacksBlockBefore(frame: VerifiedFrame, { context, finalization }: Replica['core']): boolean {
   if (frame.kind !== 'certificate' || frame.certificate.kind !== 'finalization') return false
   return (

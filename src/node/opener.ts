@@ -1,6 +1,6 @@
-// Answers calls to open sealed messages with this validator's key shares (docs/protocol.md, Z4 to Z6). It persists
-// nothing and never reads the wall clock: a call carries the whole message, and its block's time determines whether
-// the deadline has passed.
+// Answers calls with this validator's key shares (docs/protocol.md, Z4 to Z6). A call is a message in the chain that
+// asks the validators to open a sealed message. The opener persists nothing and never reads the wall clock: a call
+// carries the whole sealed message, and the time of the call's block determines whether the deadline has passed.
 import { decodeCall, encodeAnswer, encodeMessage, setOfGenesis } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { FinalEvent, Replica } from '../replica/index.ts'
@@ -31,14 +31,14 @@ interface Call {
   readonly blockId: BlockId
 }
 
-/** Calls in older blocks were answered long ago, or will be repeated. */
+/** Blocks further behind the best known height are skipped: their calls were answered long ago, or will be repeated. */
 const behindMax = 64
 const queuedMaxBytes = 16 * 1024 * 1024
 /** Charged for each queued call, so that small ones are bounded too. */
 const entryBytes = 512
 /** Rate limit for all validators combined. */
 const answersPerSecond = 2_000
-/** Calls per request to the opening key. On a remote signer, votes queue behind that request. */
+/** Calls per request to the opening key. Kept small, because on a remote signer votes queue behind that request. */
 const callsPerStep = 16
 const retryMs = 1_000
 const warnEveryMs = 60_000
@@ -143,7 +143,7 @@ export class Opener {
     }
   }
 
-  /** Reads from the store, because `ValidatorSets` evicts old sets and a bid may refer to any set. */
+  /** Reads from the store, because `ValidatorSets` evicts old sets and a sealed message may refer to any set. */
   async #loadCommittees(): Promise<void> {
     const { genesis, replica, store } = this.#options
     if (this.#committees.has(replica.sets.next.set.number)) return

@@ -31,8 +31,9 @@ interface Waiting {
 const defaultTimes = {
   /** Interval between state requests, which also serve as keepalives. */
   beatMs: 1_000,
-  /** After this many consecutive unanswered keepalives, the signer is hung or the connection is dead. They are counted
-   *  rather than timed, because after a pause of this process its timers fire before its sockets are read. */
+  /** After this many consecutive unanswered keepalives, the signer is hung or the connection is dead. A timeout would
+   *  not do: after a pause of this process, timers fire before sockets are read, so it would expire with replies still
+   *  unread. */
   unansweredMax: 3,
   retryMs: 250,
   /** Minimum interval between warnings about an unreachable signer. */
@@ -84,14 +85,15 @@ export class SignerClient {
     return this.#unreachableReason
   }
 
-  /** Resolves to one result per request, which may take as long as their height. Empty if the height has ended. */
+  /** Resolves to one result per request. The requests may stay pending until their height is final, and then resolve to
+   *  an empty list. */
   sign(requests: readonly SigningRequest[]): Promise<readonly SignerAnswer[]> {
     const height = Math.max(0, ...requests.map((request) => subjectOf(request)?.height ?? 0))
     return this.ask('sign', { requests }, height)
   }
 
-  /** Reports signatures by the validator's key that were seen on the network. Best effort: if the connection drops,
-   *  more will follow. */
+  /** Reports signatures by the validator's key that were seen on the network. Best effort: a report that is lost with
+   *  the connection is not resent, because later signatures will be reported too. */
   reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     this.#send(++this.#lastId, { ask: 'seen', signed, isEvidence })
   }
@@ -204,7 +206,8 @@ export class SignerClient {
     })
   }
 
-  /** Support is checked on each connection, because the signer may have been downgraded since the first attempt. */
+  /** Sends a request, unless it is an `open` that the signer does not support. Support is checked on each connection,
+   *  because the signer may have been downgraded since the first attempt. */
   #put(id: number, { question, reject }: Waiting): void {
     if (question.ask !== 'open' || this.#introduction?.canOpen === true) {
       this.#send(id, question)

@@ -47,8 +47,8 @@ export class Failover<Node extends object> {
 
   /** Resolves when the request may proceed: immediately for the active node, or if the result is already known.
    *  @param isOpen whether the request is undecided: the signing record has neither signed nor refused it.
-   *  @returns false if the node disconnected while waiting. Its request is then not signed, because no other node may
-   *  have the data. */
+   *  @returns false if the node disconnected while waiting. Its request is then not signed, because the other nodes may
+   *  lack the data that the signature would refer to. */
   async turnOf(node: Node, isOpen: () => boolean): Promise<boolean> {
     if (this.#first !== undefined && this.#first !== node && isOpen()) await this.#wait(node, isOpen)
     if (this.#gone.has(node)) return false

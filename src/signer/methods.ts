@@ -22,7 +22,7 @@ export interface SignedDelegation {
 export interface Introduction {
   readonly votingKey: PublicKey
   readonly vrfKey: string
-  /** All signatures of the current heights. */
+  /** All signatures that the signing record retains: those of its highest heights. */
   readonly entries: readonly SignedPayload[]
   /** Absent in signers of earlier releases, which close the connection on an `open` request. */
   readonly canOpen?: boolean
@@ -74,7 +74,8 @@ export const methods = {
   attest: row<{ readonly kind: (typeof statementKinds)[number]; readonly bytes: Uint8Array }, Uint8Array>(
     ({ kind, bytes }) => statementKinds.some((each) => each === kind) && bytes instanceof Uint8Array,
   ),
-  /** The validator's shares of the sealed messages in these calls, for its points `first` to `first + count − 1`. */
+  /** The validator's key shares of the sealed messages in these calls. It holds the secret-sharing points `first` to
+   *  `first + count − 1`. */
   open: row<
     {
       readonly requests: readonly {

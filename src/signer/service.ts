@@ -151,7 +151,7 @@ export class SignerService {
     this.#noteCommitments()
   }
 
-  /** D11: the only way to obtain a second signature for the same subject. */
+  /** D11: the only way to obtain a second pool commitment for the same height. */
   async #discardCommitment(signature: Uint8Array, client: Client): Promise<void> {
     const { record, log } = this.#options
     const entry = record.entries().find((each) => Buffer.compare(each.signature, signature) === 0)

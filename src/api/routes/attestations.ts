@@ -29,7 +29,7 @@ import { requireKept } from './pruned.ts'
 import { heightOf, numberText, sendJson } from './replies.ts'
 
 const tags = ['proofs']
-/** A response has this many lists, plus any others at the same height as the last. */
+/** Page size for attester lists. A page is extended to include all lists at the same height as its last one. */
 const changesMax = 32
 
 const card = {

@@ -12,8 +12,8 @@ import { heightOf, immutable, numberOf, numberText, revalidate, sendJson, sendTa
 
 const defaultLimit = 10
 const maxLimit = 100
-/** A page ends with the block that exceeds this text length, equal to 4 MiB in base64. One block can hold megabytes of
- *  data, or a hundred thousand empty messages. */
+/** A page ends with the block that takes its text beyond this length, which is that of 4 MiB encoded as base64.
+ *  Counting blocks is not enough: one can hold megabytes of data, or a hundred thousand empty messages. */
 const maxPageLength = Math.floor((4 * 1024 * 1024 * 4) / 3)
 
 export function registerBlockRoutes(scope: FastifyInstance, context: ApiContext): void {

@@ -108,7 +108,8 @@ async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQ
   const isReverse = parameters.order === 'desc'
   const [lowest, highest] = isReverse ? [to, from] : [from, to]
   const high = positionOf(highest ?? String(Number.MAX_SAFE_INTEGER), lastIndex)
-  // Such a position comes from another node's page. Starting at this node's tip would skip the messages in between.
+  // A position beyond this node's tip comes from a page that another node served. Continuing backwards from this node's
+  // tip would skip the messages in between.
   if (isReverse && from?.includes('/') && high.height > ports.tipHeight()) {
     const sentence = `This node is behind: it does not have block ${high.height} yet; retry later.`
     throw new ApiError('not-ready', sentence, { retryAfterSeconds: 1 })

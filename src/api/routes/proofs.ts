@@ -281,7 +281,7 @@ function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
   )
 }
 
-/** Adds validator set links only on request, because 0.1.0 verifiers reject unknown fields. */
+/** Adds the proofs of validator set changes only on request, because 0.1.0 verifiers reject unknown fields. */
 async function withSets(
   ports: ApiContext['ports'],
   { query }: FastifyRequest,

@@ -50,7 +50,7 @@ interface Reader {
   movedAt: number
   isServed: boolean
   isClosed: boolean
-  /** Its position has advanced past blocks without events, and the client has not been sent it yet. */
+  /** The reader has advanced past blocks without events, and its new position has not been sent to the client yet. */
   isPositionUnreported: boolean
 }
 
@@ -204,7 +204,8 @@ export class StreamReaders {
     setImmediate(() => this.#serve(reader))
   }
 
-  /** After one block without its namespaces, a lagging reader skips ahead to the next block that may have them. */
+  /** Called after a block with no message in the reader's namespaces. If the reader is behind, skips ahead to the next
+   *  block that may have such a message. */
   async #skipQuiet(reader: Reader): Promise<void> {
     const { namespaces, next } = reader
     const last = Math.min(reader.to, this.#source.tipHeight())

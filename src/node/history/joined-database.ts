@@ -1,6 +1,6 @@
 // At startup, replaces the node's database with the one that state sync downloaded (state-sync.ts). Pending messages,
-// evidence and the latest signing number are carried over, because peers cannot supply them. The sequence is
-// crash-safe: the new database is moved into place only when complete, and the old one is deleted last.
+// evidence and the number of the validator's latest signature are carried over, because peers cannot supply them. The
+// sequence is crash-safe: the new database is moved into place only when complete, and the old one is deleted last.
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'

@@ -6,7 +6,7 @@ import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 
 /** An unreadable block may have been repaired by the next retry. */
 const retryMs = 10_000
-/** More than the index can lag after a crash. */
+/** From this lag on, the log reports that the index is being built. A crash alone never leaves it this far behind. */
 const farBehindBlocks = 2_048
 
 /** Starts indexing. Returns a function that stops it. */

@@ -57,7 +57,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
     genesis,
     onMigration: (percent) => log.info({ percent }, 'migrating the database; it resumes if interrupted'),
   })
-  // The next start rebuilds the database from its blocks.
+  // Corruption outside any single block stops the node. The next start rebuilds the database from its blocks.
   store.onLost = onFailure
   const old = await openOldDatabase({ home, localIdentity, store, log })
   if (old !== undefined) onOpen(() => old.close())

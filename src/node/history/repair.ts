@@ -80,7 +80,8 @@ export async function openOldDatabase(options: {
   const path = homePaths(home).damagedDatabase
   if (!existsSync(path)) return undefined
   const old = await OldDatabase.open(path, localIdentity.genesis)
-  // An unreadable database may have recorded signatures.
+  // Carry over the number of the latest signature, against which the signing record is checked. If the old database is
+  // unreadable, assume that this validator has signed before.
   await store.noteSigningNumber(old?.signingNumber ?? 1)
   if (old === undefined) {
     log.warn({ path }, 'the corrupted database is unreadable; syncing the chain from peers')

@@ -147,7 +147,8 @@ export class NodeMetrics {
     this.#observeFinality(final, replica.validator)
   }
 
-  /** Measures from this validator's receive times, which the block records. */
+  /** Records each batch's time to finality, counted from when this validator received it. The receive times come from
+   *  the validator's own pool commitment, if the block includes it. */
   #observeFinality({ block, batches }: FinalEvent['final'], validator: ValidatorIndex | undefined): void {
     const own = block.commitments.find((commitment) => commitment.validator === validator)
     if (own === undefined) return

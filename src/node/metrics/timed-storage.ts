@@ -20,7 +20,7 @@ export function timedStore(store: KeyValueStore, onWrite: OnWrite): KeyValueStor
   }
 }
 
-/** Only fsync is measured, because checkpoints wait for it. Nothing waits for appends. */
+/** Only fsync is measured, because the trie's checkpoints wait for it. Nothing waits for appends. */
 function timedPages(pages: PageLog, onWrite: OnWrite): PageLog {
   return {
     get: (id) => pages.get(id),

@@ -4,8 +4,9 @@ import { createSigner, sha256, verifySignature, x25519 } from '../../crypto/nati
 import { answerFor, type Points, verifySealed } from '../../sealed/scheme.ts'
 import type { Hash } from '../../types/index.ts'
 
-/** Answers each call for the given points, or with null if its message is not a validly signed sealed message. Rejects
- *  if the remote signer is unreachable or outdated. */
+/** Answers each call with the validator's key shares (`Points` says which ones it holds) or a complaint, or with null
+ *  if the call does not carry a validly signed sealed message. Rejects if the remote signer is unreachable or
+ *  outdated. */
 export type OpeningKey = (
   requests: readonly (Points & { readonly call: Uint8Array })[],
 ) => Promise<readonly (SharesOrComplaint | null)[]>

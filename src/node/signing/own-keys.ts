@@ -33,8 +33,8 @@ export interface Role {
   readonly open: OpeningKey
   readonly signing?: AnySigning
   readonly problem?: SigningProblem
-  /** Announces to peers that this node acts for a validator with a different node key. Returns a function that stops
-   *  it. */
+  /** Presents a delegation to peers: this node acts for a validator that is registered with a different node key.
+   *  Returns a function that stops renewing the delegation. */
   readonly present?: (network: Pick<Network, 'present' | 'peerId'>) => () => void
 }
 

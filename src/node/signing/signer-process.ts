@@ -115,8 +115,8 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       votingKey,
       vrfKey: vrf.publicKey,
       ...(options.attests === true ? { attestingKey: deriveAttestingKey(votingSeed, genesisHash) } : {}),
-      // The signer has no blocks, so it uses its own clock to stop a compromised node from opening bids long before
-      // their deadline.
+      // The signer has no blocks, so it checks deadlines against its own clock. This stops a compromised node from
+      // opening sealed messages long before their deadline.
       open: deriveOpeningKey(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {

@@ -106,7 +106,7 @@ async function messageStates(options: BlockOptions, ids: readonly MessageId[]): 
   const oldest = oldestThatCounts(set, height + 1)
   return ids.map((id, at) => {
     const position = positions[at]
-    // With eras, the message may have been resubmitted long after its first inclusion.
+    // With eras, deduplication is limited, so a message that became final long ago may be pending again.
     const isAgain = position !== undefined && position.height < oldest && replica.mempool.hasMessage(id)
     if (position !== undefined && !isAgain) return { state: 'final', ...position }
     if (replica.mempool.hasMessage(id)) return { state: 'pending' }

@@ -15,7 +15,7 @@ interface Sample {
 const sampleEveryMs = 60_000
 /** Window of the estimate. Over a day, temporary files even out. */
 const samplesMax = 24 * 60
-/** Shorter windows show compaction rather than growth. */
+/** Minimum window for a forecast. Over a shorter one, free space reflects database compaction rather than growth. */
 const windowMinMs = 10 * 60_000
 const dayMs = 86_400_000
 

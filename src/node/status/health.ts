@@ -17,7 +17,7 @@ export interface HealthFacts {
     readonly awayMs?: number | undefined
     /** Whether it is online but not signing. */
     readonly isSilent?: boolean
-    /** Applies unless the validator is offline. Defaults to `connected`. */
+    /** How this node is linked to the validator; irrelevant if it is offline. Defaults to `connected`. */
     readonly contact?: Contact['kind']
   }[]
   readonly quorum: number

@@ -10,7 +10,8 @@ export interface PhaseTime {
   readonly ms: number
 }
 
-/** Ignores absent validators, which commit even when there is nothing to order (protocol K3). */
+/** Whether a pool commitment has arrived for this height. Demoted validators (protocol L2) are ignored, because one
+ *  that returns from an absence signs commitments even when there is nothing to order (K3). */
 function isCollecting({ commitments, context }: CoreState): boolean {
   return [...commitments.keys()].some((validator) => !context.demoted.has(validator))
 }

@@ -42,7 +42,7 @@ export class HeightLog {
   timesToFinal(): readonly number[] {
     const last = [...this.#times.values()].slice(-timedBlocksMax)
     return last.flatMap((times) => {
-      // The last phase ends only when the next height begins.
+      // `store` may be missing, because it ends only when the next height begins.
       const isWhole = phases.every((phase) => phase === 'store' || times[phase] !== undefined)
       return isWhole ? phases.reduce((sum, phase) => sum + (times[phase] ?? 0), 0) : []
     })

@@ -37,8 +37,8 @@ interface OperatorLogOptions {
 }
 
 const pollIntervalMs = 1_000
-/** Debounce. Shorter periods are not reported, because nodes start at different times and a block in progress briefly
- *  puts a node behind. */
+/** Polls for which a problem must persist before it is logged. Brief ones are normal: nodes start at different times,
+ *  and a block in progress briefly puts a node behind. */
 const unreadyAfterPolls = 10
 /** Well above the timeouts of a height's first views. */
 const stuckAfterMs = 15_000
@@ -171,7 +171,7 @@ export class OperatorLog {
       return
     }
     const { reason } = membership
-    // The state of an outgoing validator that still receives messages can flap.
+    // Log each reason only once: the state of an outgoing validator can flap while clients still send it messages.
     if (this.#loggedMembership.has(reason)) return
     this.#loggedMembership.add(reason)
     this.#options.log.info({ height: finalHeight }, `this node ${reason}`)

@@ -46,7 +46,8 @@ export function permissionWarnings({ network, sets }: Sources): WarningView[] {
   return warnings
 }
 
-/** Adds the likely cause for a validator's second node: it is in no validator set, so peers must allowlist it. */
+/** Adds the likely cause when a validator's second node, such as a standby, reaches no quorum: its peer id is in no
+ *  validator set, so the other validators must allowlist it. */
 export function withAllowlistHint(readiness: Readiness, { network, sets }: Sources): Readiness {
   if (readiness.isReady || readiness.code !== 'no-quorum' || network.permissions() === undefined)
     return readiness

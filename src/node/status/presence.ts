@@ -27,9 +27,10 @@ export type Contact =
 const pollMs = 1_000
 /** Cache lifetime of a poll, since many validators are looked up at once. */
 const freshMs = 100
-/** Votes that arrive this long after a disconnect must have been relayed. */
+/** A vote that arrives this long after its validator disconnected must have been relayed by a peer, so it shows that
+ *  the validator is still online. */
 const lateVotesMs = 10_000
-/** The same threshold for heartbeats, which do not wait for a block. */
+/** Like `lateVotesMs`, for heartbeats. It is shorter because a heartbeat does not wait for a block. */
 const lateHeartbeatMs = 2_000
 /** How long a block counts as evidence that its voters are online. */
 const votesValidMs = 30_000

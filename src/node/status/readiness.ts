@@ -30,8 +30,8 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   const { powers, thresholds } = replica.sets.newest
   const power = powerOf(powers, new Set(validator === undefined ? heard : [...heard, validator]))
   const hasQuorum = isQuorum(thresholds, power)
-  // A follower only tracks the chain, so one validator is enough. That may be too little voting power to make a height
-  // credible, so the node then uses the highest height that any of them claims.
+  // A follower only tracks the chain, so hearing from one validator is enough. The validators that it hears may have
+  // too little voting power to raise `bestKnownHeight`, so it then uses the highest height that any of them claims.
   const isFollowingFew = validator === undefined && !hasQuorum && power > 0
   const claims = isFollowingFew ? replica.claimedHeights : undefined
   const tip = Math.max(replica.bestKnownHeight, ...heard.map((each) => claims?.get(each) ?? 0))
@@ -75,7 +75,7 @@ export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules
   return { code: 'outdated', reason }
 }
 
-/** Number of blocks by which this node lags the validators' credible height; 0 if it is keeping up. */
+/** Number of blocks by which this node lags `bestKnownHeight`; 0 if it is keeping up. */
 export function blocksBehind(replica: Pick<Replica, 'bestKnownHeight' | 'head'>): number {
   const behind = replica.bestKnownHeight - replica.head.state.height
   return behind > behindMax ? behind : 0

@@ -30,7 +30,8 @@ export interface SigningSources {
  *  the end of the leader order (protocol L2). */
 const absentAfterBlocks = 16
 
-/** Over fewer blocks, even a merely slow validator may be missing from all of them. */
+/** Minimum number of missed blocks before a validator is reported as absent. A validator that is merely slow may miss a
+ *  shorter run. */
 const missedBlocksMin = 4
 
 /** An online validator connects within this time after startup. */
@@ -92,8 +93,9 @@ export function ownSigning(sources: SigningSources): SigningView {
   return signing.signerState === 'stands-by' ? standsBy : does
 }
 
-/** Explains how the chain can reach the record's first signing height. It may never do so: an earlier release set that
- *  height even if the validator was needed for a quorum, and other validators can fail or leave in the meantime. */
+/** Explains what it takes for the chain to reach the first height at which the signing record allows signing. The chain
+ *  may never get there: an earlier release set that height even if this validator was needed for a quorum, and other
+ *  validators can fail or leave in the meantime. */
 function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
   const { powers, thresholds } = replica.sets.newest
   const running = [...powers.keys()].filter(
@@ -105,8 +107,9 @@ function wayToFirst({ replica, presence, signing }: SigningSources, self: Valida
   return `too few other validators are online and signing to produce the earlier blocks; if that will not change and no other process is using this key, ${remedy}`
 }
 
-/** The highest block that the signing record proves final. A validator votes only on top of a final block, and if it
- *  forms a quorum by itself, its vote rules out any other block at that height. */
+/** The highest height whose block the signing record shows to be decided. A validator votes only on top of a final
+ *  block, so a vote at height h proves that h - 1 is final. If the validator forms a quorum by itself, its vote for a
+ *  block also decides h, because no other block can become final there. */
 function finalByRecord(
   { sets }: SigningSources['replica'],
   signing: NonNullable<SigningSources['signing']>,
@@ -121,7 +124,7 @@ function finalByRecord(
   return hasChosen && isQuorum(sets.newest.thresholds, sets.newest.powers[validator] ?? 0) ? voted : voted - 1
 }
 
-/** Why an incoming validator would not sign once it becomes active, at most three heights above its latest block
+/** Why an incoming validator could not sign from its first height, which may be only three above its latest block
  *  (protocol S11). */
 function obstacleToJoin(
   height: Height,
@@ -154,8 +157,8 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
   return waitOf(sources, signing)
 }
 
-/** Status while waiting for peers, which a validator queries after every start and after losing its signing record
- *  (protocol D6 to D9). */
+/** Status while a validator waits for its peers to report its previous signatures. It asks them after every start and
+ *  after losing its signing record (protocol D6 to D9). */
 function waitOf(
   { replica: { recovery, sets, head }, presence }: SigningSources,
   signing: NonNullable<SigningSources['signing']>,

@@ -25,7 +25,8 @@ interface TrieProofsOptions {
   readonly finalHeader: (height: Height) => Promise<FinalHeader | undefined>
 }
 
-/** Each path in an absence proof ends at another message and carries its data. No paths are added beyond this size. */
+/** Each path in an absence proof ends at the leaf of some other message, and carries that message's data. Once the data
+ *  exceeds this size, no more paths are added. */
 const leafDataBytesMax = 1024 * 1024
 
 /** Undefined: the block does not exist or is the genesis block. `too-old`: its state has been pruned. */

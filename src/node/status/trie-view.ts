@@ -14,8 +14,8 @@ interface TrieOptions {
   readonly pendingKeys: PendingKeys
 }
 
-/** Reports corruption found by searches. Nothing else reads closed tries, so nothing else would trigger their
- *  repair. */
+/** Reports corruption found by searches. Only searches read the forest's closed tries, which take no more keys, so
+ *  nothing else would trigger their repair. */
 export function reportingDamage(
   trie: Pick<StateTrie, 'search'>,
   onDamage: (error: unknown) => void,

@@ -21,10 +21,12 @@ interface DelaysOptions {
   readonly echo: (peer: PeerId, sizeBytes: number) => Promise<void>
 }
 
-/** Interval between large probes, and the maximum time until each validator gets another. */
+/** Large probes go to one validator at a time, in turn: one per `largeEveryMs`, or more often if that is needed to
+ *  reach every validator within `eachWithinMs`. */
 const largeEveryMs = 10_000
 const eachWithinMs = 60_000
-/** Minimum probe interval per connected validator; a frame costs about 0.5 ms. */
+/** Each connected validator adds this much to the minimum interval between probe rounds, since a frame costs about 0.5
+ *  ms. */
 const frameCostMs = 25
 
 /** A freshly started process is slow and not yet voting, so its first replies say nothing about the network. */
@@ -139,7 +141,7 @@ export class Delays {
     return connected.length
   }
 
-  /** A rejection counts as a reply, unless the peer has disconnected. */
+  /** Times one probe. A failed request counts as a reply, unless the peer has disconnected. */
   async #measure(reach: Reach, peer: PeerId, sizeBytes: number): Promise<void> {
     const { clock, echo, connected } = this.#options
     const askedAtMs = clock.elapsedMs()
