@@ -166,8 +166,8 @@ export function contradictedIn(view: ViewState, vote: Vote): Vote | undefined {
 }
 
 /** Prunes old views to bound memory when a height takes many views. Far below the current view, only certificates and
- *  our own votes are kept. A block is kept if it is recent, notarized or signed by us; in the last case it is also on
- *  disk. */
+ *  our own votes are kept. A block stays in memory if it is recent or notarized. Any other block that we signed can be
+ *  read from disk again. */
 function pruneOldViews(state: CoreState): void {
   for (const [number, view] of state.views) {
     if (number < state.view - viewsBehind) {

@@ -22,8 +22,9 @@ export function noteCommitment(
   }
 }
 
-/** K3: a commitment triggered by the pool may never have been issued, for example because the pool held only the last
- *  block's batches. It must be requested again on the next trigger, or the height could stall forever. */
+/** K3: if the pool triggered the request for a commitment, the driver may have signed none, for example because the
+ *  pool held only the last block's batches. So once the pool is empty, the request is forgotten. The next trigger must
+ *  repeat it, or the height could stall forever. */
 export function notePool(state: CoreState, hasWork: boolean): void {
   state.hasWork = hasWork
   if (hasWork || !state.commitmentIsTentative) return
@@ -37,8 +38,8 @@ export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment):
   state.commitmentIsTentative = false
 }
 
-/** K3: whether other validators have started the height. Power up to l does not count: it may be Byzantine, or absent
- *  validators rejoining. */
+/** K3: whether other validators have started the height. This takes power above l, because validators with less may all
+ *  be Byzantine, or be absent ones that commit early in order to rejoin. */
 export function isHeightStarted({ context, heardFrom }: Pick<CoreState, 'context' | 'heardFrom'>): boolean {
   const { powers, thresholds } = context.voters
   return exceedsByzantine(thresholds, powerOf(powers, heardFrom))
@@ -58,8 +59,9 @@ export function commitPool(state: CoreState, outputs: Output[]): boolean {
 }
 
 /** K3: an absent validator issues its commitments for a height and the next as soon as the first starts, even with an
- *  empty pool. Otherwise a distant validator's commitment would always arrive after a quorum's, and L2 would exclude it
- *  forever. Runs before `commitPool`, whose requests may yield no commitment, which could stall the height. */
+ *  empty pool. Otherwise a distant validator's commitment would always arrive after a quorum's, no block would attach
+ *  it, and L2 would keep the validator demoted forever. This rule runs before `commitPool`, because a request from that
+ *  rule may yield no commitment, and the height could then stall. */
 export function commitEarly(state: CoreState, outputs: Output[]): boolean {
   const { height, isAbsent, nextVoters } = state.context
   const due = Math.max(height, state.commitmentAskedFor + 1)

@@ -32,7 +32,8 @@ export function keepProposal(state: CoreState, proposal: Verified<Proposal>, out
 /** Keeps a block only if a proposal or notarization refers to it, so that untrusted peers cannot exhaust memory. */
 export function noteBlock(state: CoreState, block: Block): void {
   const known = state.blocks.get(block.id)
-  // Another node of this validator may have built the same block, and only one of the two gets it signed.
+  // Replace the known copy, which may be unsigned: two nodes of this validator may have built the same block, and only
+  // one of them gets the signature.
   if (known !== undefined) state.blocks.set(block.id, { ...known, block })
   if (known !== undefined || !isNamed(state, block.id)) return
   // V1: the block's proposer must be the leader of the view in which it was built.

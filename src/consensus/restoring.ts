@@ -40,8 +40,9 @@ export function resume(state: CoreState, outputs: Output[]): void {
   outputs.push({ kind: 'resend-own' })
 }
 
-/** V6: votes are cast only in the current view, which must not regress across a restart. If anything was signed in v+1,
- *  the timer for N(v,·) had already expired, so N(v,·) advances to v+1. */
+/** V6: votes are cast only in the current view, which must not regress across a restart. Replaying N(v,·) advances only
+ *  to v. But if this validator signed anything in v+1, the finalize timer of v had expired before the restart, so it
+ *  enters v+1 without waiting again. */
 function enterSignedView(state: CoreState): void {
   const signed = [...state.views].filter(([, { own }]) => Object.keys(own).length > 0).map(([view]) => view)
   const highest = Math.max(0, ...signed)

@@ -44,8 +44,9 @@ export function armViewTimer(state: CoreState, growth: number, outputs: Output[]
   return true
 }
 
-/** V9: view 0 starts with a quorum of commitments, or votes of power > l. Once it is notarized, a timer would serve no
- *  purpose and would be measured as a zero-length view. Later views start on entry. */
+/** V9: view 0 starts with a quorum of commitments, or votes of power > l. If view 0 is already notarized, its timer is
+ *  not armed: it would serve no purpose, and the adaptive timeout would record a view that took no time. Later views
+ *  start on entry. */
 function isViewUnderWay(state: CoreState): boolean {
   if (state.view > 0) return true
   if (state.views.get(0)?.notarization !== undefined) return false

@@ -138,7 +138,8 @@ export class Replica {
     return this.#parts.recovery
   }
 
-  /** Whether this validator is withholding its commitment because it has lost batches that it lists (protocol D11). */
+  /** Whether this validator is withholding its commitment because it has lost batches that the commitment lists
+   *  (protocol D11). */
   get lacksOwnBatches(): boolean {
     return this.#parts.lost?.isHeldBack === true
   }

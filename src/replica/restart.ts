@@ -197,7 +197,8 @@ export async function restorePool(options: {
     (_, at) => results[at]?.kind === 'refused' || results[at]?.kind === 'in-chain',
   )
   const useless = refused.map(({ batch }) => batch.id).filter((id) => !batches.isListed(id))
-  // Mark only the batches that stay on disk. A vote for a block with any other batch must write it again (D1).
+  // Mark only the batches that stay on disk. If a later block contains a deleted batch, that batch must be written
+  // again before this validator votes for the block (D1).
   const gone = new Set(useless)
   for (const { batch } of pooled) if (!gone.has(batch.id)) pendingWrites.markStored(batch.id)
   if (useless.length > 0) await store.saveStep({ removedPoolBatches: useless })
@@ -220,8 +221,8 @@ function predecessorsFirst(pooled: readonly PoolBatch[]): PoolBatch[] {
   return ordered
 }
 
-/** Own signatures at a height that are unknown to the core, because the database was lost or the signing record had a
- *  gap (protocol D2). Undefined if there are none. */
+/** Own signatures at a height that are unknown to the core, because the database was lost or the signing record was
+ *  recovered (protocol D2). Undefined if there are none. */
 export function signedEarlier(
   options: Parameters<typeof statementsOf>[0] & { readonly signing: AnySigning | undefined },
   height: Height,

@@ -1,6 +1,6 @@
 // The validator sets that this node knows, by height (protocol §3.8). Other components look up validators and voting
 // power here. The chain determines the sets for two heights above its tip. Links from peers may prove a later set, so
-// that a node that is far behind knows whose claims currently count.
+// that a node that is far behind knows whose height claims to trust.
 import { protocolNumber, rulesOfSet, type SetRules, setOfGenesis } from '../codec/index.ts'
 import type { ChainStore, StoredSet } from '../storage/index.ts'
 import type {

@@ -134,7 +134,8 @@ function joinNotarization(
   synchronous.heardMs ??= arrivedMs
   const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs }
   const isJoinedStrong = isStrongBy(context.voters, joined)
-  // It only became strong by merging with known signatures, so it must be forwarded now.
+  // The notarization became strong only through this merge, so the strong version has not been forwarded. Counting it
+  // as arriving now makes `announce` forward it.
   if (isJoinedStrong && !isStrongBy(context.voters, certificate)) synchrony.arrivedMs = nowMs
   const strong = isJoinedStrong ? { strongMs: synchrony.arrivedMs } : {}
   synchronous.notarizations.set(certificate.blockId, { ...known, ...strong })

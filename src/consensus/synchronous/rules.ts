@@ -27,7 +27,8 @@ export function notarize(state: SynchronousCore, outputs: Output[]): boolean {
   const block = checkBlock(state, proposal.blockId, outputs)
   if (block === undefined || state.context.voters.self === undefined || !mayNotarize(state, block))
     return false
-  // V8s: peers may have dropped it on arrival, because this view was too far ahead.
+  // V8s: forward an early proposal again. Peers may have dropped the first copy, because its view was too far ahead of
+  // theirs.
   if (isEarly(state, block.id)) outputs.push(passedOn(proposal))
   return signNotarize(state, block, outputs)
 }
@@ -72,7 +73,8 @@ function mayPropose(state: SynchronousCore): boolean {
 }
 
 /** P1s: whether all validators that are not demoted have sent commitments. Every `absenceBlocks` heights this also
- *  includes absent validators that are reachable, which L2 would otherwise exclude forever. */
+ *  includes absent validators that were heard from at the previous height, which L2 would otherwise keep demoted
+ *  forever. */
 function isCollected({ context, commitments, synchrony }: SynchronousCore): boolean {
   const { height, voters, demoted } = context
   const isOpen = height % absenceBlocks === 0
@@ -191,8 +193,9 @@ function soleBlockOf({ notarizations, proposed }: SynchronousView): BlockId | un
   return blockId
 }
 
-/** V4s: whether the current view may be nullified. A nullification also moves everyone past the previous view, which
- *  others may still finalize for D after this validator left it. */
+/** V4s: whether the current view may be nullified. Views above 0 must wait, because a nullification also moves everyone
+ *  past the previous view, and others may still vote to finalize in that view for D after this validator has left
+ *  it. */
 function mayNullify({ view, synchrony }: SynchronousCore): boolean {
   return isFollowed(synchrony) && (view === 0 || synchrony.nowMs >= silenceMs(synchrony))
 }

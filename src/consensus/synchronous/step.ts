@@ -1,7 +1,7 @@
 // The consensus step for the synchronous fault model: more than half of the power is honest, and small frames travel
-// between honest validators within D (protocol §8). It works like the step of the other models, but with its own
-// rules, whose numbers end in `s`. Each wait is measured from the event it is named after and checked against the
-// clock when a rule is evaluated; timers only wake the core.
+// between honest validators within D (protocol §8). It works like the step of the other models, but with its own rules,
+// whose numbers end in `s`. Each wait is measured from the arrival of the event that starts it, and is checked against
+// the clock when a rule is evaluated; timers only wake the core.
 import { noteAnswer } from '../answers.ts'
 import { commitPool, notePool } from '../collecting.ts'
 import { heightOf, type Input } from '../input.ts'

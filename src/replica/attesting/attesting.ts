@@ -105,8 +105,8 @@ export class Attesting {
     return this.#merged(subject, await Promise.all([this.#own(subject), ...asked]))
   }
 
-  /** Keeps one attestation per validator. Honest signatures are deterministic, so two differ only if one is
-   *  Byzantine. */
+  /** Keeps one attestation per validator. Honest signatures are deterministic, so two signatures for one validator
+   *  differ only if one of them came from a Byzantine node. */
   async #merged(subject: AttestSubject, replies: readonly AttestReply[]): Promise<AttestReply> {
     const merged = new Map<ValidatorIndex, Attestation>()
     for (const each of replies.flatMap(({ attestations }) => attestations)) {

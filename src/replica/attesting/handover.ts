@@ -7,7 +7,7 @@ import type { AttestingOptions } from './options.ts'
 export class Handover {
   readonly #options: AttestingOptions
   readonly #kept: KeptLists
-  /** Per validator, the list for which it is known to store a successor. */
+  /** For each validator, the awaited list whose successor that validator is known to store. */
   readonly #keepers = new Map<ValidatorIndex, SignedList>()
 
   constructor(options: AttestingOptions, kept: KeptLists) {
@@ -15,7 +15,8 @@ export class Handover {
     this.#kept = kept
   }
 
-  /** After this node has left the set: the last list that includes it, until an honest validator stores a successor. */
+  /** The last list that includes this validator. Defined from when it leaves the set until validators with power > f,
+   *  and thus an honest one, store a successor of that list. */
   get awaited(): SignedList | undefined {
     const { sets, keys, attestingKey } = this.#options
     if (attestingKey === undefined || sets.leftAt(keys.votingKey) === undefined) return undefined

@@ -23,8 +23,9 @@ const signersOf = remembered(
 export class KeptLists {
   readonly #isCancelled: IsUncounted
   #lists: readonly SignedList[]
-  /** The highest list that this node has signed, per distinct content. The requester may have relayed it to a contract
-   *  but to no node. Each address binding or validator set change adds at most one entry. */
+  /** The highest list that this node has signed, per distinct content. Such a list needs a successor too, because the
+   *  peer that requested the signature may have sent the list to a contract without giving it to any node. Each address
+   *  binding or validator set change adds at most one entry. */
   readonly #signed = new Map<string, AttesterList>()
 
   /** @param isCancelled whether a validator has two address bindings. A contract may trust a list that omits it. */
@@ -69,7 +70,8 @@ export class KeptLists {
       this.#signed.set(contentOf(list), list)
   }
 
-  /** Whether a list succeeds an end or is new, assuming that its signatures are valid. */
+  /** Whether a list is worth storing because it is the successor of an end or has new content, assuming that its
+   *  signatures are valid. */
   wants(offered: SignedList): boolean {
     const same = this.#same(offered)
     const list = joined(offered, same)
@@ -80,7 +82,8 @@ export class KeptLists {
     const leadsOn = (isUncounted: IsUncounted) =>
       this.endsUnlike(list, isUncounted).some((end) => this.takes(end, list, isUncounted))
     if (leadsOn(this.#isCancelled) || leadsOn(nobody)) return true
-    // New contracts can start from it, even if the previous validators left without signing.
+    // A list with new content is useful because new contracts can start from it, even if the previous validators left
+    // without signing.
     const isNew = [same, before, after].every((near) => near === undefined || !isAlike(near, list))
     return isNew && [list, before].some((by) => by !== undefined && isSignedBy(by, list, nobody))
   }

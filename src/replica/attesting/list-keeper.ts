@@ -1,6 +1,6 @@
-// Keeps the attester lists up to date (EA4, EA6, EA7). In each round, a node exchanges address bindings with
-// validators and imports their lists. If those do not lead contracts to its own list, it collects signatures for that
-// list.
+// Keeps the attester lists up to date (EA4, EA6, EA7). In each round, a node exchanges address bindings with validators
+// and imports their lists. If a contract could not advance through those lists to the one that this node computes, the
+// node collects signatures for its own list.
 import {
   type Attestation,
   type AttesterList,
@@ -52,7 +52,8 @@ export class ListKeeper {
   #checked: Promise<unknown> = Promise.resolve()
   #saving: Promise<unknown> = Promise.resolve()
   #isSaved = true
-  /** A list cannot succeed another of the same height, and genesis has no list. */
+  /** Whether the next list must wait for a new block: a list cannot succeed another of the same height, and genesis has
+   *  no list. */
   #needsBlock = false
 
   constructor(options: AttestingOptions, signatures: Signatures) {
@@ -116,8 +117,8 @@ export class ListKeeper {
     return { cards: this.bindings.all(), lists: this.#kept.all, newest }
   }
 
-  /** Signs the list that this node computes, never one supplied by a peer. The list omits only validators that this
-   *  node has queried itself. */
+  /** Signs the list that this node computes, never one supplied by a peer. If the list omits validators for lack of an
+   *  address binding, this node signs only after it has asked for the bindings itself. */
   async sign(height: Height): Promise<Attestation | undefined> {
     const list = this.#ownList(height)
     if (list === undefined || !this.#hasAskedAll()) return undefined

@@ -42,7 +42,8 @@ export class Signatures {
   }
 
   /** Attests a statement that this node has verified itself. It signs even without voting power, because a contract may
-   *  lag. Undefined if the node does not attest or its signer is offline. */
+   *  still trust an older list that includes this validator. Undefined if the node does not attest or its signer is
+   *  offline. */
   async sign({ kind, bytes }: Statement): Promise<Attestation | undefined> {
     const { attestingKey: key, sets, keys, clock, log } = this.#options
     const validator = sets.indexOf(keys.votingKey)

@@ -221,8 +221,8 @@ export class BlockWork {
         return result
       }
       if (result.kind === 'invalid') {
-        // While block sync is writing this height, the database is ahead of the state that the block was checked
-        // against.
+        // The result may be wrong: while block sync is writing this height, the database is ahead of the state that the
+        // block was checked against. Wait for that write, then check whether the height has ended.
         await this.#appending
         if (head.state.height + 1 !== height) return undefined
         log.warn(

@@ -118,9 +118,10 @@ export class BlockExecution {
       : { kind: 'invalid', reason: `another ${differs} than the commitments allow` }
   }
 
-  /** Re-executes a final block using only the batches that came with it. A full block is cut off before the first batch
-   *  that did not fit, which is not included. Only that batch's size could prove the cut, so a missing batch is treated
-   *  as too large. This is safe because the quorum signed a header that identifies the block's batches. */
+  /** Re-executes a final block using only the batches that came with it. A full block ends before the first batch that
+   *  did not fit (B3). Checking that cut would take the size of that batch, which does not come with the block, so a
+   *  missing batch is assumed to be too large. This is safe because the quorum signed a header that identifies the
+   *  block's batches. */
   async checkFinal(
     chain: ChainState,
     block: Block,

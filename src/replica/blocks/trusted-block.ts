@@ -26,7 +26,8 @@ export function requireTrusted(
     throw new OtherHistory(checkpoint, `the validators known to this node finalized block ${id} there`)
 }
 
-/** Call before verifying the next block, because another history's validator set would reject it.
+/** Call before verifying the next block's signatures. If this node is on another history, its validator set would
+ *  reject the checkpoint's block as invalid, and the conflict would go unnoticed.
  *  @throws OtherHistory if it is the checkpoint's block but does not extend the local tip. */
 export function requireSameHistory(
   checkpoint: Checkpoint | undefined,

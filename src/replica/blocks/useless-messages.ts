@@ -30,8 +30,8 @@ export function refusedWith(
 ): Refused[] {
   const { batches, messages, skipped } = content
   const { convicted, newlyConvicted, set, previousSet } = effects
-  // An empty block may be caused by a message that only this node still holds: an expired request, or one admitted
-  // while the block that made it obsolete was being written.
+  // The pool is also searched after an empty block, which may have been triggered by a message that only this node
+  // still holds: an expired request, or a message admitted while the block that made it obsolete was being written.
   const searchesPool = newlyConvicted.length > 0 || set.number !== previousSet.number || batches.length === 0
   const invalid = skipped.flatMap(({ batch, message }) => {
     const id = batches[batch]?.messageIds[message]

@@ -1,4 +1,4 @@
-// Prunes old blocks in the background (`history: eras`, protocol E7), resuming where the last run stopped.
+// Prunes old blocks in the background (`history: eras`, protocol §3.9), resuming where the last run stopped.
 import { keptAt } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Clock, Log } from '../ports.ts'

@@ -1,6 +1,6 @@
 // State sync: a node that is more than an era behind joins the newest era instead of replaying every block (protocol
-// E6, `history: eras`). It builds a second database while the replica keeps running. The node then stops, and switches
-// to that database on the next start.
+// §3.9, `history: eras`). It builds a second database while the replica keeps running. The node then stops, and
+// switches to that database on the next start.
 import { mark } from '../../util/marks.ts'
 import { isErasBehind, eraLeadBlocks } from '../../sequencing/index.ts'
 import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
@@ -61,7 +61,8 @@ export class StateSync {
       if (this.#pauses.isStopped) return
     }
     replica.stopSync()
-    // Peers may have pruned the era that a repair needs, so a pruning node alternates between it and the newest era.
+    // Peers may have pruned the era that a repair needs, so a pruning node's attempts alternate between that era and
+    // the newest one.
     for (let isOldWanted = true; ; isOldWanted = !isOldWanted || !isWanted) {
       const height = await this.#collect(isOldWanted ? this.#oldBase : undefined)
       if (this.#pauses.isStopped) return

@@ -47,9 +47,9 @@ export class BatchFetcher {
   readonly #urgentMs: number
   readonly #wants = new Map<BatchId, Want>()
   readonly #busy = new Set<PeerId>()
-  /** When each connected peer last failed to deliver a batch. A batch is wanted anew at each height, and short heights
-   *  allow only one request. Without this, that request would always go to the same peer, which may be Byzantine or a
-   *  standby. */
+  /** When each connected peer last failed to deliver a batch. A batch's `Want` is recreated at each height, and a short
+   *  height leaves time for only one request. Without this record, that request would always go to the same peer, which
+   *  may be Byzantine or a standby. */
   readonly #failedMs = new Map<PeerId, number>()
   #cancelRound: (() => void) | undefined
   #isStopped = false
@@ -57,8 +57,8 @@ export class BatchFetcher {
 
   constructor(options: BatchFetcherOptions) {
     this.#options = options
-    // In the synchronous model, a validator that starts a height late is left out of its block (protocol T1), and most
-    // of the peers asked may be Byzantine.
+    // The synchronous model moves on to the next peer sooner. Most of the peers asked may be Byzantine, and a validator
+    // that starts a height late has its commitment left out of that height's block (protocol T1).
     this.#urgentMs = Math.min(urgentMs, (options.genesis.deltaMs ?? Number.POSITIVE_INFINITY) / 10)
   }
 

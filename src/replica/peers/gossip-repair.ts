@@ -119,8 +119,9 @@ export class GossipRepair {
     this.#readSignedBlock(blockId)
   }
 
-  /** The core evicts a block a few views after its own, but a notarization can still appear later. Every leader must
-   *  then re-propose a block that honest validators may have only on disk. */
+  /** The core evicts a block a few views after the one in which it was proposed, but a notarization of it can still
+   *  appear later. Every leader must then re-propose that block, which honest validators may by now have only on
+   *  disk. */
   #readSignedBlock(blockId: BlockId): void {
     const { core, inputs, signedBlocks, onFatal } = this.#options
     const isSigned = [...core.views.values()].some(

@@ -67,8 +67,8 @@ export class Handover {
     this.#hasMore = false
   }
 
-  /** Call with the batches of each final block. While blocks are not full, each one triggers another round for any
-   *  backlog. */
+  /** Call with the batches of each final block. A block that is not full triggers an extra round if overdue batches
+   *  were left over from the last one. */
   onFinal(batches: readonly Batch[]): void {
     const { limits, entriesMax } = this.#options.sets.next
     const sizeBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
@@ -118,8 +118,9 @@ export class Handover {
       const wait = waits.get(batch.id) ?? { sinceMs: nowMs - roundMs / 2, offers: 0, isOverdue: false }
       this.#waits.set(batch.id, wait)
       const waitMs = isCongested && !isPinned ? longestWaitMs : firstWaitMs * 2 ** wait.offers
-      // While blocks are full, a batch is expected to wait for its predecessors, and becomes overdue only at the same
-      // time as one of them. If later batches inherited that state, a busy node would send everything twice.
+      // While blocks are full, a batch is expected to wait for its predecessors, and becomes overdue only in the same
+      // round as one of them. If batches that arrive later also became overdue because a predecessor already is, a busy
+      // node would send everything twice.
       const isQueued = isCongested && after.length > 0
       if (isQueued) wait.sinceMs = nowMs
       const isStalled = isQueued

@@ -37,8 +37,9 @@ export function holdingOf(core: CoreState): Holding {
 
 /** The frames of this height that the requester lacks, as many as fit in one reply, most useful first: those that end
  *  the height, those of the last two views (a certificate leads to the next view, and a proposal carries its
- *  justification), and the commitments that a leader builds on. Older views come last, newest first: in a long height
- *  the requester's summary cannot list their certificates, which would otherwise crowd out everything else. */
+ *  justification), and the commitments that a leader builds on. Older views come last, newest first: when a height
+ *  takes many views, the requester's summary omits the older ones, so their certificates always appear to be missing
+ *  and would otherwise crowd out everything else. */
 export function framesLacking(core: CoreState, asker: Holding): Uint8Array[] {
   if (asker.height !== core.context.height) return []
   const known = new Map(asker.views.map((view) => [view.view, view]))
@@ -74,8 +75,8 @@ export function framesOfLater(core: CoreState, last: Finalization | undefined): 
   return fitting(frames)
 }
 
-/** The requester's own signed frames for this height and the next. Sent only if it holds nothing, because it may have
- *  lost them (protocol D6). Other requesters get certificates instead of votes. */
+/** The requester's own signed frames for this height and the next. Sent only if its summary is empty, which means that
+ *  it may have lost them (protocol D6). Other requesters get certificates instead of votes. */
 export function framesSignedBy(
   core: CoreState,
   validator: ValidatorIndex | undefined,

@@ -1,6 +1,6 @@
-// Determines when an outgoing validator's node can be shut down safely (protocol §3.8). It may be the only node with
-// the last block of its term, until an honest validator of the new set has it, and the only one with a message that it
-// acknowledged.
+// Determines when an outgoing validator's node can be shut down safely (protocol §3.8). Until an honest validator of
+// the new set has the last block of its term, it may be the only node with that block. It may also be the only node
+// with a message that it acknowledged.
 import type { Mempool } from '../../mempool/index.ts'
 import type { Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'

@@ -1,6 +1,6 @@
 // Learns later validator sets ahead of the blocks that introduce them (protocol §3.8): requests set links from peers
-// that are ahead, and verifies each against the newest known set. A node that is far behind thus knows whose claims
-// currently count, even if all the validators that it knew have left.
+// that are ahead, and verifies each against the newest known set. A node that is far behind thus knows whose height
+// claims to trust, even if all the validators that it knew have left.
 import {
   decodeAnySet,
   decodeCertificate,
@@ -36,7 +36,8 @@ export class SetLinks {
   #isAsking = false
   #askedMs = Number.NEGATIVE_INFINITY
   /** Finalization of the newest link. This node signs nothing at that height (S9). If the peers that finalized the
-   *  block are gone, the others could be short of that signature, so they get this certificate instead. */
+   *  block are gone, the remaining validators might not reach a quorum without this node's vote, so it sends them this
+   *  certificate instead. */
   #finalization: Certificate | undefined
   /** The first retained block of each peer that was asked. */
   readonly #firstBlocks = new Map<PeerId, Height>()

@@ -15,10 +15,11 @@ export interface BatchTimerOptions {
 }
 
 /** Interval between batches, in blocks, with a cap. Under load, a small batch waits for this validator's vote, which
- *  comes once per block. That also delays the responses to clients, so larger batches go sooner. */
+ *  comes once per block. Waiting also delays the responses to clients, so larger batches do not wait for the vote. */
 const spacing = { usual: { blocks: 0.5, maxMs: 50 }, untilVote: { blocks: 1.25, maxMs: 125 } } as const
 const fewMessages = 64
-/** Batches per block that a single sequential client produces. More than this implies several validators. */
+/** Batches per block that a single sequential client produces. A block with more implies that several validators are
+ *  receiving messages, which counts as load. */
 const lightBlockBatches = 2
 
 export class BatchTimer {

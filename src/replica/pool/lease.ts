@@ -44,7 +44,8 @@ export class Lease {
     const { set, height } = head.state
     if (this.#end !== undefined && mempool.pinnedBytes > 0) return this.#end
     this.#end = latestExpiry(set, height + 1)
-    // Messages from before a restart, or from before the chain had eras.
+    // Pending messages from before a restart, or from before the chain had eras, may have an earlier last height. The
+    // lease must end no later than they do.
     for (const { batch, isPinned } of mempool.pinnedBytes > 0 ? mempool.inOrder() : [])
       for (const message of isPinned ? batch.messages : []) {
         const last = lastHeightOf(set, message) ?? Infinity

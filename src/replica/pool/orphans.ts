@@ -1,7 +1,7 @@
 // The orphan pool: batches that arrived before a predecessor (protocol O2) or while the mempool was full. They wait
 // outside the mempool, so they are never listed and do not start a height. A predecessor that never arrives costs only
-// this bounded buffer, and an evicted orphan is handed over again (K4). This file decides when to retry an orphan;
-// pool-admission.ts performs the retry.
+// this bounded buffer, and an evicted orphan is retransmitted by a peer later (K4). This file decides when to retry an
+// orphan; pool-admission.ts performs the retry.
 import { BoundedMap } from '../../util/bounded-map.ts'
 import { chargeOf, type Mempool, type Origin } from '../../mempool/index.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../types/index.ts'

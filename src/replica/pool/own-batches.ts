@@ -1,6 +1,6 @@
 // Lifecycle of this node's own batches, from signing until they leave the pool: links each to its predecessors
-// (protocol O1), publishes it when that is safe, and releases it when they are gone (O4). All state derives from the
-// pool, so a restart loses nothing.
+// (protocol O1), publishes it when that is safe, and, once its predecessors have left the pool, publishes a release so
+// that other nodes stop waiting for them (O4). All state derives from the pool, so a restart loses nothing.
 import { decodeBatch, encodeBatchBody, predecessorsOf, releaseOf, trailerOf } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -102,7 +102,8 @@ export class OwnBatches {
     })
   }
 
-  /** O4: another node may never learn what became of a predecessor that no block included. */
+  /** O4: tells other nodes to stop waiting for these batches' predecessors. Without a release, they might never learn
+   *  what became of a predecessor that no block included. */
   #release(batches: readonly Batch[]): void {
     if (batches.length === 0) return
     this.#nonce += 1

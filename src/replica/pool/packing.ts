@@ -4,9 +4,9 @@ import type { Mempool } from '../../mempool/index.ts'
 import type { BatchId, ProtocolLimits } from '../../types/index.ts'
 import type { Pending } from './prepared.ts'
 
-/** Yields the messages of each batch, in order. Add each batch to the pool before taking the next, which may follow it.
- *  A group always gets its own batch. So does a reserved message, because a batch holds at most one and the trailer
- *  counts as one.
+/** Yields the messages of each batch, in order. Add each batch to the pool before taking the next, because it may be
+ *  the next one's predecessor. A group always gets its own batch. So does a reserved message, because a batch holds at
+ *  most one and the trailer counts as one.
  *  @param lists messages from different lists never share a batch.
  *  @param targetBytes size at which a batch is full. */
 export function* pack(

@@ -201,7 +201,7 @@ export class PoolAdmission {
       const result = mempool.add({ batch, receivedAt, from, deadMessages, isPinned })
       if (result.kind === 'added') added.push(batch.id)
       if (result.kind === 'refused' && result.reason === 'no-new-message') useless.push(batch.id)
-      // Dropping a batch for lack of room would stall its successors until its author hands it over.
+      // Dropping a batch for lack of room would stall its successors until its author retransmits it (K4).
       else if (result.kind === 'refused') this.#keepOrphan({ batch, from, missing: new Set(), isReleased })
       done(result)
     }
@@ -229,8 +229,8 @@ export class PoolAdmission {
     this.#scheduleReview()
   }
 
-  /** Retried orphans get a new receive time. Otherwise an author could reserve an early position and claim it at
-   *  will. */
+  /** Retried orphans get a new receive time. Otherwise an author could reserve an early position in the order by
+   *  sending a batch without its predecessor, and claim that position at any time by sending the predecessor. */
   #offerAgain(freed: readonly Orphan[]): void {
     const { orphans } = this.#options
     for (const { batch, from, isReleased } of freed.filter(

@@ -52,8 +52,9 @@ export class Renewal {
   }
 
   /** Call at startup with the saved batches. Returns those that still need restoring. After state sync, a node has
-   *  skipped the heights at which it would have renewed its lease. It renews only the lapsed messages that it accepted
-   *  after its last block's time: an older one may be in a skipped block and would be finalized twice. */
+   *  skipped the heights at which it would have renewed its lease. Of the messages whose last height has passed, it
+   *  renews only those that it accepted after the time of its latest block: an older one may be in a skipped block and
+   *  would be finalized twice. */
   async restore(saved: readonly PoolBatch[]): Promise<readonly PoolBatch[]> {
     const { store, head } = this.#options
     const { set, height, time } = head.state

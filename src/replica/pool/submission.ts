@@ -240,7 +240,8 @@ export class Submissions {
 
   #scheduleFlush(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
-    // A group never shares its batch, and a client that preserves order sends the next one only after the response.
+    // A group is flushed immediately. Waiting would gain nothing: a group never shares its batch, and a client that
+    // preserves order sends its next group only after the response.
     const isFull = this.#collectedBytes >= this.#batchMaxBytes || this.#collected[0]?.group !== undefined
     this.#timer.plan({ count: this.#collected.length, isFull })
   }

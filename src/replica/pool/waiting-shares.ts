@@ -14,8 +14,8 @@ const ownBatchPart = 1 / 8
 /** Other namespaces share a batch only if their backlogs are within this factor. */
 const backlogRatio = 4
 
-/** Clients share this multiple of the backlog limit, out of a total of twice the limit, so that a busy client's quiet
- *  namespace can continue and a new client finds capacity. */
+/** The clients' shares add up to this multiple of the backlog limit. It is above 1 so that a busy client can still
+ *  submit to a quiet namespace, and below the hard cap of 2 so that a new client finds capacity. */
 const clientsPart = 3 / 2
 
 type Namespace = string | undefined

@@ -1,5 +1,6 @@
-// After a gap in its signing record, a validator may have to wait for a later height (protocol D7). The others then
-// produce the intervening blocks immediately, even if empty, so that it does not depend on traffic.
+// After recovering from a lost signing record (a gap), a validator may have to wait for a later height before it signs
+// (protocol D7). The others then produce the intervening blocks immediately, even if empty, so that the wait does not
+// depend on traffic.
 import type { PeerStatus } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'

@@ -82,7 +82,8 @@ export class CollectedSignatures {
   }
 
   /** Returns the signatures collected for this gap, plus those in the local database. A leader saves its block before
-   *  signing it, so a notarized block must be signed again: no other block can replace it.
+   *  signing it, so the saved copy has no signature. If that block was notarized, no other can replace it, so it is
+   *  returned in `again` to be signed again.
    *  @param saved the current height's frames from the database. */
   of(
     gap: string,

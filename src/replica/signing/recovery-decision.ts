@@ -1,5 +1,6 @@
-// Decides when, and from which height, a validator with a gap in its signing record may sign again (protocol D7 to
-// D9). Pure functions.
+// Decides when, and from which height, a validator with a gap in its signing record may sign again (protocol D7 to D9).
+// A gap means that the record may lack signatures, for example because it was lost; it stays open until the recovery
+// ends. Pure functions.
 import type { NetworkRules } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
@@ -8,12 +9,12 @@ import type { Height, ValidatorIndex } from '../../types/index.ts'
 export interface PeerReport {
   readonly askedMs: number
   readonly final: Height
-  /** It was at a height for which this node could accept all frames. */
+  /** The peer was not ahead of this node, so this node could accept every frame in its reply. */
   readonly isComplete: boolean
-  /** Its own signing record has no gap, and it has the blocks that precede its votes. */
+  /** The peer's own signing record has no gap, and the peer has the blocks that precede its votes. */
   readonly isWitness: boolean
-  /** It has reported every signature of this validator that it holds from this height on. Absent means from any
-   *  height. */
+  /** From this height on, the peer has reported every signature of this validator that it holds. If absent, this is
+   *  true of all heights. */
   readonly reportedFrom?: Height
 }
 
@@ -33,11 +34,12 @@ export interface RecoverySituation {
   /** When this node started or detected the gap. */
   readonly sinceMs: number
   readonly nowMs: number
-  /** When this node last appended a block, if it has since then. */
+  /** When this node last appended a block; undefined if it has appended none since it started. */
   readonly grewMs?: number | undefined
   /** An operator has confirmed that the reachable validators suffice. */
   readonly isDecided: boolean
-  /** Safety margin: this validator has signed nothing this far above the others' highest current height. */
+  /** Safety margin in heights: this validator cannot have signed anything this far above the highest height that the
+   *  others are working on. */
   readonly above: number
 }
 
@@ -54,9 +56,10 @@ const connectMs = 5_000
 /** How long a sole validator looks for a peer with more blocks. */
 const quietAloneMs = 5_000
 
-/** Whether enough validators have replied to form a quorum with this one (D6). Without them no block could be finalized
- *  anyway, unless their frames are relayed. In that case replies from all reachable validators suffice: after a short
- *  wait if heartbeats show that the rest of a quorum is not ahead, and otherwise after the quiet period. */
+/** Whether enough validators have replied to form a quorum with this one (D6). Waiting for them normally costs nothing,
+ *  because no block can be finalized without them. But they may be reachable only through relays, and so unable to
+ *  reply. In that case replies from all reachable validators suffice: after a short wait if heartbeats show that the
+ *  rest of a quorum is not ahead, and otherwise after the quiet period. */
 export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, reports, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...reports]
@@ -98,7 +101,7 @@ export function decideRecovery(situation: RecoverySituation): RecoveryEnd | unde
 }
 
 /** Whether only an operator can close the gap: too many validators have lost their records or are offline, or this
- *  validator is a quorum by itself, or it is required although f > 0. */
+ *  validator is a quorum by itself, or f > 0 and the others cannot form a quorum without it. */
 export function needsDecision(situation: RecoverySituation): boolean {
   const { rules, self, reports, sinceMs, nowMs, isDecided } = situation
   if (isDecided || isUninformed(situation)) return false
@@ -112,9 +115,9 @@ export function needsDecision(situation: RecoverySituation): boolean {
   })
 }
 
-/** Whether this node may still lack obtainable blocks, which makes an operator's decision premature. A validator that
- *  is a quorum by itself signed every block that arrives, and more may follow. Any other validator must first reach
- *  another. */
+/** Whether this node may still lack obtainable blocks, which makes an operator's decision premature. If this validator
+ *  is a quorum by itself, every block that arrives is one that it signed earlier, so it waits until blocks stop
+ *  arriving. Otherwise it must first reach another validator or a relay. */
 function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: RecoverySituation): boolean {
   const isAlone = rules.every(({ powers, thresholds }) => isQuorum(thresholds, powers[self] ?? 0))
   if (isAlone) return grewMs !== undefined && nowMs - grewMs < quietAloneMs

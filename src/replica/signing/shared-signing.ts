@@ -134,7 +134,8 @@ export class SharedSigning implements AnySigning {
     }
   }
 
-  /** A restarted signer refuses until its own minute has passed. The commitment then stays, and D11 starts over. */
+  /** A signer refuses this until it has been running for a minute. The commitment then stays in the record, and the
+   *  wait of D11 starts over. */
   async discardCommitment(signature: Uint8Array): Promise<void> {
     const { signer, log } = this.#options
     try {

@@ -38,8 +38,9 @@ export class SigningGate {
     return signing !== undefined && signing.gap === undefined && this.hasAsked
   }
 
-  /** The height that this node reports to peers. A witness reports its current height, a validator that is waiting for
-   *  its first height reports that one, and any other node reports 0. */
+  /** The height that this node reports to peers. A witness (a validator whose reply counts towards another's recovery,
+   *  D7) reports its current height, a validator that is waiting for its first height reports that one, and any other
+   *  node reports 0. */
   reportedHeight(
     { context }: CoreState,
     { state }: { readonly state: Pick<ChainHead['state'], 'height' | 'set'> },
@@ -47,10 +48,11 @@ export class SigningGate {
     const { genesis, signing } = this.#options
     const next = state.height + 1
     if (signing === undefined || !this.maySign) return 0
-    // These records are missing signatures too, although no operator has opened a gap yet.
+    // A halted or stale record is also missing signatures, although no operator has started a recovery yet.
     if (signing.halted !== undefined || signing.signerState === 'record-older') return 0
     if (signing.firstHeight > next) return signing.firstHeight
-    // After losing its database, it may be far below the heights that it signed together with the requester.
+    // A validator that lost its database may be far below the heights at which it voted together with the recovering
+    // one. Its height would then understate how far that validator has signed.
     const { thresholds } = rulesOf({ ...state.set, faultModel: genesis.faultModel })
     const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
     const isBelowVotes = votes.some(({ subject }) => subject.height > next)

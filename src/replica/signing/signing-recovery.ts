@@ -53,8 +53,9 @@ const askEveryMs = 500
 /** Maximum number of non-validator nodes to ask. */
 const followersMax = 16
 
-/** Safety margin: this validator has signed nothing this far above the others' highest current height. In the
- *  synchronous model, a Byzantine validator can draw it 32 blocks ahead of the others (V8t). */
+/** Safety margin in heights: this validator cannot have signed anything this far above the highest height that the
+ *  others are working on. In the synchronous model, a Byzantine validator can lead this one 32 blocks ahead of the
+ *  others (V8t). */
 export function signsAbove({ faultModel }: Pick<Genesis, 'faultModel'>): number {
   return faultModel === 'synchronous' ? 35 : 3
 }
@@ -122,8 +123,8 @@ export class SigningRecovery {
     return [...validators, ...followers.slice(0, followersMax)]
   }
 
-  /** A validator that is connected to no other may be behind relays, if it hears from them or the quiet period has
-   *  passed. */
+  /** Whether this validator still needs a reply from a relay. If it is connected to no other validator, it assumes that
+   *  it is behind relays once it learns another validator's height, or once the quiet period has passed. */
   get #needsRelay(): boolean {
     const { transport, heights, clock } = this.#options
     const isEarly = heights.claimed.size === 0 && clock.elapsedMs() - this.#sinceMs <= quietMs
@@ -232,7 +233,8 @@ export class SigningRecovery {
 
   #close({ name }: Gap): void {
     const { signing, store, onChange, onFatal } = this.#options
-    // A lagging node may have missed a set change, and a quorum of former validators may have stopped long ago.
+    // A lagging node may have missed a set change, so the quorum that replied may consist of former validators that
+    // stopped following the chain long ago.
     if (this.#isClosing || this.#isBehind) return
     const end = decideRecovery(this.#situation)
     if (end === undefined) return

@@ -1,7 +1,7 @@
-// The state sync download: joins a chain with eras without its history (protocol E6). Fetches from peers the validator
-// set changes, each proven by the previous set; the last block before the newest era, finalized by those validators;
-// and the hash-linked headers below it, with the ids under their roots. All of this goes into an empty database, from
-// which block sync then re-executes the era from its first block.
+// The state sync download: joins a chain with eras without its history (protocol §3.9). Fetches from peers the
+// validator set changes, each proven by the previous set; the last block before the newest era, finalized by those
+// validators; and the hash-linked headers below it, each with the batch and message ids that it commits to. All of this
+// goes into an empty database, from which block sync then re-executes the era from its first block.
 import { convictedBy } from '../../chain/index.ts'
 import {
   decodeHeader,

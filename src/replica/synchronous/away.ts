@@ -133,13 +133,14 @@ export class Away {
   #leave(reason: Exclude<AwayReason, 'started'>): void {
     const { inputs, mayVote, log } = this.#options
     this.#turn += 1
-    // Enqueue both before the pending inputs, which could lead to a vote, and after them, since one may be `back`.
+    // Enqueue `away` twice: before the pending inputs, because they could lead to a vote, and after them, because one
+    // of them may be `back`.
     inputs.addFirst({ kind: 'away' })
     inputs.add({ kind: 'away' })
     if (this.#reason !== undefined) return
     this.#reason = reason
     this.#timesAway += 1
-    // After catching up, the core repeats this for a few more heights, which is not worth logging.
+    // After catching up, the core reports `far-behind` for a few more heights, which is not worth logging.
     this.#isLogged = reason !== 'far-behind' || !mayVote()
     if (this.#isLogged) log.warn({ reason }, texts[reason])
   }

@@ -121,7 +121,7 @@ export class Outputs {
   }
 
   /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the record, then send
-   *  the frames. The core counts its own votes last. */
+   *  the frames. Only then are the signed statements fed back to the core. */
   async #sign(unsigned: readonly Unsigned[]): Promise<void> {
     const { signing, pendingWrites, allowed, onFatal } = this.#options
     if (unsigned.length === 0 || signing === undefined) return

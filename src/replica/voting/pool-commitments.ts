@@ -62,7 +62,8 @@ export class PoolCommitments {
     if (height <= heights.knownFinal) return undefined
     const rules = sets.at(height)
     assert(rules !== undefined, 'commits to a height whose validators are not known')
-    // Anything pending now may end up in the previous block. The core needs such a commitment only to show presence.
+    // An absent validator's early commitment (K3) lists nothing, because any batch that is pending now may end up in
+    // the block before it. Its only purpose is to show that the validator is online.
     const isEarly = assuming === undefined && height > head.state.height + 1
     const leaving = this.#leavingWith(assuming)
     if (leaving === undefined) return undefined

@@ -3,9 +3,10 @@
 // mean and deviation, doubled for every view that ends without a block until a view is measured again. The timeout
 // only decides when a validator abandons a view, so a bad estimate costs time, never safety.
 //
-// Blocks that are slow to execute do not extend the first view. That would save a second view on slow nodes with a
-// long chain, but expensive blocks would raise the timeout for every leader: one that sends pool commitments and never
-// proposes would cost 12 s per turn instead of 1.5 s. Bounds that prevent this also remove the gain.
+// The first view is deliberately not extended for blocks that are slow to execute. Extending it would spare slow nodes
+// with a long chain a second view, but expensive blocks would raise the timeout for every leader: a leader that sends
+// pool commitments and never proposes would cost 12 s per turn instead of 1.5 s. Any cap on the extension that prevents
+// this also removes its benefit.
 
 /** RFC 6298, section 2. */
 const meanGain = 1 / 8

@@ -20,8 +20,9 @@ export class VrfProofs {
     this.#options = options
   }
 
-  /** Returns the proof for the height after the tip. The caller's height may already have ended, and combining it with
-   *  the new beacon would invalidate this validator's next blocks. */
+  /** Returns the proof for the height after the tip. It takes no height from the caller, whose height may already have
+   *  ended: a proof over that height and the new beacon would be cached, and would make this validator's next blocks
+   *  invalid. */
   prove(): Uint8Array | Promise<Uint8Array> {
     const { head, genesis, keys } = this.#options
     const { height, beacon } = head.state
