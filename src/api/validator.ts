@@ -11,6 +11,9 @@ const ajv = new Ajv2020({
   coerceTypes: false,
   useDefaults: false,
   removeAdditional: false,
+  // These two would take a tenth of a node's startup time. A test validates the schemas instead.
+  validateSchema: false,
+  code: { optimize: false },
 })
 for (const schema of allSchemas) ajv.addSchema(schema)
 
