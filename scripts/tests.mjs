@@ -62,8 +62,8 @@ export async function runTests(script, prefixes) {
       ...chosen.filter((file) => cpuBound.test(file) && !isUnit(file)).map(jobOf),
       ...inGroups(chosen.filter(isUnit), run.scratch),
     ],
-    // A network of the slower tiers leaves about half of its time to waiting.
-    networksAtOnce: isQuick ? 1 : 2,
+    // A network spends about half of its time waiting.
+    networksAtOnce: 2,
     isCpuInBackground: !isQuick,
   })
   return run.finish({

@@ -51,18 +51,15 @@ test('a dead newcomer is refused, and so is the removal of a live validator whil
 })
 
 test('limits rise at one height, on nodes that were there and on those that come later', async (t) => {
-  const network = await TestNetwork.running(t)
+  // The first validator alone is a quorum.
+  const network = await TestNetwork.running(t, { powers: [3, 1] })
   const operators = new Operators(t)
   const [first, second] = network.nodes as [NodeProcess, NodeProcess]
   const large = { data: Buffer.alloc(300_000, 7).toString('base64') }
   assert.equal((await first.post('/v1/messages?wait=final', large)).status, 413)
 
   const request = await operators.propose(first, '--set', 'maxMessageBytes=310000')
-  const { code, out, err } = await operators.submit(
-    request,
-    await operators.sign(request, network.nodes.slice(0, 3)),
-    first,
-  )
+  const { code, out, err } = await operators.submit(request, await operators.sign(request, [first]), first)
   assert.equal(code, 0, err)
   assert.match(out, /in effect from height \d+/)
   const config = await first.json<{ protocol: { maxMessageBytes: number } }>('/v1/config')
@@ -82,7 +79,7 @@ test('limits rise at one height, on nodes that were there and on those that come
 })
 
 test('messages of a chain with eras expire, and are the same ones at every node and as before', async (t) => {
-  const network = await TestNetwork.running(t)
+  const network = await TestNetwork.running(t, { powers: [3, 1] })
   const operators = new Operators(t)
   const [first, second] = network.nodes as [NodeProcess, NodeProcess]
   await network.finalize('before')

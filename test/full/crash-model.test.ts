@@ -1,13 +1,13 @@
 // A network under the crash fault model.
 import { test } from 'node:test'
 import { assertOneSequence, hasListed, heightOf, isSettled, sighting } from '../support/chains.ts'
-import { startLoad } from '../support/load.ts'
+import { lightLoad, startLoad } from '../support/load.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { waitFor } from '../support/wait.ts'
 
 test('three validators under the crash model go on with two', async (t) => {
   const network = await TestNetwork.running(t, { powers: [1, 1, 1], faultModel: 'crash' })
-  const load = startLoad(() => network.running)
+  const load = startLoad(() => network.running, lightLoad)
   const first = network.node(0)
   await waitFor('blocks are made', async () => (await heightOf(first)) >= 3)
   await network.node(1).kill()

@@ -1,16 +1,9 @@
 // Nodes that are killed under load: one, then two. disk/crashes.test.ts kills all of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  assertOneSequence,
-  hasFinalized,
-  hasListed,
-  heightOf,
-  isSettled,
-  sighting,
-} from '../support/chains.ts'
+import { assertOneSequence, heightOf, isSettled } from '../support/chains.ts'
 import { isLong } from '../support/extent.ts'
-import { startLoad } from '../support/load.ts'
+import { lightLoad, startLoad } from '../support/load.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'
 import { waitFor } from '../support/wait.ts'
@@ -20,12 +13,12 @@ test('one validator of four killed: the rest go on; it comes back, catches up an
   const network = await TestNetwork.running(t)
   const ledger = new SignatureLedger()
   await WireListener.join(t, network, ledger)
-  const load = startLoad(() => network.running)
+  const load = startLoad(() => network.running, lightLoad)
   const reaches = (index: number, height: number) => async () =>
     (await heightOf(network.node(index))) >= height
   await waitFor('blocks are made', reaches(0, 3))
 
-  // Even and odd nodes differ in their settings.
+  // Even and odd nodes differ in their settings. The next kill makes each returning node's votes necessary.
   for (const victim of isLong ? [0, 1, 2, 3] : [0, 1]) {
     const other = (victim + 1) % network.nodes.length
     await network.node(victim).kill()
@@ -35,16 +28,16 @@ test('one validator of four killed: the rest go on; it comes back, catches up an
     await network.start([victim])
     const backAt = await heightOf(network.node(other))
     await waitFor(`node ${victim} catches up`, reaches(victim, backAt))
-    const witness = network.node(other)
-    await waitFor(`node ${victim} votes`, sighting(witness, backAt + 1, hasFinalized(victim)))
-    await waitFor(`node ${victim} lists`, sighting(witness, backAt + 1, hasListed(victim)))
   }
 
   await Promise.all([network.node(2).kill(), network.node(3).kill()])
   const ofKilled = new SignatureLedger()
   for (const index of [2, 3]) ofKilled.addRecordOf(network.node(index).home, index)
   const before = load.accepted.size
-  await waitFor('two seconds of messages are accepted', () => load.accepted.size > before + 80)
+  await waitFor(
+    'two seconds of messages are accepted',
+    () => load.accepted.size > before + 2 * lightLoad.perSecond,
+  )
   const stuckAt = await Promise.all([heightOf(network.node(0)), heightOf(network.node(1))])
   // A block for which one of the killed had voted may become final at any later time, but no other.
   const from = Math.max(...stuckAt)

@@ -7,19 +7,12 @@ import type { Answers, PeerStatus, RequestName } from '../../src/codec/index.ts'
 import { Network, type NetworkHandler } from '../../src/network/index.ts'
 import type { BlockId, Genesis, PeerId } from '../../src/types/index.ts'
 import { aMessage } from '../support/chain-builder.ts'
-import {
-  assertOneSequence,
-  type BlockSummary,
-  hasFinalized,
-  heightOf,
-  isSettled,
-  sighting,
-} from '../support/chains.ts'
+import { assertOneSequence, type BlockSummary, heightOf, isSettled, sighting } from '../support/chains.ts'
 import { commandFile } from '../support/command.ts'
 import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
 import { makeEraHome } from '../support/era-home.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
-import { startLoad } from '../support/load.ts'
+import { lightLoad, startLoad } from '../support/load.ts'
 import { aNodeProcess, type NodeProcess } from '../support/node-process.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { defer, tempDir, type TestScope } from '../support/scope.ts'
@@ -36,21 +29,21 @@ test('two nodes of the last release and two of this one make blocks, and upgrade
   const [first, second, third, fourth] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
   for (const node of [first, second]) node.program = earlierProgram
   await network.start()
-  const load = startLoad(() => network.running)
+  const load = startLoad(() => network.running, lightLoad)
   for (const validator of [0, 1, 2, 3]) {
     const isLedByIt = ({ header }: BlockSummary) => header.leader === validator
     await waitFor(`node ${validator} leads`, sighting(first, 1, isLedByIt))
-    await waitFor(`node ${validator} votes`, sighting(third, 1, hasFinalized(validator)))
   }
 
-  // Each comes back when only the two of the other release have the blocks that it missed.
+  // Each comes back when only the two of the other release have the blocks that it missed. Meanwhile every block
+  // needs the votes of all three others.
   for (const [late, other, giver] of [
     [fourth, third, first],
     [first, second, third],
   ] as const) {
     await late.stop()
     const missedAt = await heightOf(giver)
-    await waitFor('blocks are missed', async () => (await heightOf(giver)) >= missedAt + 20)
+    await waitFor('blocks are missed', async () => (await heightOf(giver)) >= missedAt + 10)
     await other.stop()
     const height = await heightOf(giver)
     await late.start()

@@ -16,14 +16,14 @@ import { NodeProcess, TestNetwork } from '../support/processes.ts'
 import { waitFor } from '../support/wait.ts'
 
 test('a node that is no validator joins through one address, learns the others, syncs and follows; messages sent to it become final', async (t) => {
-  const network = await TestNetwork.running(t)
+  const network = await TestNetwork.running(t, { powers: [1, 1] })
   const load = startLoad(() => network.running)
   // Long enough for block sync to use the second thread.
   await waitFor('there is a chain to sync', async () => (await heightOf(network.node(0))) >= 70)
 
-  const follower = await network.addFollower(network.node(2))
+  const follower = await network.addFollower(network.node(1))
   await follower.start()
-  await waitFor('it knows all validators', async () => (await validatorsKnownTo(follower)).length === 4)
+  await waitFor('it knows all validators', async () => (await validatorsKnownTo(follower)).length === 2)
   const height = await heightOf(network.node(0))
   await waitFor('it has caught up', async () => (await heightOf(follower)) >= height)
   await waitFor('it follows', async () => (await heightOf(follower)) >= height + 5)
@@ -34,7 +34,7 @@ test('a node that is no validator joins through one address, learns the others, 
   await assertOneSequence(network.nodes, load.accepted)
   const { validator } = await statusOf(follower)
   assert.equal(validator, null)
-  assert.ok((await blocksOf(follower)).every(({ commitments }) => commitments.length >= 3))
+  assert.ok((await blocksOf(follower)).every(({ commitments }) => commitments.length === 2))
 
   // The node reads the last block from memory and all others from disk.
   const tip = await heightOf(follower)
@@ -45,7 +45,7 @@ test('a node that is no validator joins through one address, learns the others, 
 })
 
 test('a node joins by the checkpoint of another operator, and stops at a block that this does not name', async (t) => {
-  const network = await TestNetwork.running(t)
+  const network = await TestNetwork.running(t, { powers: [1] })
   const operators = new Operators(t)
   const first = network.node(0)
   for (const text of ['one', 'two', 'three']) await network.finalize(text)

@@ -5,16 +5,18 @@ import { test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
 import { type BlobJson, BlobClient, blobNamespace, blobOf, requestOf } from '../support/blob-client.ts'
 import { waitForMesh } from '../support/cluster.ts'
+import { isLong } from '../support/extent.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { waitFor } from '../support/wait.ts'
 
-const transactions = readFileSync(
+const allTransactions = readFileSync(
   new URL('../data/ethereum-mainnet-transactions.hex', import.meta.url),
   'utf8',
 )
   .split('\n')
   .filter((line) => line !== '')
+const transactions = isLong ? allTransactions : allTransactions.slice(0, 400)
 const digits = [...'123456789']
 
 function signal(name: 'SIGSTOP' | 'SIGCONT', ...nodes: readonly NodeProcess[]): void {
@@ -106,26 +108,29 @@ test('messages become final in the order in which they were sent', async (t) => 
     await assertDigits(third, 'failover')
   })
 
-  await t.test('1,582 real transactions, one by one through a follower, while validators fail', async () => {
+  await t.test('real transactions, one by one through a follower, while validators fail', async () => {
     const client = new Client({ nodes: [follower.url] })
     const starts = [second.start()]
+    // Keyed by the percentage of transactions sent.
     const faults = new Map<number, () => unknown>([
-      [300, () => Promise.all(starts)],
-      [400, () => signal('SIGSTOP', first)],
-      [500, () => signal('SIGSTOP', third)],
-      [700, () => signal('SIGCONT', first, third)],
-      [900, () => fourth.kill()],
-      [1_000, () => signal('SIGSTOP', second)],
-      [1_100, () => starts.push(fourth.start())],
-      [1_400, () => signal('SIGCONT', second)],
+      [20, () => Promise.all(starts)],
+      [25, () => signal('SIGSTOP', first)],
+      [30, () => signal('SIGSTOP', third)],
+      [45, () => signal('SIGCONT', first, third)],
+      [55, () => fourth.kill()],
+      [65, () => signal('SIGSTOP', second)],
+      [70, () => starts.push(fourth.start())],
+      [90, () => signal('SIGCONT', second)],
     ])
     for (const [at, hex] of transactions.entries()) {
-      await faults.get(at)?.()
+      const percent = Math.floor((100 * at) / transactions.length)
+      await faults.get(percent)?.()
+      faults.delete(percent)
       await client.send({ data: Buffer.from(hex, 'hex'), namespace: 'ethereum' })
     }
     await Promise.all(starts)
     const final = await finalData(follower, 'ethereum', transactions.length)
-    assert.equal(transactions.length, 1_582)
+    assert.equal(faults.size, 0)
     assert.deepEqual(
       final.map((data) => transactions.indexOf(data.toString('hex'))),
       [...transactions.keys()],

@@ -227,6 +227,8 @@ test('browser entry points import nothing bundled, and programs compile with Typ
     ] as const) {
       const compiler = join(app, 'node_modules', `typescript-${version}`, 'bin', 'tsc')
       const target = ['--strict', '--target', 'es2022', '--lib', 'es2022,dom,dom.iterable', '--outDir', 'out']
+      // Checks our declarations, but not those of the compiler.
+      target.push('--skipDefaultLibCheck')
       const modules = ['--module', module, '--moduleResolution', resolution]
       run(process.execPath, [compiler, ...target, ...modules, 'main.ts'], app)
       if (module !== 'esnext') run(process.execPath, ['out/main.js'], app)

@@ -14,12 +14,13 @@ const lines = readFileSync(file, 'utf8')
   .filter((line) => line !== '')
 const ids = lines.map((line) => idOf(Buffer.from(line, 'hex')))
 
-test('1,582 real messages sent to one node are final on all four, in one order, each once; sent again they add nothing', async (t) => {
+test('1,582 real messages spread over four nodes at once are final on all, in one order, each once; sent again they add nothing', async (t) => {
   const network = await TestNetwork.running(t)
   const [first] = network.nodes
   assert.ok(first)
 
-  await send(t, first, lines)
+  const shareOf = (at: number) => lines.filter((_, line) => line % 4 === at)
+  await Promise.all(network.nodes.map((node, at) => send(t, node, shareOf(at))))
   await waitFor('all messages are final everywhere', () => isSettled(network.nodes, 1))
   const blocks = await assertOneSequence(network.nodes, ids)
   assert.equal(sequenceOf(blocks).length, lines.length)
@@ -31,23 +32,6 @@ test('1,582 real messages sent to one node are final on all four, in one order, 
   const after = await statusOf(first)
   assert.equal(after.finalHeight, before.finalHeight)
   assert.equal(after.finalBlockId, before.finalBlockId)
-  assertNoErrors(t, network)
-})
-
-test('the same messages spread over four nodes at once are in one order too', async (t) => {
-  const network = await TestNetwork.running(t)
-  await Promise.all(
-    network.nodes.map((node, at) =>
-      send(
-        t,
-        node,
-        lines.filter((_, line) => line % 4 === at),
-      ),
-    ),
-  )
-  await waitFor('all messages are final everywhere', () => isSettled(network.nodes, 1))
-  const blocks = await assertOneSequence(network.nodes, ids)
-  assert.equal(sequenceOf(blocks).length, lines.length)
   assertNoErrors(t, network)
 })
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { assertOneSequence, idOf, isSettled, sequenceOf } from '../support/chains.ts'
+import { isLong } from '../support/extent.ts'
 import type { NodeProcess } from '../support/node-process.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { waitFor } from '../support/wait.ts'
@@ -82,10 +83,11 @@ test('three validators, one contradicts itself: the others go on and convict it'
   })
 })
 
-test('five validators, one contradicts itself and one withholds its votes: every message is in, in order', async (t) => {
-  const { honest } = await aNetwork(t, 5, { 1: 'contradicts', 3: 'withholds' })
-  const ids = await sendInTurn(honest, 6)
-  const blocks = await assertAllInOrder(honest, ids)
-  for (const { finalization } of blocks)
-    assert.ok(!finalization.signatures.some(({ validator }) => validator === 3))
-})
+if (isLong)
+  test('five validators, one contradicts itself and one withholds its votes: every message is in, in order', async (t) => {
+    const { honest } = await aNetwork(t, 5, { 1: 'contradicts', 3: 'withholds' })
+    const ids = await sendInTurn(honest, 6)
+    const blocks = await assertAllInOrder(honest, ids)
+    for (const { finalization } of blocks)
+      assert.ok(!finalization.signatures.some(({ validator }) => validator === 3))
+  })

@@ -1,8 +1,9 @@
-// Each mutant's test passes on the real sources, and fails by an assertion on the patched ones.
+// Each mutant's test fails by an assertion on the patched sources. Its own tier shows that it passes on the real ones.
 // One mutant alone: node --test --test-name-pattern=quorum-off-by-one test/mutants/mutants.test.ts
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
+import { isLong } from '../support/extent.ts'
 import { mutants, testFileOf } from './index.ts'
 import { patchedEnvironment } from './patch.ts'
 
@@ -31,18 +32,17 @@ function runTests(file: string, titles: readonly string[], environment: NodeJS.P
 }
 
 for (const [file, group] of Map.groupBy(mutants, testFileOf)) {
-  /** One run without patches serves all mutants of a test file. */
-  let original: Results | undefined
-  const titles = group.map(({ killedBy }) => killedBy)
+  // A test that relies on an earlier one of its file would fail here with or without a patch.
+  if (isLong)
+    test(`the tests that kill mutants in ${file} pass on their own`, () => {
+      const { tests, output } = runTests(
+        file,
+        group.map(({ killedBy }) => killedBy),
+      )
+      assert.deepEqual([...new Set(tests.map(({ outcome }) => outcome))], ['passed'], output)
+    })
   for (const { name, patch, killedBy } of group)
     test(`${name} is killed by "${killedBy}"`, () => {
-      original ??= runTests(file, titles)
-      const before = original.tests.filter(({ title }) => title.includes(killedBy))
-      assert.deepEqual(
-        [...new Set(before.map(({ outcome }) => outcome))],
-        ['passed'],
-        `the test does not pass without the patch:\n${original.output}`,
-      )
       const mutated = runTests(file, [killedBy], patchedEnvironment(patch))
       assert.ok(
         mutated.tests.some(({ outcome }) => outcome === 'assertion'),

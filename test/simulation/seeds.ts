@@ -1,5 +1,4 @@
-// Tests for runs of the simulator, ten seeds in each. `npm test` spends a few of them; `npm run test:full` spends many, in
-// several files, so that all cores share them.
+// Registers tests that run the simulator on a range of seeds, ten seeds per test.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { run, generateScenario, Tally } from '../../src/simulation/index.ts'

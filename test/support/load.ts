@@ -1,10 +1,14 @@
 // Sends a steady stream of messages to the running nodes, in all possible ways, and remembers the accepted ones.
 import { randomBytes } from 'node:crypto'
 import { idOf } from './chains.ts'
+import { isLong } from './extent.ts'
 import type { NodeProcess } from './node-process.ts'
 
 /** Slows the load down on a busy machine, where it would otherwise starve the nodes. */
 const underWayMax = 4
+
+/** For tests that wait for restarted nodes. At the default rate, blocks take all the CPU time that those need to catch up. */
+export const lightLoad = { perSecond: isLong ? 40 : 4 }
 
 export interface Load {
   /** Ids of messages answered 202 or [Ok], which the network must not lose. */

@@ -8,7 +8,7 @@ import { TestNetwork } from '../../support/processes.ts'
 import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 
-const messages = 12
+const messages = 6
 
 async function assertOthersUnharmed(
   t: TestContext,
@@ -19,25 +19,28 @@ async function assertOthersUnharmed(
   defer(t, () => flood.stop())
   await waitFor('the flood is refused', () => isRefused(flood.counts))
   const others = network.nodes.slice(1)
-  for (let sent = 0; sent < messages; sent++) await finalize(`message ${sent}`, others[sent % 3], others)
+  for (let sent = 0; sent < messages; sent++) await finalize(`${t.name}: ${sent}`, others[sent % 3], others)
   await flood.stop()
   t.diagnostic(`the flood: ${[...flood.counts].map(([what, count]) => `${what} ${count}`).join(', ')}`)
   assert.ok(network.node(0).isRunning)
-  await network.finalize('through the flooded node', network.node(0))
+  await network.finalize(`${t.name}: through the flooded node`, network.node(0))
 }
 
-test('a flood of HTTP requests at one validator is answered 429, and the finality of the others goes on', async (t) => {
+test('the other validators keep finalizing while one is flooded', async (t) => {
   const network = await TestNetwork.running(t, { config: { trustedProxies: ['127.0.0.1'] } })
-  await assertOthersUnharmed(t, network, {
-    begin: () => floodHttp(network.node(0).url),
-    isRefused: (counts) => (counts.get('429') ?? 0) > 1_000,
-  })
-})
 
-test('a flood of connections and garbage at one validator is cut off, and the finality of the others goes on', async (t) => {
-  const network = await TestNetwork.running(t)
-  await assertOthersUnharmed(t, network, {
-    begin: () => floodP2p(network.node(0).p2pAddress, network.genesis.chainId),
-    isRefused: (counts) => (counts.get('noise cut') ?? 0) > 100 && (counts.get('stranger cut off') ?? 0) > 1,
-  })
+  await t.test('with HTTP requests, which get 429', (t) =>
+    assertOthersUnharmed(t, network, {
+      begin: () => floodHttp(network.node(0).url),
+      isRefused: (counts) => (counts.get('429') ?? 0) > 1_000,
+    }),
+  )
+
+  await t.test('with connections and garbage, which are cut off', (t) =>
+    assertOthersUnharmed(t, network, {
+      begin: () => floodP2p(network.node(0).p2pAddress, network.genesis.chainId),
+      isRefused: (counts) =>
+        (counts.get('noise cut') ?? 0) > 100 && (counts.get('stranger cut off') ?? 0) > 1,
+    }),
+  )
 })

@@ -48,7 +48,7 @@ test('what was answered after a write without room is either refused or there at
 test('validators without room while a stranger connects lose nothing that they answer once there is room', {
   skip,
 }, async (t) => {
-  const network = await TestNetwork.running(t)
+  const network = await TestNetwork.running(t, { powers: [1, 1] })
   await network.finalize('before')
   const validators = [...network.nodes]
   for (const node of validators) limitFiles(pidOf(node), newestLogBytes(homePaths(node.home).database) + 50)
@@ -74,11 +74,12 @@ test('validators without room while a stranger connects lose nothing that they a
 test('a node whose disk takes no write stops and says why, and goes on from there once there is room', {
   skip,
 }, async (t) => {
-  const network = await TestNetwork.running(t)
+  // The first validator alone is a quorum.
+  const network = await TestNetwork.running(t, { powers: [3, 1] })
   await network.finalize('before')
-  const node = network.node(3)
+  const node = network.node(1)
   limitFiles(pidOf(node), newestLogBytes(homePaths(node.home).database) + 50)
-  const { id } = await finalize('too much for one of them', network.node(0), network.nodes.slice(0, 3))
+  const { id } = await finalize('too much for one of them', network.node(0), [network.node(0)])
   await waitFor('the node has stopped', () => !node.isRunning)
   assert.equal(node.ending, 1)
   assert.match(

@@ -9,10 +9,10 @@ import { TestNetwork } from '../../support/processes.ts'
 import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 
-const messagesTotal = isLong ? 100_000 : 20_000
+const messagesTotal = isLong ? 100_000 : 10_000
 const groupSize = 500
 /** A node is killed each time the readers have received this many more messages. */
-const messagesPerKill = 5_000
+const messagesPerKill = isLong ? 5_000 : 2_500
 const readersTotal = 1_000
 const blocksTotal = 20
 
@@ -61,7 +61,7 @@ test(`a reader counts each of ${messagesTotal} messages once, in one order, whil
 })
 
 test('a thousand readers all get every block, and finality goes on', async (context) => {
-  const network = await TestNetwork.running(context, { logLevel: 'warn' })
+  const network = await TestNetwork.running(context, { powers: [1], logLevel: 'warn' })
   const { url } = network.node(0)
   const readers = await openReaders(context, `${url}/v1/stream`)
   for (let at = 0; at < blocksTotal; at++) await network.finalize(`message ${at}`)

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
+import { isLong } from '../extent.ts'
 import { isCommitMissing, lastRelease, unpackRelease } from '../programs/earlier-release.ts'
 import { defer } from '../scope.ts'
 import { Clients, statusOf } from './clients.ts'
@@ -150,13 +151,19 @@ const onlyWith: Record<string, readonly number[]> = {
   'the newcomer gets a signer and a second node, which takes over': [3],
 }
 
+/** Procedures whose commands have run earlier in the list. Only the soak run repeats them. */
+const repeats = [
+  'two validators move at once',
+  'the newcomer gets a signer and a second node, which takes over',
+]
+
 /** Ends at the first procedure that fails, because each builds on those before. */
 export async function followProcedures(test: TestContext, setting: Setting): Promise<void> {
   const life = await begin(test, setting)
   const { clients, isBusy, validators } = life
   if (isBusy) defer(test, clients.keepBusy())
   for (const [name, follow] of Object.entries(procedures)) {
-    if (onlyWith[name]?.includes(validators) === false) continue
+    if (onlyWith[name]?.includes(validators) === false || (!isLong && repeats.includes(name))) continue
     let isWell = false
     await test.test(name, async () => {
       try {

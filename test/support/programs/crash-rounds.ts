@@ -1,5 +1,4 @@
-// Kills every node at once under load and starts all again, over and over. `npm test` runs a few rounds, `npm run
-// test:full` many.
+// Kills nodes under load and restarts them, repeatedly.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { assertOneSequence, heightOf, isSettled } from '../chains.ts'

@@ -1,6 +1,6 @@
 // The sources of an earlier release, taken from the repository's history.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { tempDir } from '../scope.ts'
@@ -30,17 +30,17 @@ export function unpackRelease(commit: string): string {
   return release
 }
 
-/** Whether this checkout has installed every package that a release imports, in the same version. Releases differ in which of
- *  them they list as `devDependencies`. */
+/** Whether this checkout has installed every package that a release imports, in the same version. */
 function hasDependenciesOf(release: string): boolean {
-  const read = (folder: string): Record<string, string> => {
-    const { dependencies, devDependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-    return { ...dependencies, ...devDependencies }
+  const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const { dependencies, devDependencies } = manifestIn(release)
+  const isInstalled = (name: string, version: unknown) => {
+    const folder = join(root, 'node_modules', name)
+    return existsSync(folder) && manifestIn(folder).version === version
   }
-  const installed = read(root)
   const isImported = (name: string) =>
     spawnSync('grep', ['-rqF', '-e', `'${name}'`, '-e', `'${name}/`, 'src'], { cwd: release }).status !== 1
-  return Object.entries(read(release)).every(
-    ([name, version]) => installed[name] === version || !isImported(name),
+  return Object.entries({ ...dependencies, ...devDependencies }).every(
+    ([name, version]) => isInstalled(name, version) || !isImported(name),
   )
 }
