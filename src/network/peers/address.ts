@@ -108,7 +108,8 @@ function parseMultiaddr(text: string): Multiaddr | undefined {
 }
 
 function isMulticast({ protocol, host }: Parts): boolean {
-  return protocol === 'ip6' && host.startsWith('ff')
+  if (protocol === 'ip4') return /^2(2[4-9]|3\d)\./.test(host)
+  return protocol === 'ip6' && /^ff[0-9a-f]{2}:/.test(host)
 }
 
 function isPort(value: string | undefined): boolean {

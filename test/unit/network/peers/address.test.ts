@@ -20,8 +20,15 @@ test('an address is a host and a TCP port, with or without a peer id', () => {
   })
   assert.deepEqual(parseAddress('/ip6/::1/tcp/65535'), { address: '/ip6/::1/tcp/65535' })
   assert.deepEqual(parseAddress('/dns4/ffm.example/tcp/1'), { address: '/dns4/ffm.example/tcp/1' })
-  for (const text of ['', '/', '/ip4/10.0.0.1', '/tcp/1', '/ip4/10.0.0.1/tcp/65536', '/ip6/ff02::1/tcp/1'])
+  for (const text of ['', '/', '/ip4/10.0.0.1', '/tcp/1', '/ip4/10.0.0.1/tcp/65536'])
     assert.equal(parseAddress(text), undefined, text)
+})
+
+test('multicast addresses cannot be dialed', () => {
+  for (const host of ['ip4/224.0.0.1', 'ip4/239.255.255.255', 'ip6/ff02::1'])
+    assert.equal(parseAddress(`/${host}/tcp/1`), undefined, host)
+  for (const host of ['ip4/223.255.255.255', 'ip4/23.0.0.1', 'ip6/ff::1'])
+    assert.notEqual(parseAddress(`/${host}/tcp/1`), undefined, host)
 })
 
 test('addresses of the machine itself are told apart', () => {
