@@ -11,6 +11,7 @@ import { sendJson } from './replies.ts'
 
 const tags = ['node']
 const text = { type: 'string' } as const
+const proxyHeader = /^(forwarded|via|x-real-ip|x-forwarded-.+)$/
 const logLevel = { type: 'string', enum: logLevels } as const
 
 export function registerOperatorRoutes(scope: FastifyInstance, context: ApiContext): void {
@@ -73,8 +74,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
 function requireOperator({ raw, headers }: FastifyRequest): void {
   const host = hostOf(`http://${headers.host ?? ''}`)
   const isLocal = isLoopback(raw.socket.remoteAddress ?? '') && (host === 'localhost' || isLoopback(host))
-  const isForwarded =
-    headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined || headers.via !== undefined
+  const isForwarded = Object.keys(headers).some((name) => proxyHeader.test(name))
   const { origin } = headers
   const isOwnPage = origin === undefined || origin === `http://${headers.host}`
   if (isLocal && !isForwarded && isOwnPage) return

@@ -20,6 +20,8 @@ test('refuses everybody else', async (t) => {
     'a page of another origin': { ...own, origin: 'http://evil.example' },
     'a name that resolves to this machine': { host: 'evil.example:8080' },
     'a client behind a proxy': { ...own, 'x-forwarded-for': '192.0.2.1' },
+    'a client behind a proxy that sets only X-Real-IP': { ...own, 'x-real-ip': '192.0.2.1' },
+    'a client behind a proxy that sets only X-Forwarded-Proto': { ...own, 'x-forwarded-proto': 'https' },
     'a page that the proxy names as its own': { host: 'node.example.org', origin: 'http://node.example.org' },
   }
   for (const [name, headers] of Object.entries(others))
