@@ -14,7 +14,7 @@ export interface Validator {
   readonly peerId: PeerId
   /** The Ed25519 key of that identity, which is the author of its batches. */
   readonly nodeKey: PublicKey
-  /** u32, at least 1. */
+  /** u32. At least 1, except that a former validator has 0. */
   readonly power: number
 }
 

@@ -21,7 +21,7 @@ export type PeerId = Brand<string, 'PeerId'>
 export type Height = number
 /** A consensus round within a height, from 0. */
 export type View = number
-/** Position of a validator in the genesis list, from 0. */
+/** Position of a validator in the registry of all past and present validators, from 0. */
 export type ValidatorIndex = number
 /** Milliseconds since the Unix epoch, an integer below 2^53. */
 export type TimeMs = number
