@@ -13,7 +13,7 @@ export function compressReplies(scope: FastifyInstance): void {
     // A 304 must carry the same Vary as the full response, whose size is unknown here.
     if (isLarge || reply.statusCode === 304) reply.header('vary', varyWith(reply, 'accept-encoding'))
     if (!isLarge) return done(null, payload)
-    if (!takesGzip(request.headers['accept-encoding'])) return done(null, payload)
+    if (!acceptsGzip(request.headers['accept-encoding'])) return done(null, payload)
     gzip(payload, { level: 3 }, (error, compressed) => {
       if (error !== null) return done(error)
       reply.header('content-encoding', 'gzip')
@@ -28,7 +28,8 @@ export function varyWith(reply: FastifyReply, name: string): string {
   return vary === undefined ? name : `${String(vary)}, ${name}`
 }
 
-function takesGzip(accept: string | string[] | undefined): boolean {
+/** Whether an `Accept-Encoding` header allows gzip. */
+export function acceptsGzip(accept: string | string[] | undefined): boolean {
   const parts = String(accept ?? '').split(',')
   return parts.some((part) => /^\s*gzip\s*(?:;(?!\s*q=0(\.0*)?\s*$).*)?$/i.test(part))
 }

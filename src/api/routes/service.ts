@@ -1,5 +1,6 @@
 // Service routes: health checks, metrics, the OpenAPI document and the explorer.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { acceptsGzip } from '../compression.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { type PageFile, pagePolicy } from '../page.ts'
@@ -14,7 +15,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   const live = {
     summary: 'Liveness check',
     tags,
-    response: { ...plainProblems, 200: json('The process is running.', { ...probe('live') }) },
+    response: { ...plainProblems, 200: json('The process is running.', probe('live')) },
   }
   scope.get('/health/live', { schema: live }, (_request, reply) => sendJson(reply, '{"status":"live"}'))
 
@@ -22,7 +23,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
     summary: 'Readiness check: whether the node is in sync with the chain',
     description: 'A node that is not ready still accepts messages.',
     tags,
-    response: { ...problems(['not-ready']), 200: json('The process is running.', { ...probe('ready') }) },
+    response: { ...problems(['not-ready']), 200: json('The node is ready.', probe('ready')) },
   }
   scope.get('/health/ready', { schema: ready }, (_request, reply) => {
     const readiness = ports.readiness()
@@ -100,8 +101,8 @@ function sendFile(request: FastifyRequest, reply: FastifyReply, file: PageFile):
     .header('referrer-policy', 'no-referrer')
   if (isTagKnown(request.headers['if-none-match'], `"${file.tag}"`)) return reply.code(304).send()
   reply.header('content-type', file.contentType)
-  const takesGzip = /\bgzip\b/.test(String(request.headers['accept-encoding'] ?? ''))
-  return takesGzip ? reply.header('content-encoding', 'gzip').send(file.gzipped) : reply.send(file.bytes)
+  if (!acceptsGzip(request.headers['accept-encoding'])) return reply.send(file.bytes)
+  return reply.header('content-encoding', 'gzip').send(file.gzipped)
 }
 
 const plainPage =

@@ -87,6 +87,7 @@ test('serves its page with a strict policy, compressed, and not again to whoever
   const script = await get('/page/app.js', { 'accept-encoding': 'gzip' })
   assert.equal(gunzipSync(script.rawPayload).toString(), 'run()')
   assert.equal(script.headers.vary, 'accept-encoding')
+  assert.equal((await get('/page/app.js', { 'accept-encoding': 'gzip;q=0' })).body, 'run()')
   const again = await get('/page/app.js', { 'if-none-match': String(script.headers.etag) })
   assert.deepEqual([again.statusCode, again.body], [304, ''])
 })
