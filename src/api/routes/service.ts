@@ -15,7 +15,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   const live = {
     summary: 'Liveness check',
     tags,
-    response: { ...plainProblems, 200: json('The process is running.', probe('live')) },
+    response: { ...plainProblems, 200: json('The process is running.', { ...probe('live') }) },
   }
   scope.get('/health/live', { schema: live }, (_request, reply) => sendJson(reply, '{"status":"live"}'))
 
@@ -23,7 +23,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
     summary: 'Readiness check: whether the node is in sync with the chain',
     description: 'A node that is not ready still accepts messages.',
     tags,
-    response: { ...problems(['not-ready']), 200: json('The node is ready.', probe('ready')) },
+    response: { ...problems(['not-ready']), 200: json('The node is ready.', { ...probe('ready') }) },
   }
   scope.get('/health/ready', { schema: ready }, (_request, reply) => {
     const readiness = ports.readiness()
