@@ -27,7 +27,8 @@ export const remedies = {
   DiseqDelaysNearBound:
     "reduce the load on the late validators' machines and links before the bound is exceeded",
   DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/models.md',
-  DiseqValidatorCaught: 'notify its operator; `/v1/evidence` has the proof. It is now chosen as leader last',
+  DiseqValidatorCaught:
+    'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
   DiseqPoolNearlyFull:
     'check that the chain is producing blocks. If it is, clients are sending more than it can carry; raise `poolMaxBytes`',
