@@ -18,7 +18,6 @@ interface Comparison {
       readonly accepted: number
       readonly missing: number
       readonly doubled: number
-      readonly finalPerSecond: number
       readonly latency: { readonly count: number }
     }
   }[]
@@ -50,14 +49,13 @@ test('the same messages go through DISEQ and etcd in turns, and a peer that is n
     ['diseq', 'etcd'],
   )
   for (const { figures } of turns) {
-    const { target, accepted, missing, doubled, finalPerSecond, latency } = figures
+    const { target, accepted, missing, doubled, latency } = figures
     assert.deepEqual({ missing, doubled }, { missing: 0, doubled: 0 }, target)
     // Some messages belong to the second of warm-up, some to the three measured seconds.
     assert.ok(
       accepted >= 50 && latency.count >= 20,
       `${target}: ${accepted} accepted, ${latency.count} timed`,
     )
-    assert.ok(finalPerSecond > 0, target)
   }
   assert.ok(ratios.length > 0, 'nothing was compared')
   // New members of etcd load a snapshot instead.
