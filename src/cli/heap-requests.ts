@@ -1,7 +1,7 @@
 // Heap snapshot requests for `diseq debug dump --heap`. The command creates a file in the home, which the node polls
 // for and deletes. Signaling the pid in `node.pid` would be unsafe: it may be stale and reused, or belong to another
 // container, and the signal would terminate an unrelated process.
-import { chmodSync, existsSync, renameSync, rmSync, statSync, unwatchFile, watchFile } from 'node:fs'
+import { chmodSync, existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { writeHeapSnapshot } from 'node:v8'
 import { homePaths } from '../home/home.ts'
@@ -26,11 +26,12 @@ export function answerHeapRequests(home: string, log: Log): () => void {
   }
   // An earlier command may have left an unanswered request.
   rmSync(heapRequest, { force: true })
-  watchFile(heapRequest, { interval: pollIntervalMs, persistent: false }, poll)
+  // Not `watchFile`, which misses a file that is created before its first check.
+  const timer = setInterval(poll, pollIntervalMs).unref()
   // Earlier releases request a snapshot by this signal, which would terminate the node if unhandled.
   process.on('SIGUSR2', write)
   return () => {
-    unwatchFile(heapRequest, poll)
+    clearInterval(timer)
     process.off('SIGUSR2', write)
   }
 }
