@@ -26,13 +26,13 @@ export interface ReplicaOptions {
   readonly genesis: Genesis
   /** Validator sets of the chain in `store`. The replica keeps them up to date. */
   readonly sets: ValidatorSets
-  /** The operator's trusted block; `sets` includes its validators. */
+  /** A block that the operator trusts. `sets` includes that block's validators. */
   readonly checkpoint?: Checkpoint | undefined
   readonly settings: ReplicaSettings
   readonly store: ChainStore
-  /** Only the simulator sets these, to small values, so that short runs reach checkpoints too. */
+  /** Only the simulator sets these, to small values, so that the trie writes checkpoints in short runs too. */
   readonly trieSettings?: TrieSettings
-  /** By default the trie runs in this thread. */
+  /** Opens the state trie. By default the trie runs in this thread. */
   readonly openTrie?: (
     options: TrieSettings & { readonly store: ChainStore },
     onMissing?: () => void,
@@ -42,23 +42,23 @@ export interface ReplicaOptions {
   readonly signing: AnySigning | undefined
   /** Undefined if the node does not sign for contracts on Ethereum. */
   readonly attestingKey?: AttestingKey | undefined
-  /** By default, attester lists are kept in memory only. */
+  /** Persists the lists of validators that sign for Ethereum. By default the lists are kept in memory only. */
   readonly attesterStore?: AttesterStore
   readonly transport: Transport
   readonly verifier: Verifier
-  /** Defaults to the native schemes. */
+  /** The signature scheme and VRF. Defaults to the native implementations. */
   readonly schemes?: Schemes
   /** Blocks of a damaged database that is being repaired. */
   readonly oldBlocks?: OldBlocks | undefined
   /** Pre-verifies parts of a block during block sync. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead']
-  /** Minimum era length; defaults to the production minimum. */
+  /** Minimum length of an era (an epoch), in blocks; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
   readonly clock: Clock
   readonly log: Log
   /** Called on an invariant violation or a disk failure. The process must stop. */
   readonly onFatal: (error: unknown) => void
-  /** Called after each step of the core, for metrics. */
+  /** Called after each step of the consensus core, for metrics. */
   readonly observe?: StepObserver
   /** Synchronous model only: persists forks. By default they are kept in memory only. */
   readonly forks?: ForkStore

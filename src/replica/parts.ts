@@ -1,5 +1,6 @@
 // Composition root of the replica: wires up its components in the order in which a message passes through them. Each
-// depends only on those above it; calls in the other direction go through `Arrivals`, which replica.ts implements.
+// component depends only on those above it in this file. Calls in the other direction go through `Arrivals`, which
+// replica.ts implements.
 import type { VerifiedFrame } from '../codec/index.ts'
 import { createState } from '../consensus/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
@@ -76,7 +77,8 @@ export function createParts(options: ReplicaOptions, loaded: Loaded, arrivals: A
   return { ...withPeers, ...createVotingParts(options, withPeers, arrivals) }
 }
 
-/** Widely shared components: the core's state and inputs, the timers, and the batches that this node holds. */
+/** Widely shared components: the consensus core's state and inputs, the timers, and the batches that this node
+ *  holds. */
 function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const { genesis, settings, store, keys, sets, signing, transport, clock, log } = options
   const { checkpoint, attestingKey, attesterStore, schemes = nativeSchemes } = options
@@ -120,7 +122,7 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   }
 }
 
-/** A client's message is batched, and the batch is added to the pool and persisted. */
+/** First stage: this node batches a client's message, adds the batch to the pool and persists it. */
 function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const { genesis, settings, store, keys, transport, clock, log, fewestEraBlocks, onFatal } = options
   const { core, inputs, mempool, orphans, batches, head, blockPace, verifySigned } = common
@@ -149,7 +151,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   return { pendingWrites, poolWork, admission, own, renewal, submissions, evidence }
 }
 
-/** Other nodes fetch the batch if gossip lost it, and build a block from the batches that a quorum lists. */
+/** Second stage: nodes fetch batches that gossip lost, and build a block from the batches that validators list. */
 function createBlockParts(
   options: ReplicaOptions,
   common: CommonParts,
@@ -188,7 +190,7 @@ function createBlockParts(
   return { fetcher, handover, missing, work }
 }
 
-/** Peers report their heights, and send frames and blocks that this node lacks. */
+/** Third stage: peers report their heights, and send the frames (protocol messages) and blocks that this node lacks. */
 function createPeerParts(
   options: ReplicaOptions,
   parts: CommonParts & PoolParts & BlockParts,
@@ -284,7 +286,7 @@ function createPeerParts(
   return { heights, sync, awaited, links, answers, gossipRepair, recovery, synchrony }
 }
 
-/** Validators list their batches and vote, until the block is final. */
+/** Last stage: validators list their pending batches and vote, until the block is final. */
 function createVotingParts(
   options: ReplicaOptions,
   parts: CommonParts & PoolParts & BlockParts & PeerParts,

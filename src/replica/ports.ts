@@ -24,7 +24,7 @@ export interface Clock {
   schedule(delayMs: number, action: () => void): () => void
 }
 
-/** Inputs for the core, in order. */
+/** The consensus core's input queue. */
 export interface Inputs {
   add(...inputs: Input[]): void
 }
@@ -41,8 +41,8 @@ export interface ConnectedPeer {
 
 /** The network. `Names` are the request kinds that the user of this interface sends. */
 export interface Transport<Names extends RequestName = RequestName> {
-  /** Broadcasts a frame, best effort: it may be delayed or lost.
-   *  @param withinMs how long it may wait to share a packet with the next frame. */
+  /** Broadcasts a frame (a protocol message), best effort: it may be delayed or lost.
+   *  @param withinMs how long the frame may wait to share a packet with the next frame. */
   publish(frame: Frame, withinMs?: number): void
   peers(): readonly ConnectedPeer[]
   /** Sends a request to a peer. Frames in the reply are verified, and the peer is penalized for invalid ones;
@@ -61,8 +61,8 @@ export interface Verifier {
     rules: SetRules,
   ): { readonly ok: true } | { readonly ok: false; readonly detail: string }
   /** Verifies the finalization's quorum and the signatures of the leader, the commitments and every batch.
-   *  @param rules the validators of the block's height, for heights at which the verifier may not know them: far above
-   *  or below the tip. */
+   *  @param rules the validators of the block's height. Pass them for a block far above or below the tip, where the
+   *  verifier may not know them. */
   verifyFinalBlock(
     final: FinalBlock,
     rules?: SetRules,
@@ -78,9 +78,10 @@ export interface AttestingKey {
   readonly sign: (kind: StatementKind, bytes: Uint8Array) => Promise<Uint8Array>
 }
 
-/** Persists address bindings and signed attester lists. */
+/** Persists the validators' Ethereum addresses and the signed lists of attesters (validators that sign for
+ *  Ethereum). */
 export interface AttesterStore {
-  /** Content at startup. */
+  /** What the store held at startup. */
   readonly known: BindingsAndLists
   save(kept: BindingsAndLists): Promise<void>
 }
@@ -105,7 +106,8 @@ export interface Log {
 
 export type Verdict = { readonly kind: 'valid' } | { readonly kind: 'invalid'; readonly reason: string }
 
-/** Marks a value as verified: it was verified before it was stored, or built locally from verified values. */
+/** Marks a value as verified. Use it only for a value that was verified before it was stored, or built locally from
+ *  verified values. */
 export function trusted<T extends object>(value: T): Verified<T> {
   return value as Verified<T>
 }
@@ -115,5 +117,5 @@ export function trustedFrame<T extends { readonly kind: string }>(frame: T): Wit
   return frame as WithVerified<T>
 }
 
-/** Why a signer does not sign for this node, or gives priority to another one. */
+/** Why the remote signer does not sign for this node, or gives priority to another node of the same validator. */
 export type SignerStateCode = 'signer-away' | 'record-older' | 'stands-by' | undefined

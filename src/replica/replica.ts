@@ -26,13 +26,13 @@ import { synchronousWindowOf } from './synchronous/window.ts'
 import type { Synchrony } from './synchronous/watch.ts'
 
 export class Replica {
-  /** Trie of the last final block, or of one that is being written. */
+  /** The state trie as of the last final block. While a new block is being written, the trie may already include it. */
   readonly trie: StateTrie
   readonly #options: ReplicaOptions
   readonly #parts: Parts
   readonly #listeners = new Set<(event: FinalEvent) => void>()
-  /** Frames loaded at startup. A repair copies them from the old database, so they may be for a height that the new
-   *  chain has not reached yet. */
+  /** Saved consensus messages (frames), loaded at startup. When a damaged database is repaired, its frames are copied
+   *  to the new one, so they may be for a height that the new database has not reached yet. */
   #savedFrames: readonly HeightFrame[] = []
 
   /** Loads the chain's state from the store. Nothing runs before `start`. */
@@ -78,18 +78,18 @@ export class Replica {
     return this.#options.sets
   }
 
-  /** This node's index at the next height; undefined if it is not a validator there. Its signing record may still
-   *  prevent it from signing. */
+  /** This node's validator index at the next height; undefined if it is not a validator there. A validator may still be
+   *  barred from signing by its signing record (double-sign protection). */
   get validator(): ValidatorIndex | undefined {
     return this.sets.voterAt(this.head.state.height + 1, this.#options.keys.votingKey)
   }
 
-  /** Thresholds of the next height. */
+  /** Voting power thresholds of the next height. */
   get thresholds(): Thresholds {
     return this.sets.next.thresholds
   }
 
-  /** Whether this outgoing validator can be shut down. Undefined for all other nodes. */
+  /** For a validator that is leaving the validator set, whether it can be shut down. Undefined for all other nodes. */
   get leaving(): Leaving | undefined {
     const { heights, mempool } = this.#parts
     return leavingOf({ ...this.#options, head: this.head, heights, mempool })
@@ -105,7 +105,7 @@ export class Replica {
     return this.#parts.attesting
   }
 
-  /** The core's state; read-only. */
+  /** The consensus core's state; read-only. */
   get core(): CoreState {
     return this.#parts.core
   }
@@ -115,7 +115,7 @@ export class Replica {
     return this.#parts.evidence.evidence
   }
 
-  /** The highest final height that this node has or validators credibly claim. */
+  /** This node's final height, or the final height that validators credibly claim if that is higher. */
   get bestKnownHeight(): Height {
     return Math.max(this.#parts.heights.knownFinal, this.head.state.height)
   }
@@ -138,13 +138,14 @@ export class Replica {
     return this.#parts.recovery
   }
 
-  /** Whether this validator is withholding its commitment because it has lost batches that the commitment lists
-   *  (protocol D11). */
+  /** Whether this validator is withholding its pool commitment (its signed list of pending batches) because it has lost
+   *  some of the listed batches (protocol D11). */
   get lacksOwnBatches(): boolean {
     return this.#parts.lost?.isHeldBack === true
   }
 
-  /** The height at which another validator will resume signing, if it is waiting for one (protocol D7). */
+  /** The height at which another validator will resume signing after losing its signing record; undefined if that
+   *  validator is not waiting (protocol D7). */
   firstHeightOf(validator: ValidatorIndex): Height | undefined {
     return this.#parts.awaited.firstHeightOf(validator)
   }
@@ -259,7 +260,8 @@ export class Replica {
     this.#parts.heights.noteHeartbeat(peer, finalHeight)
   }
 
-  /** Call when a validator is at a height beyond those that gossip accepts. Triggers a poll of the peers' heights. */
+  /** Call when another validator is at a height beyond those that gossip accepts. Triggers a poll of the peers'
+   *  heights. */
   onAhead(): void {
     this.#parts.gossipRepair.soon()
   }
@@ -287,8 +289,9 @@ export class Replica {
     inputs.add(frame)
   }
 
-  /** Handles a verified batch. Quotas do not apply to a batch that a proposed block needs.
-   *  @param from.validator the validator that listed the batch and sent it on request; null for any other batch. */
+  /** Handles a verified batch. The pool's quotas do not apply to a batch that a proposed block needs.
+   *  @param from.validator the sender, if it is a validator that listed the batch in its pool commitment and sent it on
+   *  request; otherwise null. */
   #onBatch(batch: Batch, { peerId, validator }: ConnectedPeer): void {
     const { batches, fetcher, work, admission } = this.#parts
     const unlisted: Origin =
@@ -300,8 +303,8 @@ export class Replica {
     void admission.offer({ batch, from, isPinned: false })
   }
 
-  /** Stops following the chain until the operator has resolved a fork (X1) or upgraded the node (U4). Requests are
-   *  still served. */
+  /** Stops following the chain until the operator has resolved a fork (protocol X1) or upgraded the node (U4). Requests
+   *  are still served. */
   #halt(): void {
     const { gossipRepair, sync, handover, own, driver, synchrony, attesting } = this.#parts
     for (const part of [gossipRepair, sync, handover, own, synchrony]) part?.stop()
@@ -319,7 +322,7 @@ export class Replica {
     this.#parts.driver.beginAgain(this.#sendable(restored))
   }
 
-  /** Omits own commitments whose batches are lost. */
+  /** Omits this validator's pool commitments whose batches are lost. */
   #sendable(restored: RestoredHeight): RestoredHeight {
     return this.#parts.lost?.leaveOut(restored) ?? restored
   }

@@ -1,5 +1,6 @@
-// Crash recovery (protocol D2). At startup, restores the chain state from the last blocks, the current height from its
-// saved frames and the signing record, and the pool.
+// Crash recovery (protocol D2). At startup, restores three things: the chain state, from the last blocks; the pool; and
+// consensus at the current height, from its saved frames (blocks and certificates) and the signing record (the file of
+// this validator's latest signatures).
 import {
   type ChainState,
   genesisState,
@@ -113,8 +114,9 @@ interface SavedHeight {
   readonly listed: readonly PoolCommitment[]
 }
 
-/** Loads a height's saved state: its frames, its signatures, the commitment made ahead for the next height, and own
- *  commitments whose batches peers may still request. */
+/** Loads a height's saved frames and this validator's signatures at that height. The result also has this validator's
+ *  pool commitments (signed lists of batches): one signed in advance for the next height, and those whose batches peers
+ *  may still request. */
 export async function loadHeight(
   options: HeightSources & { readonly store: ChainStore },
   height: Height,
@@ -167,11 +169,11 @@ export function heightFrom(
   }
 }
 
-/** Restores the saved pool and the batches listed in own commitments. Deletes batches that no block can use any
- *  more. */
+/** Restores the saved pool and the batches listed in this validator's pool commitments. Deletes batches that no block
+ *  can use any more. */
 export async function restorePool(options: {
   readonly pooled: readonly PoolBatch[]
-  /** Own commitments from `loadHeight` whose batches others may still request. */
+  /** This validator's commitments, from `loadHeight`, whose batches others may still request. */
   readonly commitments: readonly PoolCommitment[]
   readonly batches: Pick<HeldBatches, 'list' | 'isListed'>
   readonly admission: Pick<PoolAdmission, 'offer'>
@@ -204,8 +206,8 @@ export async function restorePool(options: {
   if (useless.length > 0) await store.saveStep({ removedPoolBatches: useless })
 }
 
-/** Stable topological sort: a batch follows the predecessors in its trailer. Receive times do not reflect that order if
- *  a batch was saved for a block before it entered the pool. */
+/** Stable topological sort: each batch comes after the earlier batches that it names as predecessors. Receive times do
+ *  not reflect that order if a batch was saved for a block before it entered the pool. */
 function predecessorsFirst(pooled: readonly PoolBatch[]): PoolBatch[] {
   const left = new Map(pooled.map((saved) => [saved.batch.id, saved]))
   const ordered: PoolBatch[] = []
@@ -221,8 +223,8 @@ function predecessorsFirst(pooled: readonly PoolBatch[]): PoolBatch[] {
   return ordered
 }
 
-/** Own signatures at a height that are unknown to the core, because the database was lost or the signing record was
- *  recovered (protocol D2). Undefined if there are none. */
+/** This validator's signatures at a height that the consensus core does not know of, because the database was lost or
+ *  the signing record was recovered (protocol D2). Undefined if there are none. */
 export function signedEarlier(
   options: Parameters<typeof statementsOf>[0] & { readonly signing: AnySigning | undefined },
   height: Height,

@@ -16,7 +16,8 @@ export interface Schemes {
   verifySignature(signed: SignedBytes): boolean
   /** The 64-byte output of a valid proof; undefined for an invalid one. */
   verifyVrf(proof: VrfProof): Uint8Array | undefined
-  /** Extracts the output from a proof that was already verified or created locally; undefined if it is malformed. */
+  /** Extracts the output from a proof that was already verified or created locally; undefined if the proof is
+   *  malformed. */
   vrfOutputOf(proof: Uint8Array): Uint8Array | undefined
 }
 

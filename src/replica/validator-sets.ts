@@ -1,6 +1,7 @@
 // The validator sets that this node knows, by height (protocol §3.8). Other components look up validators and voting
-// power here. The chain determines the sets for two heights above its tip. Links from peers may prove a later set, so
-// that a node that is far behind knows whose height claims to trust.
+// power here. The chain determines the sets for two heights above its tip. Peers may prove sets beyond those heights
+// with links. A link is a set's last finalized header together with the next set. A node that is far behind thus learns
+// whose height claims to trust.
 import { protocolNumber, rulesOfSet, type SetRules, setOfGenesis } from '../codec/index.ts'
 import type { ChainStore, StoredSet } from '../storage/index.ts'
 import type {
@@ -15,21 +16,21 @@ import type {
   ValidatorSet,
 } from '../types/index.ts'
 
-/** A set and the height from which it is in force, until the next one. */
+/** A validator set, in force from a height until the next set takes over. */
 interface Period {
   readonly from: Height
   readonly rules: SetRules
 }
 
-/** Whether a chain with this fault model accepts change requests. The synchronous model has not been proven safe under
- *  validator set changes. */
+/** Whether a chain with this fault model accepts requests to change the validator set. The synchronous model has not
+ *  been proven safe under validator set changes. */
 export function takesRequests(faultModel: FaultModel): boolean {
   return faultModel !== 'synchronous'
 }
 
 /** Number of heights for which an outgoing validator's connections are still always accepted. */
 const rememberedHeights = 64
-/** Maximum number of delegated nodes per validator, in addition to the one with its own node key. */
+/** Maximum number of delegated nodes (such as standbys) per validator, not counting the node that the set names. */
 const delegationsMax = 4
 
 /** A protocol version that this release does not support, and the height at which it takes effect. */
@@ -53,9 +54,10 @@ export class ValidatorSets {
   #recentMembers: ReadonlySet<PeerId> = new Set()
   #newestPeers: ReadonlySet<PeerId> = new Set()
   #nextPeers: ReadonlySet<PeerId> = new Set()
-  /** At most one entry per validator in the registry. */
+  /** For each peer of a validator set that has ended, the time of the last block of that set; the newest such set
+   *  counts. At most one entry per validator in the registry, the list of all past and present validators. */
   readonly #lastBlockTimes = new Map<PeerId, TimeMs>()
-  /** Registry index of each voting key. This node's own is looked up for every frame. */
+  /** Each voting key's index in the registry. This node's own key is looked up for every frame. */
   #indexes: ReadonlyMap<PublicKey, ValidatorIndex> = new Map()
   /** For each former validator, its first height without voting power. */
   readonly #leftAt = new Map<ValidatorIndex, Height>()
@@ -67,7 +69,7 @@ export class ValidatorSets {
   >()
 
   /** @param final height of the last final block.
-   *  @param stored the sets from change requests up to that block, oldest first.
+   *  @param stored the sets that change requests created up to that block, oldest first.
    *  @param checkpoint trusted without verification: its block is final, and its set is in force after it.
    *  @param knownProtocol the newest protocol version that this node supports; defaults to that of the release. */
   constructor(
@@ -109,7 +111,7 @@ export class ValidatorSets {
     return new ValidatorSets(genesis, { final: store.tip.height, stored, checkpoint, knownProtocol })
   }
 
-  /** The set in force at a height; undefined if the chain does not determine it yet, or it is too old to be
+  /** The set in force at a height; undefined if the chain does not determine it yet, or the set is too old to be
    *  retained. */
   at(height: Height): SetRules | undefined {
     if (height > this.#final + 2) return undefined
@@ -121,7 +123,8 @@ export class ValidatorSets {
     return this.at(this.#final + 1) ?? this.newest
   }
 
-  /** The newest known set. Its registry includes the validators of all earlier sets, at the same indexes. */
+  /** The newest known set. Its registry (`set.validators`) includes the validators of all earlier sets, at the same
+   *  indexes. */
   get newest(): SetRules {
     return this.#newestPeriod.rules
   }
@@ -154,7 +157,7 @@ export class ValidatorSets {
     return !this.knowsRulesOf(this.#final + 1)
   }
 
-  /** Indexes of the peers that are validators of one of the next two heights, or of the newest set. */
+  /** The validator index of each peer that is a validator at one of the next two heights, or in the newest set. */
   get members(): ReadonlyMap<PeerId, ValidatorIndex> {
     return this.#members
   }
@@ -174,13 +177,13 @@ export class ValidatorSets {
     }
   }
 
-  /** Whether a peer's connection is always accepted: it is in `members`, or was recently. */
+  /** Whether a peer's connection is always accepted: the peer is in `members`, or was recently. */
   isRecentMember(peer: PeerId): boolean {
     return this.#recentMembers.has(peer)
   }
 
-  /** Registers a peer as a validator's node, once its delegation is verified. Evicts the validator's oldest delegation
-   *  if it has too many, and drops those that have expired by `nowMs`. */
+  /** Registers a peer as a validator's node, once its delegation is verified. If the validator has too many
+   *  delegations, evicts the oldest. Also drops all delegations that have expired by `nowMs`. */
   addDelegation(
     peer: PeerId,
     delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs },
@@ -195,8 +198,8 @@ export class ValidatorSets {
     this.#notePeers()
   }
 
-  /** Stops counting a delegated peer as a member, but still accepts its connections. Otherwise a standby that was shut
-   *  down would be considered missing for a day. */
+  /** Stops counting a delegated peer as a member, but still accepts its connections. Without this call, a standby that
+   *  was shut down would be considered missing for a day. */
   noteGone(peer: PeerId): void {
     const delegation = this.#delegations.get(peer)
     if (delegation === undefined || delegation.isGone) return
@@ -229,7 +232,7 @@ export class ValidatorSets {
   }
 
   /** Call when a block is final.
-   *  @param nextSet the set in force two heights after it.
+   *  @param nextSet the set in force two heights after that block.
    *  @param time the block's time. */
   advance(final: Height, nextSet: ValidatorSet, time?: TimeMs): void {
     const last = this.#periods.at(-1)

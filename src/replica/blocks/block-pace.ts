@@ -8,7 +8,7 @@ export class BlockPace {
   #intervalMs = 0
   #lastMs = Number.NEGATIVE_INFINITY
 
-  /** Mean time in milliseconds; 0 before the first block. */
+  /** Mean time between blocks in milliseconds; 0 before the first block. */
   get intervalMs(): number {
     return this.#intervalMs
   }

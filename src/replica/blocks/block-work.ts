@@ -44,9 +44,10 @@ export interface BlockWorkOptions {
   readonly genesis: Pick<Genesis, 'faultModel' | 'deltaMs'>
   readonly clock: Clock
   readonly log: Log
-  /** This node's index at a height; undefined if it does not sign there. */
+  /** This node's validator index at a height; undefined if it does not sign there. */
   readonly selfAt: (height: Height) => ValidatorIndex | undefined
-  /** A leader fetches missing batches for half the first view's timeout, then omits a commitment that lists them. */
+  /** Provides the timeout of a height's first view (round). A leader waits half that time for missing batches, and then
+   *  omits a pool commitment (a validator's signed list of batches) that lists them. */
   readonly timers: { readonly firstViewMs: number }
   /** Called when the block is durable, before any other work of the next height. */
   readonly onFinal: (event: FinalEvent) => void
@@ -60,15 +61,15 @@ interface BatchWaiter {
 
 export class BlockWork {
   readonly #options: BlockWorkOptions
-  /** Block executions at the current height, at most as many as the trie retains. The batches of evicted blocks stay in
-   *  `#batches`, because a later view may propose such a block again. */
+  /** Block executions at the current height, at most as many as the state trie retains. The batches of evicted blocks
+   *  stay in `#batches`, because a later view may propose such a block again. */
   readonly #executions = new BoundedMap<BlockId, Promise<Executed | 'invalid' | undefined>>(
     executionsMax,
     (_, id) => this.#executed.delete(id),
   )
   readonly #executed = new Map<BlockId, Executed>()
-  /** Batches of every executed block. Most blocks of a height share them, because each validator signs only one pool
-   *  commitment per height. */
+  /** Batches of every executed block. Most blocks of a height have the same batches, because each validator signs only
+   *  one pool commitment per height. */
   readonly #batches = new Map<BlockId, readonly Batch[]>()
   readonly #waiters = new Set<BatchWaiter>()
   #appending: Promise<unknown> = Promise.resolve()
@@ -91,7 +92,7 @@ export class BlockWork {
     return this.#executed.get(blockId)
   }
 
-  /** Batches of a valid block of this height, which a vote for it depends on. */
+  /** The batches of a valid block of this height. A vote for the block depends on them. */
   batchesOf(blockId: BlockId): readonly Batch[] | undefined {
     return this.#batches.get(blockId)
   }
@@ -105,9 +106,10 @@ export class BlockWork {
     return execution
   }
 
-  /** P1: builds the leader's block from these commitments. If batches cannot be fetched in time, omits the commitments
-   *  that list them, as long as a quorum remains. Undefined if no quorum remains or the height has ended. P1s: the
-   *  synchronous model omits none, because an honest validator has every batch that the block needs. */
+  /** Builds the leader's block from these pool commitments (protocol P1). If batches cannot be fetched in time, omits
+   *  the commitments that list them, as long as a quorum remains. Undefined if no quorum remains or the height has
+   *  ended. The synchronous model omits no commitment (P1s), because an honest validator has every batch that the block
+   *  needs. */
   async build(details: {
     height: Height
     view: View
@@ -158,7 +160,7 @@ export class BlockWork {
     return undefined
   }
 
-  /** V7: appends the block once its content is available, unless block sync appends it first. */
+  /** Appends a final block once its content is available, unless block sync appends the block first (protocol V7). */
   async appendFinal(finalization: Finalization, block: Block): Promise<void> {
     const executed = await this.execute(block)
     if (executed === undefined) return
@@ -168,7 +170,8 @@ export class BlockWork {
     await this.#append({ block, finalization, batches: executed.content.batches }, executed)
   }
 
-  /** Executes and appends a block from block sync, if it is the next one. Its signatures are already verified. */
+  /** Executes and appends a block from block sync, if it is the next one. The block's signatures are already
+   *  verified. */
   async applySynced(final: FinalBlock): Promise<'applied' | 'stale' | { readonly refused: string }> {
     const { head, execution } = this.#options
     const { block } = final
@@ -205,7 +208,7 @@ export class BlockWork {
 
   #keep(executed: Executed): void {
     this.#batches.set(executed.id, executed.content.batches)
-    // The trie may have evicted this execution after sixteen newer ones.
+    // The trie may have evicted this execution because sixteen newer ones have run.
     if (this.#executions.has(executed.id)) this.#executed.set(executed.id, executed)
   }
 

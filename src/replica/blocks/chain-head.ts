@@ -54,15 +54,16 @@ export class ChainHead {
     mempool: Mempool
     /** Absent if the node signs nothing. */
     batches?: HeldBatches
-    /** Notified of each new set, synchronously with the update of `state`. */
+    /** Notified of each new validator set, synchronously with the update of `state`. */
     sets: Pick<ValidatorSets, 'advance'>
     genesis: Pick<Genesis, 'faultModel'>
-    /** This node's index at either of the next two heights; undefined (the default) if it does not sign there. */
+    /** This node's validator index at either of the next two heights; undefined (the default) if it does not sign
+     *  there. */
     selfAt?: (height: Height) => ValidatorIndex | undefined
     state: ChainState
     /** The trie at the height of `state`. */
     trie: StateTrie
-    /** Pins the block that the chain must have at its height. */
+    /** A block that the operator trusts. No other block may be appended at that height. */
     checkpoint?: Checkpoint | undefined
   }) {
     this.#store = options.store
@@ -177,7 +178,7 @@ export class ChainHead {
   async #appendToTrie({ state, content }: Executed): Promise<TrieWrites> {
     const writes = await this.#trie.append(state)
     if (writes !== undefined) return writes
-    // The trie keeps only a bounded number of executions.
+    // The trie keeps only a bounded number of execution results and has evicted this one, so execute the block again.
     const data = content.messages.map(({ message }) => message.data)
     const again = await this.#trie.execute(state.height - 1, data, trieRulesAt(this.#state.set, state.height))
     assert(again?.stateRoot === state.stateRoot, 'a final block executed again gives another trie')
@@ -186,8 +187,9 @@ export class ChainHead {
     return written
   }
 
-  /** Batches to delete from disk along with a block: those that leave the pool, unless listed for a later height, and
-   *  those retained only because they were listed for this height. */
+  /** The batches to delete from disk when the block at `height` is written: those that leave the pool, and those that
+   *  were kept only because this validator's pool commitment for `height` lists them. A batch stays if a commitment for
+   *  a greater height lists it. */
   #uselessWith(settlement: Settlement, height: Height): BatchId[] {
     const leaving = this.#mempool.leavingWith(settlement)
     const done = this.#batches.doneAt(height).filter((id) => this.#mempool.get(id) === undefined)

@@ -1,6 +1,6 @@
-// Block execution: derives a block from its attached commitments and the preceding chain. The leader runs it to build
-// a block; every voter and block sync rerun it to validate one. No header field is trusted (protocol §3.3 to §3.5).
-// Does not modify the store or the pool.
+// Block execution: derives a block from the preceding chain and the attached pool commitments (validators' signed lists
+// of pending batches). The leader runs this derivation to build a block; every voter and block sync rerun it to
+// validate the block. No header field is trusted (protocol §3.3 to §3.5). Does not modify the store or the pool.
 import { type ChainState, trieRulesAt } from '../../chain/index.ts'
 import { bytesToHex, decodingLimits, isListable, rulesOf, type Sha256 } from '../../codec/index.ts'
 import { beaconOf, merkleRootOfIds, vrfInput } from '../../crypto/native/index.ts'
@@ -58,16 +58,16 @@ export interface ExecutionOptions {
   readonly store: ChainStore
   readonly trie: Pick<StateTrie, 'execute'>
   readonly sha256: Sha256
-  /** Defaults to the native schemes. */
+  /** The signature scheme and VRF. Defaults to the native implementations. */
   readonly schemes?: Schemes
-  /** Verifies a validator's signature over the signing domain, for evidence in the chain. */
+  /** Verifies a validator's signature, such as those in double-sign evidence that the block includes. */
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
   /** Returns a batch from the pool, or one fetched for the block. */
   readonly batchOf: (id: BatchId) => Batch | undefined
   /** Returns true only for a message that is known not to be in the chain, such as a pending one. If omitted, every
    *  message is looked up. */
   readonly isPending?: (id: MessageId) => boolean
-  /** Minimum era length; defaults to the production minimum. */
+  /** Minimum length of an era (an epoch), in blocks; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
 }
 
@@ -82,7 +82,7 @@ interface BlockParts {
 export class BlockExecution {
   readonly #options: ExecutionOptions
   readonly #schemes: Schemes
-  /** Allocated lazily, because it is as large as a block. */
+  /** Stand-in for a missing batch in `checkFinal`. Allocated lazily, because it is as large as a block. */
   #oversized: Batch | undefined
 
   constructor(options: ExecutionOptions) {
@@ -97,8 +97,8 @@ export class BlockExecution {
     return this.#execute(chain, { ...parts, beacon: beaconOf(output) }, this.#options.batchOf)
   }
 
-  /** Re-executes a block on `chain`. Returns `executed` if it matches the block that its commitments determine. The
-   *  verifier checks signatures, and the core checks the leader. */
+  /** Re-executes a block on `chain`. Returns `executed` if the block is the one that its commitments determine.
+   *  Signatures are checked earlier, and the consensus core checks that the proposer is the leader. */
   async check(chain: ChainState, block: Block, batchOf = this.#options.batchOf): Promise<Execution> {
     const { genesis } = this.#options
     const { header } = block
@@ -119,9 +119,9 @@ export class BlockExecution {
   }
 
   /** Re-executes a final block using only the batches that came with it. A full block ends before the first batch that
-   *  did not fit (B3). Checking that cut would take the size of that batch, which does not come with the block, so a
-   *  missing batch is assumed to be too large. This is safe because the quorum signed a header that identifies the
-   *  block's batches. */
+   *  did not fit (B3). That batch does not come with the block, so its size cannot be checked. A missing batch is
+   *  therefore assumed to be too large. This is safe because the quorum signed a header that identifies the block's
+   *  batches. */
   async checkFinal(
     chain: ChainState,
     block: Block,
@@ -171,7 +171,7 @@ export class BlockExecution {
       eras: set,
       isInChain: (id: BatchId) => inChain.has(id),
     }
-    // A first pass ignores the chain's content, to find out which messages need a lookup.
+    // The first pass assumes that no message is in the chain yet. Its result shows which messages to look up.
     let hasReserved = false
     const noteReserved = () => {
       hasReserved = true
@@ -228,14 +228,16 @@ export class BlockExecution {
     return { kind: 'executed', ...made, content, beacon, state }
   }
 
-  /** @param oldest lowest height that counts for deduplication. */
+  /** Returns those of `ids` that are already in the chain.
+   *  @param oldest lowest height that counts for deduplication. */
   async #batchesInChain(ids: readonly BatchId[], oldest: Height): Promise<Set<BatchId>> {
     const heights = await this.#options.store.batchHeights(ids)
     return new Set(ids.filter((_, at) => (heights[at] ?? 0) >= oldest))
   }
 
   async #messagesInChain(ids: readonly MessageId[], oldest: Height): Promise<Set<MessageId>> {
-    // Most messages were looked up on admission, and the pool has since dropped any that entered the chain.
+    // Most messages were looked up when they entered the pool, and the pool has since dropped any that entered the
+    // chain.
     const { isPending = () => false } = this.#options
     const unsure = ids.filter((id) => !isPending(id))
     if (unsure.length === 0) return new Set()
@@ -244,7 +246,7 @@ export class BlockExecution {
   }
 }
 
-/** Larger than any block. Only its size is used. */
+/** A dummy batch that is larger than any block. Only its size is used. */
 function oversizedBatch(genesis: Genesis): Batch {
   const { hash } = genesis
   return {

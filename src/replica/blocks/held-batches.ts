@@ -1,16 +1,16 @@
 // Single lookup for every batch that this node holds: in the mempool, awaiting admission, needed by a block of the
-// current height, or listed in this validator's pool commitment.
+// current height, or listed in this validator's pool commitment (its signed list of pending batches).
 //
-// Peers may request a listed batch until the commitment's height is final, even if the pool drops it earlier. That
-// happens when a commitment is made ahead for the next height: the block finalized in the meantime may leave a listed
-// batch with no usable message. If every validator dropped such a batch, none could build or verify the next block,
-// because more than f had listed it.
+// Peers may request a listed batch until the commitment's height is final, even if the pool drops the batch before
+// then. The pool may do so when a commitment for the next height is signed in advance: the current height's block may
+// then leave a listed batch with no usable message. The next block still needs that batch if enough validators (more
+// than f voting power) listed it. If they all dropped it, no one could build or verify that block.
 import type { Mempool } from '../../mempool/index.ts'
 import type { Batch, BatchId, Height } from '../../types/index.ts'
 
 interface Listed {
   readonly batch: Batch
-  /** Height of the highest commitment that lists it. */
+  /** Height of the highest commitment that lists the batch. */
   readonly height: Height
 }
 
@@ -25,8 +25,8 @@ export class HeldBatches {
   readonly #listed = new Map<BatchId, Listed>()
   /** Batches awaiting admission to the pool, which may still reject them. Bounded by `PoolAdmission`. */
   readonly #offered = new Map<BatchId, Batch>()
-  /** Batches that a block of this height needs, even if the pool rejects them; undefined until they arrive. Bounded by
-   *  the block limits. */
+  /** Batches that a block of this height needs, even if the pool rejects them. A value is undefined until its batch
+   *  arrives. Bounded by the block limits. */
   readonly #needed = new Map<BatchId, Batch | undefined>()
 
   constructor(mempool: Pick<Mempool, 'get'>, orphans?: OrphanLookup) {
@@ -54,7 +54,7 @@ export class HeldBatches {
     this.#offered.delete(id)
   }
 
-  /** Marks a batch to be retained for this height's blocks once it arrives. */
+  /** Notes that a block of this height needs the batch, so that the batch is retained when it arrives. */
   need(id: BatchId): void {
     if (!this.#needed.has(id)) this.#needed.set(id, undefined)
   }
@@ -87,7 +87,7 @@ export class HeldBatches {
     return listed !== undefined && listed.height > finalHeight
   }
 
-  /** Listed batches that peers may no longer request once `finalHeight` is final. */
+  /** Listed batches that peers no longer need once `finalHeight` is final. */
   doneAt(finalHeight: Height): BatchId[] {
     return [...this.#listed].filter(([, { height }]) => height <= finalHeight).map(([id]) => id)
   }

@@ -1,4 +1,5 @@
-// Opens a store's trie at its last checkpoint. `loadChain` (restart.ts) then replays blocks up to the tip.
+// Opens a store's state trie at its last checkpoint, the last version of the trie that was saved to disk. `loadChain`
+// (restart.ts) then replays blocks up to the tip.
 import { sha256 } from '../../crypto/native/index.ts'
 import { eraStart } from '../../sequencing/index.ts'
 import { type ChainStore, provableRoots } from '../../storage/index.ts'
@@ -11,9 +12,9 @@ import {
 } from '../../trie/index.ts'
 import type { Height } from '../../types/index.ts'
 
-/** Rolls a store's trie back to its last checkpoint, removing the pages of any unfinished one. If pages of the complete
- *  checkpoint are missing, removes all pages; `loadChain` then rebuilds the trie from all blocks, or from the last
- *  era's.
+/** Rolls a store's trie back to its last complete checkpoint, removing the pages of any unfinished checkpoint. If the
+ *  complete checkpoint lacks pages, removes all pages. `loadChain` then rebuilds the trie from all blocks or, on a
+ *  chain with eras (epochs), from the last era's blocks.
  *  @param onMissing called if pages are missing. */
 export async function prepareTrie(store: ChainStore, onMissing: () => void = () => undefined): Promise<void> {
   const stored = extentOf(store.readTrieCheckpoint())
@@ -24,7 +25,8 @@ export async function prepareTrie(store: ChainStore, onMissing: () => void = () 
   await store.saveTrie({ pages: [], checkpoint: { bytes, firstPageId: nextId } })
 }
 
-/** Whether the last era's blocks suffice to bring the trie to the tip. Blocks after `height` may have been pruned. */
+/** Whether the checkpoint at `height` is from before the last era, and the trie should be rebuilt from that era's
+ *  blocks alone. The blocks between the checkpoint and the era may have been pruned. */
 async function isOfEarlierEra(store: ChainStore, height: Height): Promise<boolean> {
   const last = await lastBeforeEra(store)
   if (height >= last) return false

@@ -1,6 +1,7 @@
-// Enforces the operator's trusted checkpoint, the defense against long-range attacks: the keys of former validators
-// could sign an alternative history that verifies. The node accepts no other block at the checkpoint's height and
-// stops if it sees one, because either its chain or its checkpoint is wrong and only the operator can decide which.
+// Enforces the operator's trusted checkpoint, a block that the chain must contain. It defends against long-range
+// attacks, in which the keys of former validators sign an alternative history that verifies. The node accepts no other
+// block at the checkpoint's height, and stops if it sees one. Either its chain or its checkpoint is then wrong, and
+// only the operator can decide which.
 import { mark } from '../../util/marks.ts'
 import type { Block, BlockId, Checkpoint, Height } from '../../types/index.ts'
 
@@ -16,7 +17,7 @@ export class OtherHistory extends Error {
 }
 
 /** Call before appending a final block.
- *  @throws OtherHistory if the checkpoint has a different block at its height. */
+ *  @throws OtherHistory if the block is at the checkpoint's height but is not the checkpoint's block. */
 export function requireTrusted(
   checkpoint: Checkpoint | undefined,
   { height, id }: { readonly height: Height; readonly id: BlockId },
@@ -28,7 +29,7 @@ export function requireTrusted(
 
 /** Call before verifying the next block's signatures. If this node is on another history, its validator set would
  *  reject the checkpoint's block as invalid, and the conflict would go unnoticed.
- *  @throws OtherHistory if it is the checkpoint's block but does not extend the local tip. */
+ *  @throws OtherHistory if the block is the checkpoint's block but does not extend the local tip. */
 export function requireSameHistory(
   checkpoint: Checkpoint | undefined,
   { id, header }: Pick<Block, 'id' | 'header'>,

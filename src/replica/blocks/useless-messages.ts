@@ -1,6 +1,7 @@
-// Finds messages in reserved namespaces that no later block can include, each with a reason for the client. A block
-// skips those that are invalid at that point. Once it includes evidence or a change request, all other evidence
-// against the same validator, or all other requests for the same set, become obsolete.
+// Finds the reserved messages that no future block can include, each with a reason for the client. Reserved messages
+// are those in the `diseq/` namespaces, such as double-sign evidence and requests to change the validator set. A block
+// skips those that are invalid at its height. A block that includes evidence also makes all other evidence against that
+// validator obsolete. Likewise, an included request makes all other requests for the same validator set obsolete.
 import { decodeRequestHead, isReserved, isTrailer } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import {
@@ -17,7 +18,9 @@ interface Refused {
   readonly reason: string
 }
 
-/** @param effects the state after the block: all and newly convicted validators, and the newest and previous sets. */
+/** Returns the messages that become useless with this block.
+ *  @param effects all validators convicted of double-signing, those that this block convicts, and the newest validator
+ *  set after and before the block. */
 export function refusedWith(
   { content, header }: Pick<Executed, 'content' | 'header'>,
   effects: {
@@ -30,8 +33,9 @@ export function refusedWith(
 ): Refused[] {
   const { batches, messages, skipped } = content
   const { convicted, newlyConvicted, set, previousSet } = effects
-  // The pool is also searched after an empty block, which may have been triggered by a message that only this node
-  // still holds: an expired request, or a message admitted while the block that made it obsolete was being written.
+  // Search the pool after an empty block too, because a useless message that only this node still holds may have
+  // triggered the block. That can be an expired request, or a message that entered the pool while the block that made
+  // it obsolete was being written.
   const searchesPool = newlyConvicted.length > 0 || set.number !== previousSet.number || batches.length === 0
   const invalid = skipped.flatMap(({ batch, message }) => {
     const id = batches[batch]?.messageIds[message]
@@ -59,7 +63,8 @@ export function refusedWith(
   return refused
 }
 
-/** Undefined unless the message is evidence against one of these validators. */
+/** The reason for refusal if the message is evidence against a `convicted` validator; undefined for any other
+ *  message. */
 function evidenceAgainst(message: Message, convicted: readonly ValidatorIndex[]): string | undefined {
   if (message.namespace !== evidenceNamespace) return undefined
   const evidence = evidenceOfMessage(message)
@@ -67,7 +72,8 @@ function evidenceAgainst(message: Message, convicted: readonly ValidatorIndex[])
   return `evidence against validator ${evidence.value.validator} is already in the chain`
 }
 
-/** Undefined unless the message is a change request that no later block can include. */
+/** The reason for refusal if the message is a change request that no future block can include; undefined for any other
+ *  message. */
 function outdatedRequest(message: Message, { number }: ValidatorSet, time: TimeMs): string | undefined {
   if (message.namespace !== validatorsNamespace) return undefined
   const change = signedRequestOfMessage(message)

@@ -1,4 +1,5 @@
-// Prunes old blocks in the background (`history: eras`, protocol §3.9), resuming where the last run stopped.
+// Prunes old blocks in the background (protocol §3.9), resuming where the last run stopped. Used with the setting
+// `history: eras`, under which a node keeps only the most recent eras (epochs).
 import { keptAt } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Clock, Log } from '../ports.ts'
@@ -11,7 +12,7 @@ interface PruningOptions {
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
   readonly onFatal: (error: unknown) => void
-  /** Passed to `keptAt`. */
+  /** Number of blocks into a new era after which pruning starts; passed to `keptAt`. */
   readonly delay?: number
   /** Pause after each write, to yield to other work. */
   readonly pauseMs?: number

@@ -1,6 +1,6 @@
-// State sync: a node that is more than an era behind joins the newest era instead of replaying every block (protocol
-// §3.9, `history: eras`). It builds a second database while the replica keeps running. The node then stops, and
-// switches to that database on the next start.
+// State sync: a node that is more than an era (an epoch) behind joins the newest era instead of replaying every block
+// (protocol §3.9, `history: eras`). It builds a second database while the replica keeps running. The node then stops,
+// and switches to that database on the next start.
 import { mark } from '../../util/marks.ts'
 import { isErasBehind, eraLeadBlocks } from '../../sequencing/index.ts'
 import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
@@ -15,9 +15,10 @@ export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
   readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'sets' | 'stopSync'>
-  /** Whether to state sync even if a peer may have all blocks (`history: eras`). */
+  /** True on a node that prunes (`history: eras`). Such a node uses state sync even if a peer may have all blocks. */
   readonly isWanted: boolean
-  /** The database under repair. If it starts at an era, the new one must too. */
+  /** The damaged database, if this node is repairing one. If its blocks start at an era rather than at genesis, the new
+   *  database must also be built by state sync. */
   readonly old?: OldDatabase | undefined
   /** Interval for polling the peers' height. Only the simulator sets it. */
   readonly pollIntervalMs?: number
@@ -61,8 +62,8 @@ export class StateSync {
       if (this.#pauses.isStopped) return
     }
     replica.stopSync()
-    // Peers may have pruned the era that a repair needs, so a pruning node's attempts alternate between that era and
-    // the newest one.
+    // Peers may have pruned the era at which the damaged database starts. A node that prunes therefore alternates
+    // between that era and the newest one.
     for (let isOldWanted = true; ; isOldWanted = !isOldWanted || !isWanted) {
       const height = await this.#collect(isOldWanted ? this.#oldBase : undefined)
       if (this.#pauses.isStopped) return
@@ -78,8 +79,8 @@ export class StateSync {
     return isWanted && isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
   }
 
-  /** If the database under repair starts at an era, the last height before that era. Undefined if there is no repair,
-   *  that database starts at genesis, or this node has already reached the height. */
+  /** The last height before the era at which the damaged database starts. Undefined if there is no such database, if it
+   *  starts at genesis, or if this node has already reached that height. */
   get #oldBase(): Height | undefined {
     const { old, replica } = this.#options
     if (old === undefined || old.firstHeight === 1) return undefined
@@ -88,7 +89,8 @@ export class StateSync {
   }
 
   /** @param base last height before the era to join; defaults to the newest era.
-   *  @returns undefined if peers have pruned the required blocks, in which case the caller starts over. */
+   *  @returns the height of the new database's last block; undefined if peers have pruned the required blocks, in which
+   *  case the caller starts over. */
   async #collect(base: Height | undefined): Promise<Height | undefined> {
     const { openStore, replica, transport, old, log } = this.#options
     const onFault = (fault: string) => log.warn({ fault }, 'missing from the corrupted database')

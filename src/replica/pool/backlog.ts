@@ -1,9 +1,11 @@
-// Backpressure: limits how many accepted bytes may await finality. The drain rate is measured only during a backlog,
-// so a burst after an idle period is accepted, while load beyond the network's capacity is rejected early, when
-// clients can still try another node. A halted chain yields no measurements; the last rate or the pool's own limits
-// then apply.
+// Backpressure: limits how many accepted bytes may await finality. The limit follows the rate at which blocks drain the
+// pool, and that rate is measured only during a backlog. A burst after an idle period is therefore accepted. Load
+// beyond the network's capacity is rejected early, while clients can still try another node. A halted chain yields no
+// measurements, so the last rate applies or, if there is none, the pool's own limits.
+//
+// All byte counts include the overhead that the pool adds for each batch and message.
 
-/** Pending bytes, as charged by the pool, at which a backlog starts. It ends at half of this. */
+/** A backlog starts at this many pending bytes, and ends below half as many. */
 const minBytes = 1024 * 1024
 /** Minimum measurement time before the rate is used. */
 const believedAfterMs = 500
@@ -21,7 +23,7 @@ export class Backlog {
     this.#maxWaitMs = maxWaitMs
   }
 
-  /** Limit on pending bytes, as charged by the pool. Infinite while the rate is unknown. */
+  /** Limit on pending bytes. Infinite while the rate is unknown. */
   get maxBytes(): number {
     if (this.#taken === undefined) return Number.POSITIVE_INFINITY
     const { bytes, ms, sinceMs } = this.#taken
@@ -39,7 +41,7 @@ export class Backlog {
   /** Call when a block is finalized.
    *  @param nowMs monotonic time.
    *  @param takenBytes bytes of this node's accepted messages that the block removed from the pool.
-   *  @param waitingBytes bytes that remain. */
+   *  @param waitingBytes bytes of accepted messages that remain in the pool. */
   onBlock({
     nowMs,
     takenBytes,
@@ -61,7 +63,7 @@ export class Backlog {
     }
     const { bytes, ms, sinceMs } = this.#taken
     const kept = Math.exp(-tookMs / memoryMs)
-    // Decay within a long interval too. Otherwise an hour-long halt would outweigh everything after it.
+    // Apply the decay within a long interval too, so that an hour-long halt does not outweigh everything after it.
     const countedMs = memoryMs * (1 - kept)
     const countedBytes = tookMs === 0 ? takenBytes : takenBytes * (countedMs / tookMs)
     this.#taken = {

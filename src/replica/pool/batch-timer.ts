@@ -1,9 +1,9 @@
 // Batching policy: decides when buffered messages are flushed as a batch.
 //
 // The first message after an idle period is sent immediately, so a client that waits for each message's finality sees
-// no added latency. Under load, a validator makes one batch per block and sends it with its vote: every batch costs
-// all nodes signature checks and writes, and one that arrives just before the others commit to their pools is
-// finalized soonest.
+// no added latency. Under load, a validator makes one batch per block and sends it with its vote. Fewer batches are
+// cheaper, because each costs every node signature checks and writes. A batch sent with the vote is also finalized
+// soonest, because it arrives just before the other validators list their pending batches for the next block.
 import type { BlockInterval, Clock } from '../ports.ts'
 
 export interface BatchTimerOptions {
@@ -14,12 +14,13 @@ export interface BatchTimerOptions {
   readonly isBlockUnderWay: () => boolean
 }
 
-/** Interval between batches, in blocks, with a cap. Under load, a small batch waits for this validator's vote, which
- *  comes once per block. Waiting also delays the responses to clients, so larger batches do not wait for the vote. */
+/** Time between batches, as a multiple of the block interval, with a cap in milliseconds. Under load, a small batch
+ *  waits for this validator's vote, which comes once per block. Waiting also delays the responses to clients, so a
+ *  batch of `fewMessages` or more does not wait for the vote. */
 const spacing = { usual: { blocks: 0.5, maxMs: 50 }, untilVote: { blocks: 1.25, maxMs: 125 } } as const
 const fewMessages = 64
-/** Batches per block that a single sequential client produces. A block with more implies that several validators are
- *  receiving messages, which counts as load. */
+/** Batches per block that a single sequential client produces. A block with more batches implies that several
+ *  validators are receiving messages, which counts as load. */
 const lightBlockBatches = 2
 
 export class BatchTimer {

@@ -1,6 +1,6 @@
-// Persists evidence of equivocation, one piece per validator, and submits it to the chain as a message (protocol E1).
-// A full pool may reject that message, so it is retried after each block until the pool accepts it or the chain has
-// other evidence against the validator.
+// Persists evidence of double-signing, one piece per validator, and submits it to the chain as a message (protocol E1).
+// A full pool may reject that message, so submission is retried after each block, until the pool accepts the message or
+// the chain has other evidence against the validator.
 
 import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../codec/index.ts'
 import { makeEvidence, messageOfEvidence } from '../../sequencing/index.ts'
@@ -30,15 +30,15 @@ export interface EvidenceReportsOptions {
 export class EvidenceReports {
   readonly #options: EvidenceReportsOptions
   readonly #evidence = new Map<ValidatorIndex, Evidence>()
-  /** Validators whose evidence is being submitted or was accepted. An accepted message stays until it is in the
-   *  chain. */
+  /** Validators whose evidence is being submitted or was accepted by the pool. An accepted message stays in the pool
+   *  until it is in the chain. */
   readonly #offered = new Set<ValidatorIndex>()
 
   constructor(options: EvidenceReportsOptions) {
     this.#options = options
   }
 
-  /** One piece of evidence for each convicted validator. */
+  /** One piece of evidence for each validator that double-signed. */
   get evidence(): readonly Evidence[] {
     return [...this.#evidence.values()]
   }
@@ -84,7 +84,8 @@ export class EvidenceReports {
   }
 }
 
-/** Builds evidence from two statements that the core found to conflict; undefined if they prove no misbehavior. */
+/** Builds evidence from two statements that the consensus core found to conflict; undefined if they prove no
+ *  misbehavior. */
 export function evidenceOf(
   [a, b]: readonly [Statement, Statement],
   faultModel: FaultModel,

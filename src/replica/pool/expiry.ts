@@ -1,10 +1,10 @@
-// Message expiry. On a chain with eras every message expires; the node that accepts it from a client assigns its last
-// valid height (protocol §3.9, E6).
+// Message expiry. On a chain with eras (epochs), every message has a last height, after which no block may include it.
+// The node that accepts the message from a client assigns that height (protocol §3.9, E6).
 import { type EraPlan, isReserved } from '../../sequencing/index.ts'
 import type { Height, Message } from '../../types/index.ts'
 
 /** Returns the messages with their last heights assigned.
- *  @param plan the era plan of the next height.
+ *  @param plan the era length and start in force at the next height.
  *  @param messages as the client sent them. */
 export function expiring(
   messages: readonly Message[],
@@ -17,8 +17,9 @@ export function expiring(
   )
 }
 
-/** The default last height: the latest that the next block would accept, rounded down to a quarter of an era. Rounding
- *  keeps the pool's expiry index small and makes a resent group yield an identical batch. */
+/** The default last height: the highest that the next block would accept, rounded down to a multiple of a quarter of an
+ *  era. Rounding keeps the pool's expiry index small and makes a resent atomic group of messages yield an identical
+ *  batch. */
 export function latestExpiry({ eraBlocks }: EraPlan, nextHeight: Height): Height {
   const quarter = Math.floor(eraBlocks / 4)
   return Math.floor((nextHeight + eraBlocks - 1) / quarter) * quarter

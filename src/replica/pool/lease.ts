@@ -1,5 +1,6 @@
-// The lease: the last height that this node assigns to its clients' messages on a chain with eras (protocol E6). All
-// its pending messages share one lease, so none can outlive an earlier one and overtake it.
+// On a chain with eras (epochs), every message has a last height, after which it expires. The lease is the last height
+// that this node assigns to its clients' messages (protocol E6). All of the node's pending messages share one lease, so
+// that no message can outlive an earlier message and overtake it.
 import type { Mempool } from '../../mempool/index.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { Height, Message } from '../../types/index.ts'
@@ -19,7 +20,8 @@ export class Lease {
     this.#options = options
   }
 
-  /** Whether less than half an era remains. If so, replace the pending batches and call `reset`. */
+  /** Whether less than half an era remains of the lease. If so, the caller must replace the pending batches and call
+   *  `reset`. */
   get isEnding(): boolean {
     const { set, height } = this.#options.head.state
     return set.eraBlocks > 0 && this.#currentEnd() < height + set.eraBlocks / 2
@@ -44,8 +46,8 @@ export class Lease {
     const { set, height } = head.state
     if (this.#end !== undefined && mempool.pinnedBytes > 0) return this.#end
     this.#end = latestExpiry(set, height + 1)
-    // Pending messages from before a restart, or from before the chain had eras, may have an earlier last height. The
-    // lease must end no later than they do.
+    // Pending messages from before a restart, or from before the chain had eras, may expire before the new lease would
+    // end. Shorten the lease to match them.
     for (const { batch, isPinned } of mempool.pinnedBytes > 0 ? mempool.inOrder() : [])
       for (const message of isPinned ? batch.messages : []) {
         const last = lastHeightOf(set, message) ?? Infinity

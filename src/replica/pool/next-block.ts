@@ -1,4 +1,5 @@
-// The context in which the pool validates a change request: the next block, as far as this node can predict it.
+// The context in which the pool validates a request to change the validator set: the next block, as far as this node
+// can predict it.
 import type { checkReservedMessage } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'

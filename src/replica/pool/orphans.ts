@@ -1,14 +1,16 @@
-// The orphan pool: batches that arrived before a predecessor (protocol O2) or while the mempool was full. They wait
-// outside the mempool, so they are never listed and do not start a height. A predecessor that never arrives costs only
-// this bounded buffer, and an evicted orphan is retransmitted by a peer later (K4). This file decides when to retry an
-// orphan; pool-admission.ts performs the retry.
+// The orphan pool: batches that arrived before a predecessor (protocol O2) or while the mempool was full. A batch's
+// predecessors are the batches from the same author that must be ordered before it. Orphans wait outside the mempool,
+// so this validator does not list them in a pool commitment (its signed list of pending batches), and they trigger no
+// block. A predecessor that never arrives costs only space in this bounded buffer, and a peer retransmits an evicted
+// orphan later (K4). This file decides when to retry an orphan; pool-admission.ts performs the retry.
 import { BoundedMap } from '../../util/bounded-map.ts'
 import { chargeOf, type Mempool, type Origin } from '../../mempool/index.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../types/index.ts'
 
-/** Bytes are counted as charged by the pool. */
+/** Limits of the buffer. Bytes include the pool's overhead for each batch and message (`chargeOf`). */
 const max = { bytes: 32 * 1024 * 1024, batches: 4_096 } as const
-/** Limit on orphans retried at once for capacity. Each retry costs a lookup of its messages. */
+/** Limit on the orphans that are retried at once when the pool has room again. Each retry costs a lookup of its
+ *  messages. */
 const retriedMax = { batches: 32, messages: 5_000 } as const
 
 export interface Orphan {
@@ -16,7 +18,7 @@ export interface Orphan {
   from: Origin
   /** Predecessors that are in neither the pool nor the chain. Empty if the batch is only waiting for capacity. */
   readonly missing: Set<BatchId>
-  /** Whether its predecessors are known to be gone (O4). */
+  /** Whether the batch's predecessors are known to be no longer pending (O4). */
   isReleased: boolean
 }
 
@@ -81,16 +83,18 @@ export class Orphans {
     return this.onPooled(id)
   }
 
-  /** O4: call with the batch ids in a release. Returns the orphans that it unblocks. */
+  /** Call with the batch ids in a release: an author's notice that those batches need no longer wait for their
+   *  predecessors (O4). Returns the orphans that the release unblocks. */
   onRelease(ids: readonly BatchId[], author: Batch['author']): Orphan[] {
     return ids
       .flatMap((id) => this.#orphans.get(id) ?? [])
       .filter((orphan) => orphan.batch.author === author && this.#release(orphan))
   }
 
-  /** Call with a commitment for the current or an earlier height. A listed orphan may use the listing validator's
-   *  reserved capacity. A validator lists a batch without its predecessors only if they are gone (O4), so a batch that
-   *  one validator has admitted reaches the others even if its author has failed. */
+  /** Call with a pool commitment for the current or an earlier height. An orphan that the commitment lists may use the
+   *  pool capacity reserved for the commitment's validator. If the commitment lists none of the orphan's missing
+   *  predecessors, they are no longer pending (O4), and the orphan stops waiting. A batch that one validator has
+   *  admitted thus reaches the other validators even if its author has failed. */
   onListed({ validator, entries }: Pick<PoolCommitment, 'validator' | 'entries'>): void {
     const orphans = entries.flatMap(({ batchId }) => this.#orphans.get(batchId) ?? [])
     if (orphans.length === 0) return
@@ -102,9 +106,9 @@ export class Orphans {
     }
   }
 
-  /** Selects orphans that have all their predecessors and now fit in the pool. Sources are served round-robin, each
-   *  with its oldest orphan first and then by size, so that a quiet namespace is not starved by a flood that uses up
-   *  its node's quota. */
+  /** Selects orphans that have all their predecessors and now fit in the pool. The peers that sent them take turns.
+   *  Each peer's oldest orphan comes first, and then its others, smallest first. A quiet namespace is thus not starved
+   *  by a flood that uses up the quota of the same node. */
   withRoom(): Orphan[] {
     const ready = [...this.#orphans.values()].filter(
       ({ batch, from, missing }) => missing.size === 0 && this.#mempool.hasRoomFor(batch, from),

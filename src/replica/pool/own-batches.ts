@@ -1,6 +1,7 @@
-// Lifecycle of this node's own batches, from signing until they leave the pool: links each to its predecessors
-// (protocol O1), publishes it when that is safe, and, once its predecessors have left the pool, publishes a release so
-// that other nodes stop waiting for them (O4). All state derives from the pool, so a restart loses nothing.
+// Lifecycle of this node's own batches, from signing until they leave the pool. For FIFO order, a batch ends with a
+// trailer: a message that names the batch's predecessors, which are this node's newest pending batches in the same
+// namespaces (protocol O1). Once the predecessors have left the pool, this node publishes a release, which tells other
+// nodes to stop waiting for them (O4). All state derives from the pool, so a restart loses nothing.
 import { decodeBatch, encodeBatchBody, predecessorsOf, releaseOf, trailerOf } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -47,8 +48,8 @@ export class OwnBatches {
     this.#cancelTimer?.()
   }
 
-  /** Signs a batch that follows this node's pending batches in the same namespaces. Add it to the pool before making
-   *  the next. If a trailer does not fit, the pool withholds the batch until its predecessors are gone. */
+  /** Signs a batch that follows this node's pending batches in the same namespaces. Add the batch to the pool before
+   *  making the next one. If a trailer does not fit, the pool withholds the batch until its predecessors are gone. */
   make(items: readonly Pending[]): Batch {
     const messages = this.#options.lease.apply(items.map(({ message }) => message))
     const after = this.#options.mempool.tailsOf(messages)
@@ -57,7 +58,7 @@ export class OwnBatches {
   }
 
   /** Gossips a pooled batch, immediately or once it is no longer withheld.
-   *  @param withinMs as in `Transport`. */
+   *  @param withinMs how long the batch may wait to share a packet with the next outgoing message. */
   publish(batch: Batch, withinMs = 0): void {
     const { mempool, transport } = this.#options
     if (mempool.isWithheld(batch.id)) this.#withheld.add(batch.id)
@@ -65,7 +66,7 @@ export class OwnBatches {
     this.#startTimer()
   }
 
-  /** Call when a block is final and the pool is settled. */
+  /** Call when a block is final and its batches have left the pool. */
   onFinal(): void {
     const { mempool } = this.#options
     for (const id of this.#withheld) {
@@ -102,8 +103,8 @@ export class OwnBatches {
     })
   }
 
-  /** O4: tells other nodes to stop waiting for these batches' predecessors. Without a release, they might never learn
-   *  what became of a predecessor that no block included. */
+  /** O4: tells other nodes to stop waiting for these batches' predecessors. Without a release, those nodes might never
+   *  learn what became of a predecessor that no block included. */
   #release(batches: readonly Batch[]): void {
     if (batches.length === 0) return
     this.#nonce += 1

@@ -1,13 +1,14 @@
-// Packs collected messages into batches, leaving room for a trailer (protocol O1).
+// Packs collected messages into batches, leaving room for a trailer: a last message that names the batch's
+// predecessors, the pending batches that must be ordered before it (protocol O1).
 import { batchOverheadBytes, isReserved, trailerBytes } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import type { BatchId, ProtocolLimits } from '../../types/index.ts'
 import type { Pending } from './prepared.ts'
 
 /** Yields the messages of each batch, in order. Add each batch to the pool before taking the next, because it may be
- *  the next one's predecessor. A group always gets its own batch. So does a reserved message, because a batch holds at
- *  most one and the trailer counts as one.
- *  @param lists messages from different lists never share a batch.
+ *  the next one's predecessor. An atomic group of messages always gets its own batch. So does a reserved message (one
+ *  in a `diseq/` namespace), because a batch may hold only one reserved message, and a trailer is reserved too.
+ *  @param lists the messages to pack. Messages from different lists never share a batch.
  *  @param targetBytes size at which a batch is full. */
 export function* pack(
   lists: readonly (readonly Pending[])[],

@@ -1,6 +1,7 @@
-// Mempool admission for verified batches. Looks up which of their messages are already in the chain, several batches
-// at a time, then adds them to the pool; this is the only place where its quotas apply. A batch is admitted only after
-// its predecessors (protocol O2).
+// Mempool admission for verified batches. Looks up which messages are already in the chain, for several batches at a
+// time, then adds the batches to the pool. The pool's quotas apply only here. A batch is admitted only after its
+// predecessors, the batches from the same author that must be ordered before it (protocol O2). Until then it waits as
+// an orphan (orphans.ts).
 import { isTrailer, predecessorsOf, releasedBy } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { AddResult, Mempool, Origin } from '../../mempool/index.ts'
@@ -17,8 +18,9 @@ import type { PoolWork } from './pool-work.ts'
 const waitingMax = 4096
 const waitingMaxBytes = 64 * 1024 * 1024
 const batchesPerRound = 128
-/** A commitment waits for at most this much queued or in-flight admission work. Waiting for more would cost more than
- *  it gains, and would let untrusted peers delay votes. */
+/** Before this validator lists its pending batches for a block, it waits for outstanding admissions, but only if they
+ *  are within these limits. Waiting for more would cost more than it gains, and would let untrusted peers delay
+ *  votes. */
 const awaitedMax = { batches: 16, messages: 1_000 } as const
 /** Interval for reviewing orphans while no block is finalized. */
 const reviewEveryMs = 500
@@ -30,7 +32,7 @@ interface Offer {
   readonly from: Origin
   readonly isPinned: boolean
   readonly receivedAt: number
-  /** Whether its predecessors are known to be gone (O4). */
+  /** Whether the batch's predecessors are known to be no longer pending (O4). */
   readonly isReleased: boolean
   readonly done: (result: Admitted) => void
 }
@@ -74,8 +76,8 @@ export class PoolAdmission {
     this.#listeners.add(listener)
   }
 
-  /** Offers a batch to the pool, by default with the current time as its receive time. Also returns `full` if the queue
-   *  is full. */
+  /** Offers a batch to the pool, by default with the current time as its receive time. The refusal `full` can also mean
+   *  that the lookup queue is full. */
   offer(offer: {
     batch: Batch
     from: Origin
@@ -106,7 +108,8 @@ export class PoolAdmission {
     })
   }
 
-  /** Adds and pins one of this node's batches synchronously. None of its messages may be in the chain.
+  /** Adds one of this node's batches synchronously, and pins it so that the pool keeps it. None of the batch's messages
+   *  may be in the chain.
    *  @param renewedFrom when the messages were first accepted, if the batch replaces an earlier one. Quotas then do not
    *  apply. */
   addOwn(batch: Batch, renewedFrom?: TimeMs): AddResult {
@@ -122,7 +125,8 @@ export class PoolAdmission {
     return result
   }
 
-  /** Call when a block is final and the pool is settled, with its batches and those that left the pool with it. */
+  /** Call when a block is final and the pool has been updated.
+   *  @param gone the block's batches, and the other batches that left the pool at the same time. */
   onFinal(gone: readonly BatchId[]): void {
     const freed = gone.flatMap((id) => this.#options.orphans.onGone(id))
     this.#offerAgain(freed)
@@ -217,7 +221,8 @@ export class PoolAdmission {
     for (const listener of this.#listeners) listener(added)
   }
 
-  /** Predecessors that the batch must wait for, unless they are in the chain. Restored batches are offered in order. */
+  /** Predecessors that the batch must wait for, unless they are in the chain. A batch restored from disk waits for
+   *  none, because such batches are offered in order. */
   #unpooledPredecessors({ batch, from, isReleased }: Offer): BatchId[] {
     const { mempool, orphans } = this.#options
     if (isReleased || from.kind === 'restored') return []
@@ -229,8 +234,9 @@ export class PoolAdmission {
     this.#scheduleReview()
   }
 
-  /** Retried orphans get a new receive time. Otherwise an author could reserve an early position in the order by
-   *  sending a batch without its predecessor, and claim that position at any time by sending the predecessor. */
+  /** Retried orphans get a new receive time. If they kept the original time, an author could reserve an early position
+   *  in the order by sending a batch without its predecessor, and claim that position at any time by sending the
+   *  predecessor. */
   #offerAgain(freed: readonly Orphan[]): void {
     const { orphans } = this.#options
     for (const { batch, from, isReleased } of freed.filter(

@@ -1,4 +1,4 @@
-// Notifies the core whenever the pool starts or stops holding a batch for the next block (protocol K3).
+// Notifies the consensus core whenever the pool becomes empty or non-empty (protocol K3).
 import type { Mempool } from '../../mempool/index.ts'
 import type { Inputs } from '../ports.ts'
 

@@ -1,5 +1,5 @@
 // Validates submitted messages before batching: fields, size, expiry, reserved namespaces, and the constraints on
-// groups. `Submissions` calls it for every client request.
+// groups (messages that a block includes atomically). `Submissions` runs these checks for every client request.
 import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
@@ -86,7 +86,9 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
   return reason === undefined ? undefined : refused('reserved-namespace-invalid', reason, index)
 }
 
-/** Whether these messages fit in one batch, together with a trailer for that many `predecessors`. */
+/** Whether these messages fit in one batch, together with its trailer: a last message that names the batches that must
+ *  be ordered first.
+ *  @param predecessors number of batches that the trailer names. */
 export function fitsBatch(items: readonly Pending[], limits: ProtocolLimits, predecessors = 0): boolean {
   const trailer = predecessors === 0 ? 0 : trailerBytes(predecessors)
   const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, batchOverheadBytes + trailer)
@@ -96,9 +98,9 @@ export function fitsBatch(items: readonly Pending[], limits: ProtocolLimits, pre
   )
 }
 
-/** Returns why the messages cannot form a group. A block includes a batch whole, skipping only individual messages that
- *  are duplicates, expired, or invalid in a reserved namespace. The messages of a group must not differ in any of these
- *  respects. */
+/** Returns why the messages cannot form a group; undefined if they can. A block includes a batch whole, but skips
+ *  messages that are duplicates, expired, or invalid in a reserved namespace. These checks prevent a block from
+ *  skipping only part of a group. */
 export function groupRefusal(items: readonly Pending[], limits: ProtocolLimits): SubmitRefusal | undefined {
   const { maxBatchBytes, maxBatchMessages } = limits
   if (!fitsBatch(items, limits)) {

@@ -1,6 +1,7 @@
-// Lease renewal: on a chain with eras, extends the last height of this node's pending messages before it passes
-// (protocol E6). A lagging or partitioned node assigns last heights that the chain may already have passed, although
-// the client set no expiry.
+// Lease renewal (protocol E6). On a chain with eras (epochs), every message has a last height, after which it expires.
+// This node assigns its clients' messages one shared last height, the lease, and extends it here before it passes.
+// Without renewal, a message could expire although its client set no expiry: a lagging or partitioned node assigns last
+// heights that the chain may already have passed.
 import { isReserved } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { mark } from '../../util/marks.ts'
@@ -25,7 +26,7 @@ export interface RenewalOptions extends CheckOptions {
   readonly onFatal: (error: unknown) => void
 }
 
-/** Reserved messages have no last height. */
+/** Messages in the reserved `diseq/` namespaces have no last height. */
 function hasLease({ messages }: PoolBatch['batch']): boolean {
   return !messages.every(isReserved)
 }
@@ -37,8 +38,8 @@ export class Renewal {
     this.#options = options
   }
 
-  /** Call at startup, and when a block is final and the pool is settled. If the lease is ending, replaces all own
-   *  batches together, which preserves their order. Returns the batches that left the pool. */
+  /** Call at startup, and when a block is final and the pool has been updated. If the lease is ending, replaces all of
+   *  this node's batches together, which preserves their order. Returns the batches that left the pool. */
   renewIfDue(): BatchId[] {
     const { mempool, lease, onFatal } = this.#options
     if (!lease.isEnding) return []
@@ -52,9 +53,9 @@ export class Renewal {
   }
 
   /** Call at startup with the saved batches. Returns those that still need restoring. After state sync, a node has
-   *  skipped the heights at which it would have renewed its lease. Of the messages whose last height has passed, it
-   *  renews only those that it accepted after the time of its latest block: an older one may be in a skipped block and
-   *  would be finalized twice. */
+   *  skipped the heights at which it would have renewed its lease. An expired message is renewed only if the node
+   *  accepted it after the time of the node's latest block. A message accepted before that time may be in a skipped
+   *  block, and would be finalized twice. */
   async restore(saved: readonly PoolBatch[]): Promise<readonly PoolBatch[]> {
     const { store, head } = this.#options
     const { set, height, time } = head.state
@@ -73,7 +74,7 @@ export class Renewal {
     return saved.filter((each) => !isOwn(each))
   }
 
-  /** Updates the pool synchronously and the disk in one write. */
+  /** Replaces the `old` batches with renewed ones: synchronously in the pool, and in one write on disk. */
   #replace(old: readonly Pick<PoolBatch, 'batch' | 'receivedAt'>[], pending: Set<MessageId>): Promise<void> {
     const { store, mempool, admission, own, batches, head } = this.#options
     const { limits } = head.state.set
@@ -86,7 +87,8 @@ export class Renewal {
         pending.delete(messageIds[at] as MessageId) ? this.#renewed(message) : [],
       )
       if (items.length === 0) continue
-      // The batch may be a group, so it is split only if the last heights make it too large.
+      // The batch may be an atomic group, so it is split only if adding last heights to its messages makes it too
+      // large.
       const parts = fitsBatch(items, limits)
         ? [items]
         : pack([items], { limits, targetBytes: Infinity, mempool })
@@ -105,7 +107,7 @@ export class Renewal {
     })
   }
 
-  /** Empty if the client's own expiry has passed. */
+  /** Returns the message with a new last height, or nothing if the expiry that the client set has passed. */
   #renewed(message: Message): Pending[] {
     if (isReserved(message)) return []
     const { set, height } = this.#options.head.state

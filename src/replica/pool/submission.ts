@@ -1,5 +1,5 @@
-// Message submission: turns clients' messages into this node's own batches. A client gets 202 once the batch with its
-// message is on this node's disk. Messages that arrive close together share a batch, a signature and a write (group
+// Message submission: turns clients' messages into this node's own batches. A client gets HTTP 202 once the batch with
+// its message is on this node's disk. Messages that arrive close together share a batch, a signature and a write (group
 // commit); batch-timer.ts decides when to flush.
 import type { Mempool } from '../../mempool/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
@@ -33,7 +33,8 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
   readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly clock: Clock
   readonly maxBytes: number
-  /** Maximum expected wait for a block. Above it, new messages are rejected with `pool-full`. */
+  /** Maximum expected time until a block includes a new message. Above this limit, new messages are rejected with
+   *  `pool-full`. */
   readonly backlogMaxMs: number
   readonly own: Pick<OwnBatches, 'make' | 'publish'>
   /** Tracks which batches are on disk. */
@@ -60,13 +61,13 @@ export class Submissions {
   readonly #backlog: Backlog
   readonly #timer: BatchTimer
   readonly #shares = new WaitingShares()
-  /** The pool's `pinnedGoneBytes` at the last block. */
+  /** Total bytes of this node's accepted batches that blocks had removed from the pool, as of the last block. */
   #goneBytes = 0
   #collected: Pending[] = []
   #collectedBytes = 0
   /** The requests waiting for each message, until its write completes. */
   readonly #waiters = new Map<MessageId, Waiter[]>()
-  /** Groups that are being written, by the ids of their messages. */
+  /** Atomic groups that are being written, by the ids of their messages. */
   readonly #groups = new Map<string, Promise<boolean>>()
   #isFlushing = false
   #isStopped = false
@@ -77,7 +78,7 @@ export class Submissions {
     this.#timer = new BatchTimer(options, () => void this.#flush())
   }
 
-  /** Submits all messages or none. Resolves when each is on this node's disk or in the chain.
+  /** Submits all messages or none. Resolves when each message is on this node's disk or in the chain.
    *  @param from 'node' for the few messages that the node generates itself, which are exempt from the backlog limit.
    *  @param client the client's address, as in `Pending`. */
   async submit(
@@ -92,8 +93,8 @@ export class Submissions {
     const known = new Set<MessageId>()
     for (const item of prepared) {
       if (this.#waiters.has(item.id) || this.#options.mempool.hasMessage(item.id)) known.add(item.id)
-      // A pinned message is on disk unless a request is still waiting for its write. The chain lookup happens later,
-      // together with the rest of the batch.
+      // A message that this node has accepted (pinned) is on disk, unless a request is still waiting for its write.
+      // Whether a message is already in the chain is checked later, for the whole batch at once.
       const isStored = !this.#waiters.has(item.id) && this.#options.mempool.pinnedHasMessage(item.id)
       if (!isStored) fresh.set(item.id, item)
     }
@@ -126,7 +127,8 @@ export class Submissions {
     const underWay = this.#groups.get(name)
     if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : poolFull
     if (mempool.hasPinnedGroup(ids, keys.nodeKey)) return accepted(ids, known)
-    // After a client's failover, another node's batch may hold the same group. A block takes either of them whole.
+    // After a client's failover, another node's batch may hold the same group. Whichever batch a block includes, the
+    // group stays whole.
     const isPendingAsGroup = mempool.holdsOnlyAsGroup(ids)
     const elsewhere = ids.findIndex(
       (id, at) =>
@@ -149,8 +151,8 @@ export class Submissions {
     return isAccepted ? accepted(ids, new Set()) : poolFull
   }
 
-  /** Call when a block is final and the pool is settled. Messages count as drained whichever node's batch carried
-   *  them. */
+  /** Call when a block is final and the pool has been updated. An accepted message counts as drained from the backlog
+   *  even if the block took it from another node's batch. */
   onFinal(batchCount: number): void {
     const { mempool, clock } = this.#options
     this.#timer.onFinal(batchCount)
@@ -161,8 +163,8 @@ export class Submissions {
     this.#backlog.onBlock({ nowMs: clock.elapsedMs(), takenBytes, waitingBytes: pinnedBytes })
   }
 
-  /** Call when this validator starts to vote for a block. Buffered messages are sent with the vote, so that the others
-   *  list them in their commitments for the next block. */
+  /** Call when this validator starts to vote for a block. Buffered messages are sent with the vote, so that the other
+   *  validators have them in time for the next block. */
   onVote(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
     void this.#flush(voteMaxMs)
@@ -180,7 +182,7 @@ export class Submissions {
     for (const id of [...this.#waiters.keys()]) this.#answer(id, false)
   }
 
-  /** Assigns last heights and validates. Returns the messages or the first error. */
+  /** Assigns each message its expiry height and validates it. Returns the messages or the first error. */
   #prepare(messages: readonly Message[], client: string | undefined): Pending[] | SubmitRefusal {
     const { set, height } = this.#options.head.state
     const prepared = prepare(expiring(messages, { plan: set, nextHeight: height + 1 }), this.#options)
@@ -264,11 +266,12 @@ export class Submissions {
       if (this.#isStopped) return
       const accepted = this.#addBatches(items)
       const isSaved = this.#options.store.saveStep({ batches: accepted })
-      // A batch is persisted before it is listed or acknowledged, so gossip need not wait for the write.
+      // Gossip need not wait for the write. The batch only has to be on disk before this node acknowledges it or lists
+      // it in a pool commitment.
       for (const { batch } of accepted) this.#options.own.publish(batch, withinMs)
       await isSaved
       for (const { batch } of accepted) {
-        // A block may have removed it from the pool and the disk meanwhile.
+        // A block may have removed the batch from the pool and the disk meanwhile.
         if (this.#options.mempool.held().has(batch.id)) this.#options.pendingWrites.markStored(batch.id)
         for (const id of batch.messageIds) this.#answer(id, true)
       }
@@ -280,7 +283,8 @@ export class Submissions {
     }
   }
 
-  /** Packs the messages into batches and adds those to the pool. Responds for the messages that end up in no batch. */
+  /** Packs the messages into batches and adds those to the pool. For a message that ends up in no batch, answers the
+   *  waiting requests immediately. */
   #addBatches(items: readonly Pending[]): PoolBatch[] {
     const { mempool, admission, own } = this.#options
     const isBacklogged =

@@ -1,21 +1,24 @@
-// Fair-share accounting for backpressure: tracks this node's accepted but not yet final bytes, as charged by the pool,
-// per namespace and per client. While a backlog makes the node reject messages, a client and namespace below their
-// shares may still submit. Namespaces alone would not suffice, because a flood can use a new one for every message.
-// `Submissions` also uses this to decide which messages get separate batches, because a batch waits for the
-// predecessors in all its namespaces.
+// Fair-share accounting for backpressure. Tracks the bytes that this node has accepted and that are not final yet, per
+// namespace and per client, including the pool's overhead. While a backlog makes the node reject messages, a client may
+// still submit if both the client and the namespace are below their fair shares. Shares per namespace alone would not
+// suffice, because a flood can use a new namespace for every message.
+//
+// `Submissions` also uses these counts to decide which messages get separate batches. Mixing namespaces can delay
+// messages, because a batch waits for this node's earlier batches in each of its namespaces.
 import { chargeOf } from '../../mempool/index.ts'
 import type { Batch, BatchId } from '../../types/index.ts'
 import type { Pending } from './prepared.ts'
 
-/** Fraction of a full batch at which a namespace gets its own batches during a backlog. This keeps their number
- *  small. */
+/** During a backlog, a namespace gets its own batches if its new messages fill this fraction of a batch. The threshold
+ *  keeps the number of batches small. */
 const ownBatchPart = 1 / 8
 
-/** Other namespaces share a batch only if their backlogs are within this factor. */
+/** Namespaces below that threshold share a batch only if their pending bytes differ by less than this factor. */
 const backlogRatio = 4
 
 /** The clients' shares add up to this multiple of the backlog limit. It is above 1 so that a busy client can still
- *  submit to a quiet namespace, and below the hard cap of 2 so that a new client finds capacity. */
+ *  submit to a quiet namespace. It is below 2, where the node rejects all clients' messages, so that a new client finds
+ *  capacity. */
 const clientsPart = 3 / 2
 
 type Namespace = string | undefined
@@ -85,8 +88,8 @@ export class WaitingShares {
   }
 
   /** Whether the client and every namespace of the messages are below their fair shares.
-   *  @param pinnedBytes total pending bytes. If most cannot be attributed to a namespace, as after a restart, the
-   *  result is false. */
+   *  @param pinnedBytes total pending bytes. If most of those bytes cannot be attributed to a namespace, as after a
+   *  restart, the result is false. */
   haveRoomFor(
     items: readonly Pending[],
     { maxBytes, pinnedBytes }: { maxBytes: number; pinnedBytes: number },
@@ -98,9 +101,9 @@ export class WaitingShares {
     return [...namespaces].every((namespace) => this.#namespaces.isBelowShare(namespace, maxBytes))
   }
 
-  /** Splits messages into lists that never share a batch, to avoid head-of-line blocking of a quiet namespace by a
-   *  flood: one list per group, one per namespace with many bytes in `items`, and one per backlog size class for the
-   *  rest. Each list preserves order. */
+  /** Splits messages into lists that never share a batch, so that a flood does not hold up a quiet namespace
+   *  (head-of-line blocking). Each atomic group gets its own list, and so does each namespace with many bytes in
+   *  `items`. The other namespaces share a list with those that have a similar backlog. Each list preserves order. */
   separate(items: readonly Pending[], batchMaxBytes: number): Pending[][] {
     const newBytes = new Map<Namespace, number>()
     for (const { message, sizeBytes } of items) addTo(newBytes, message.namespace, sizeBytes)

@@ -1,6 +1,6 @@
-// After recovering from a lost signing record (a gap), a validator may have to wait for a later height before it signs
-// (protocol D7). The others then produce the intervening blocks immediately, even if empty, so that the wait does not
-// depend on traffic.
+// A validator that lost its signing record (the file of its latest signatures) may have to wait for a later height
+// before it signs again (protocol D7). The other validators then produce the intervening blocks immediately, even if
+// empty, so that the wait does not depend on traffic.
 import type { PeerStatus } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
@@ -13,7 +13,7 @@ export interface AwaitedBlocksOptions {
   readonly head: { readonly state: Pick<ChainHead['state'], 'height'> }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>
-  /** Number of blocks that one gap needs; also the rate limit per validator and minute. */
+  /** Maximum number of blocks produced for one validator per minute. One recovery needs this many. */
   readonly blocksMax: number
 }
 
@@ -23,7 +23,7 @@ export class AwaitedBlocks {
   readonly #options: AwaitedBlocksOptions
   /** The height that each validator is waiting for. */
   readonly #from = new Map<ValidatorIndex, Height>()
-  /** Per validator, the heights of the blocks produced for it, and when. */
+  /** Per validator, the height and time of each block that was produced for it. */
   readonly #made = new Map<ValidatorIndex, Map<Height, number>>()
 
   constructor(options: AwaitedBlocksOptions) {

@@ -1,6 +1,6 @@
-// Doppelganger detection: finds a validator's signatures in everything that arrives, whether standalone or inside
-// certificates, block commitments or evidence. A node watches for its own key, to detect another process signing with
-// it.
+// Doppelganger detection: notices when another process signs with this validator's key. It looks for the key's
+// signatures in every frame (protocol message) and block that arrives, including those inside certificates, a block's
+// pool commitments, and evidence.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'
 import { type Gap, type RecoveryEnd, type HeightFrame, heightsKept, subjectOf } from '../../storage/index.ts'
@@ -18,7 +18,7 @@ import type { FinalEvent } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 
 export interface DoppelgangerDetectorOptions {
-  /** The key's registry index, whether or not it has voting power; undefined if it never had any. */
+  /** The key's index among all past and present validators; undefined if the key was never a validator's. */
   readonly validator: () => ValidatorIndex | undefined
   /** Called with the key's signatures in a frame or block; the list may be empty. */
   readonly onSigned: (signed: readonly SignedPayload[]) => void
@@ -59,17 +59,19 @@ export class DoppelgangerDetector {
   }
 }
 
-/** Limit on signatures collected per gap: enough for three heights with hundreds of views. */
+/** Limit on signatures collected during one recovery: enough for three heights with hundreds of views. */
 const collectedMax = 4_096
 
-/** Collects this key's signatures from peers while the signing record has a gap (protocol D8). Like the record, it
- *  keeps only the highest heights: a syncing node sees all the earlier signatures first. */
+/** Collects this key's signatures from peers while the signing record has a gap, meaning that it may lack some of the
+ *  key's past signatures (protocol D8). Like the record, this class keeps only the highest heights, because a syncing
+ *  node sees the signatures of all lower heights first. */
 export class CollectedSignatures {
   #gap: string | undefined
   #top: Height = 0
   readonly #signed = new Map<string, { readonly height: Height; readonly payload: SignedPayload }>()
 
-  /** Returns whether the record has a gap, in which case the signatures do not indicate another process. */
+  /** Collects the signatures and returns true if the record has a gap. During a gap, the signatures do not indicate
+   *  another process. */
   collect(gap: Gap | undefined, signed: readonly SignedPayload[]): boolean {
     if (gap === undefined) return false
     if (gap.name !== this.#gap) {
@@ -82,8 +84,8 @@ export class CollectedSignatures {
   }
 
   /** Returns the signatures collected for this gap, plus those in the local database. A leader saves its block before
-   *  signing it, so the saved copy has no signature. If that block was notarized, no other can replace it, so it is
-   *  returned in `again` to be signed again.
+   *  signing it, so the saved copy has no signature. If that block was notarized, no other block can replace it, so its
+   *  proposal is returned in `again`, to be signed again.
    *  @param saved the current height's frames from the database. */
   of(
     gap: string,

@@ -1,4 +1,5 @@
-// Converts this validator's statements between their unsigned, signed and recorded forms.
+// Converts this validator's statements (votes, proposals and pool commitments) between their unsigned, signed and
+// recorded forms.
 import {
   decodePoolCommitment,
   decodeProposalBody,
@@ -18,7 +19,7 @@ import type {
   VoteBody,
 } from '../../types/index.ts'
 
-/** A statement to be signed, with the data needed to build its frame. */
+/** A statement to be signed, with the data needed to build the message that carries it. */
 export type Unsigned =
   | { readonly kind: 'vote'; readonly body: VoteBody }
   | { readonly kind: 'proposal'; readonly proposal: Omit<Proposal, 'leader' | 'signature'> }
@@ -59,7 +60,7 @@ export function complete(
   }
 }
 
-/** Decodes a recorded signature into a statement; undefined if its bytes are invalid under this chain's rules. A
+/** Decodes a recorded signature into a statement; undefined if the signed bytes are invalid under this chain's rules. A
  *  proposal is returned without its block. */
 export function statementOf(
   { kind, bytes, signature }: SignedPayload,

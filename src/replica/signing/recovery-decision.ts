@@ -1,25 +1,25 @@
 // Decides when, and from which height, a validator with a gap in its signing record may sign again (protocol D7 to D9).
-// A gap means that the record may lack signatures, for example because it was lost; it stays open until the recovery
-// ends. Pure functions.
+// The record is the file of the validator's latest signatures. It has a gap if it may lack some of them, for example
+// because the file was lost. The gap stays open until the recovery ends. Pure functions.
 import type { NetworkRules } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 
-/** Another validator's latest reply, obtained after this one detected its gap. */
+/** Another validator's latest reply, obtained after this validator detected its gap. */
 export interface PeerReport {
   readonly askedMs: number
   readonly final: Height
-  /** The peer was not ahead of this node, so this node could accept every frame in its reply. */
+  /** The peer was not ahead of this node, so this node could accept everything in the reply. */
   readonly isComplete: boolean
-  /** The peer's own signing record has no gap, and the peer has the blocks that precede its votes. */
+  /** The peer is a witness: its own signing record has no gap, and it has the blocks that precede its votes. */
   readonly isWitness: boolean
-  /** From this height on, the peer has reported every signature of this validator that it holds. If absent, this is
-   *  true of all heights. */
+  /** From this height on, the peer has reported all the signatures that it holds from this validator. If absent, the
+   *  peer has done so for all heights. */
   readonly reportedFrom?: Height
 }
 
 export interface RecoverySituation {
-  /** Rules of the next two heights. If they differ, every condition must hold under both. */
+  /** Voting powers and thresholds of the next two heights. If they differ, every condition must hold under both. */
   readonly rules: readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
   readonly self: ValidatorIndex
   readonly reports: ReadonlyMap<ValidatorIndex, PeerReport>
@@ -27,7 +27,8 @@ export interface RecoverySituation {
   readonly reached: ReadonlySet<ValidatorIndex>
   /** Final heights that validators have claimed since this node started, including in relayed heartbeats. */
   readonly claimed?: ReadonlyMap<ValidatorIndex, Height>
-  /** True if no other validator is connected, but a node that relays their frames has replied and was not ahead. */
+  /** True if no other validator is connected, but a relay has replied and was not ahead of this node. A relay is a node
+   *  that forwards the validators' messages. */
   readonly hasRelay?: boolean
   /** This node's current height. */
   readonly next: Height
@@ -38,18 +39,19 @@ export interface RecoverySituation {
   readonly grewMs?: number | undefined
   /** An operator has confirmed that the reachable validators suffice. */
   readonly isDecided: boolean
-  /** Safety margin in heights: this validator cannot have signed anything this far above the highest height that the
-   *  others are working on. */
+  /** Safety margin in heights. Add it to the highest height that the other validators are working on: this validator
+   *  cannot have signed at the resulting height or above. */
   readonly above: number
 }
 
 export interface RecoveryEnd {
   readonly from: Height
-  /** True if no one holds signatures at `from` or above. Otherwise the signatures received must be recorded. */
+  /** True if no one holds signatures by this validator at `from` or above. If false, the signatures that peers sent
+   *  must be added to the record. */
   readonly isSure: boolean
 }
 
-/** Quiet period: no frame sent before the signing record was lost is still in flight after this long. */
+/** Quiet period: no message sent before the signing record was lost is still in flight after this long. */
 export const quietMs = 60_000
 /** Time allowed for connecting to directly reachable validators. */
 const connectMs = 5_000
@@ -57,9 +59,11 @@ const connectMs = 5_000
 const quietAloneMs = 5_000
 
 /** Whether enough validators have replied to form a quorum with this one (D6). Waiting for them normally costs nothing,
- *  because no block can be finalized without them. But they may be reachable only through relays, and so unable to
- *  reply. In that case replies from all reachable validators suffice: after a short wait if heartbeats show that the
- *  rest of a quorum is not ahead, and otherwise after the quiet period. */
+ *  because no block can be finalized without them.
+ *
+ *  Some validators may be reachable only through relays, and so cannot reply. Replies from all connected validators
+ *  then suffice, once the quiet period has passed. The wait is only `connectMs` if heartbeats show that enough other
+ *  validators to complete a quorum are not ahead of this node. */
 export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, reports, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...reports]
@@ -76,7 +80,7 @@ export function hasAsked(situation: RecoverySituation): boolean {
   return areAllReached && nowMs - sinceMs > (isQuorumWith([...answered, ...level]) ? connectMs : quietMs)
 }
 
-/** Undefined while the gap must stay open. */
+/** Returns the height from which this validator may sign again; undefined while the gap must stay open. */
 export function decideRecovery(situation: RecoverySituation): RecoveryEnd | undefined {
   const { rules, self, reports, reached, next, sinceMs, nowMs, isDecided, above } = situation
   const recovery = [...reports].filter(([, { isWitness, final }]) => isWitness && final < next)
@@ -100,8 +104,10 @@ export function decideRecovery(situation: RecoverySituation): RecoveryEnd | unde
   return (isNeeded && areWitnesses) || isEnough ? { from: next, isSure: false } : undefined
 }
 
-/** Whether only an operator can close the gap: too many validators have lost their records or are offline, or this
- *  validator is a quorum by itself, or f > 0 and the others cannot form a quorum without it. */
+/** Whether only an operator can close the gap. That is so in three cases:
+ *  - Too many validators have lost their records or are offline.
+ *  - This validator is a quorum by itself.
+ *  - The network tolerates faults (f > 0), but the others cannot form a quorum without this validator. */
 export function needsDecision(situation: RecoverySituation): boolean {
   const { rules, self, reports, sinceMs, nowMs, isDecided } = situation
   if (isDecided || isUninformed(situation)) return false
@@ -115,17 +121,17 @@ export function needsDecision(situation: RecoverySituation): boolean {
   })
 }
 
-/** Whether this node may still lack obtainable blocks, which makes an operator's decision premature. If this validator
- *  is a quorum by itself, every block that arrives is one that it signed earlier, so it waits until blocks stop
- *  arriving. Otherwise it must first reach another validator or a relay. */
+/** Whether peers may still have blocks that this node lacks, which makes an operator's decision premature. If this
+ *  validator is a quorum by itself, every block that arrives is one that it signed earlier, so it waits until blocks
+ *  stop arriving. Any other validator must first reach another validator or a relay. */
 function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: RecoverySituation): boolean {
   const isAlone = rules.every(({ powers, thresholds }) => isQuorum(thresholds, powers[self] ?? 0))
   if (isAlone) return grewMs !== undefined && nowMs - grewMs < quietAloneMs
   return hasRelay !== true && [...reached].every((each) => each === self)
 }
 
-/** Whether every block needs every validator (f = 0), and this is not the only one. With f > 0, a block may be
- *  finalized without some validators, and those that voted for it may since have lost it. */
+/** Whether every block needs every validator (f = 0), and this validator is not the only one. With f > 0, a block may
+ *  be finalized without some validators, and the validators that voted for the block may since have lost it. */
 export function needsAll(
   { powers, thresholds }: RecoverySituation['rules'][number],
   self: ValidatorIndex,

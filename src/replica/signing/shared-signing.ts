@@ -1,6 +1,7 @@
 // Signs through a remote signer, which other nodes of the same validator may share. Only the signer can tell whether a
-// signature by this key came from another process. A refusal includes the earlier, conflicting signature. That one is
-// also this validator's, and the node that requested it may be gone, so it is sent instead of the refused one.
+// signature by this key came from another process. When the signer refuses a request, it returns the earlier signature
+// that conflicts with the request. The node that asked for the earlier signature may be gone, so this node sends that
+// signature to its peers instead.
 import type { Frame } from '../../codec/index.ts'
 import {
   type Gap,
@@ -33,7 +34,7 @@ export interface SharedSigner {
   }
   /** Why the signer is unreachable; undefined while it responds. */
   readonly unreachableReason: string | undefined
-  /** Resolves to one result per request, or to an empty list if their height has ended. */
+  /** Resolves to one result per request, or to an empty list if the requests' height has ended. */
   sign(
     requests: readonly SigningRequest[],
   ): Promise<
@@ -54,7 +55,7 @@ export interface SharedSigningOptions {
   readonly sets: Pick<ValidatorSets, 'indexOf' | 'provenFrom'>
   /** Maximum number of entries in a pool commitment. */
   readonly entriesMax: number
-  /** Signatures of the current heights when this node started. */
+  /** This validator's signatures at the most recent heights, as of this node's start. */
   readonly entries: readonly SignedPayload[]
   readonly log: Log
 }
@@ -66,7 +67,7 @@ export class SharedSigning implements AnySigning {
   readonly answersLater = true
   readonly refusedCount = 0
   readonly #options: SharedSigningOptions
-  /** Hex. */
+  /** Signatures known to the signer, in hex. */
   readonly #known = new BoundedSet(knownMax)
   readonly #collected = new CollectedSignatures()
   #entries: readonly SignedPayload[]
@@ -101,7 +102,7 @@ export class SharedSigning implements AnySigning {
     return this.#options.signer.state.votedHeight ?? 0
   }
 
-  /** The key's registry index, whether or not it has voting power. */
+  /** The key's index among all past and present validators. */
   get #validator(): ValidatorIndex | undefined {
     return this.#options.sets.indexOf(this.#options.votingKey)
   }
@@ -134,8 +135,9 @@ export class SharedSigning implements AnySigning {
     }
   }
 
-  /** A signer refuses this until it has been running for a minute. The commitment then stays in the record, and the
-   *  wait of D11 starts over. */
+  /** Discards a pool commitment whose batches are lost (protocol D11). The signer refuses during its first minute of
+   *  running. The commitment then stays in the signer's record, and this node waits another minute before it
+   *  retries. */
   async discardCommitment(signature: Uint8Array): Promise<void> {
     const { signer, log } = this.#options
     try {
@@ -179,7 +181,8 @@ export class SharedSigning implements AnySigning {
     })
   }
 
-  /** Omits proposals, because this node does not have their blocks. */
+  /** Converts the earlier signature in a refusal into a statement to send. Omits proposals, because this node does not
+   *  have their blocks. */
   #earlier(signed: SignedPayload, validator: ValidatorIndex): Statement[] {
     const isNew = this.#remember(signed.signature)
     const statement = statementOf(signed, { validator, entriesMax: this.#options.entriesMax })

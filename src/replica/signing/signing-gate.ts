@@ -1,4 +1,5 @@
-// The signing gate (protocol D6): whether this validator may sign, and how its status reports that to peers.
+// The signing gate (protocol D6): decides whether this validator may sign, and which height it reports to peers. The
+// signing record is the file of the validator's latest signatures; it has a gap if some of them may be missing.
 
 import { rulesOf } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
@@ -24,8 +25,8 @@ export interface SigningGateOptions {
 
 export class SigningGate {
   readonly #options: SigningGateOptions
-  /** Whether enough peers have reported the signatures they hold from this validator. The synchronous model uses A1
-   *  instead. */
+  /** Whether enough peers have reported the signatures they hold from this validator. The synchronous model has its own
+   *  rule for this (protocol A1). */
   hasAsked: boolean
 
   constructor(options: SigningGateOptions) {
@@ -38,9 +39,9 @@ export class SigningGate {
     return signing !== undefined && signing.gap === undefined && this.hasAsked
   }
 
-  /** The height that this node reports to peers. A witness (a validator whose reply counts towards another's recovery,
-   *  D7) reports its current height, a validator that is waiting for its first height reports that one, and any other
-   *  node reports 0. */
+  /** The height that this node reports to peers. A witness, meaning a validator whose reply counts towards another
+   *  validator's recovery (D7), reports its current height. A validator that is waiting to resume signing reports the
+   *  height that it is waiting for. Any other node reports 0. */
   reportedHeight(
     { context }: CoreState,
     { state }: { readonly state: Pick<ChainHead['state'], 'height' | 'set'> },
@@ -48,15 +49,16 @@ export class SigningGate {
     const { genesis, signing } = this.#options
     const next = state.height + 1
     if (signing === undefined || !this.maySign) return 0
-    // A halted or stale record is also missing signatures, although no operator has started a recovery yet.
+    // A halted or stale record lacks signatures, like one with a gap, although no operator has started a recovery yet.
     if (signing.halted !== undefined || signing.signerState === 'record-older') return 0
     if (signing.firstHeight > next) return signing.firstHeight
-    // A validator that lost its database may be far below the heights at which it voted together with the recovering
-    // one. Its height would then understate how far that validator has signed.
+    // If this validator lost its database, it may be far below the heights at which it voted. The recovering validator
+    // may have signed at those heights too, and a low report would hide that.
     const { thresholds } = rulesOf({ ...state.set, faultModel: genesis.faultModel })
     const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
     const isBelowVotes = votes.some(({ subject }) => subject.height > next)
-    // Another node of this validator may have voted at later heights, which only the signer knows.
+    // Another node of this validator may have voted at heights above `next`. Only the remote signer knows whether it
+    // did.
     const mayBeBelow = signing.signerState === 'signer-away' || (signing.votedHeight ?? 0) > next
     return thresholds.faultyMax > 0 && (isBelowVotes || mayBeBelow) ? 0 : context.height
   }

@@ -1,6 +1,7 @@
-// Signing recovery, part of double-sign protection (protocol D6). After a restart, and while its signing record has a
-// gap, a validator asks the others for its own past signatures before it signs. This file sends those requests and
-// evaluates the replies; signing-gate.ts determines what a validator reports about itself.
+// Signing recovery, part of double-sign protection (protocol D6). Before it signs, a validator asks the others for its
+// own past signatures. It does so after a restart, and while its signing record has a gap, meaning that this file of
+// its latest signatures may be incomplete. This file sends those requests and evaluates the replies; signing-gate.ts
+// determines what a validator reports about itself.
 import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
@@ -30,7 +31,7 @@ export interface SigningRecoveryOptions {
     readonly gap: Gap | undefined
     readonly signerState?: SignerStateCode
     readonly firstHeight: Height
-    /** Closes the named gap. Durable when it resolves. */
+    /** Closes the named gap. The change is on disk when the promise resolves. */
     finishRecovery(
       end: RecoveryEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] },
     ): Promise<void>
@@ -53,9 +54,9 @@ const askEveryMs = 500
 /** Maximum number of non-validator nodes to ask. */
 const followersMax = 16
 
-/** Safety margin in heights: this validator cannot have signed anything this far above the highest height that the
- *  others are working on. In the synchronous model, a Byzantine validator can lead this one 32 blocks ahead of the
- *  others (V8t). */
+/** Safety margin in heights. Add it to the highest height that the other validators are working on: this validator
+ *  cannot have signed at the resulting height or above. In the synchronous model, a Byzantine validator can lead this
+ *  validator 32 blocks ahead of the others (V8t). */
 export function signsAbove({ faultModel }: Pick<Genesis, 'faultModel'>): number {
   return faultModel === 'synchronous' ? 35 : 3
 }
@@ -70,7 +71,8 @@ export class SigningRecovery {
   /** The local tip, and when it arrived. */
   #grown: { readonly height: Height; readonly atMs?: number }
   #hasRelay = false
-  /** Set when the signer has refused requests because its record was stale. The core does not retry them. */
+  /** Set when the remote signer has refused requests because its record was stale. The consensus core does not retry
+   *  those requests. */
   #wasRefused = false
   #isClosing = false
   #cancel = () => {}
@@ -85,8 +87,8 @@ export class SigningRecovery {
   start(): void {
     const { signingGate, signing, head } = this.#options
     this.#poll()
-    // Each request also announces the height that this validator is waiting for. Until the chain reaches it, no other
-    // validator may fail (D7).
+    // Each request also announces the height that this validator is waiting for. Until the chain reaches that height,
+    // this validator cannot vote, so no other validator may fail (D7).
     if (!signingGate.maySign || signing.firstHeight > head.state.height + 1)
       for (const peer of this.#peersToAsk) void this.#ask(peer)
     this.#cancel = this.#options.clock.schedule(askEveryMs, () => this.start())
@@ -96,7 +98,7 @@ export class SigningRecovery {
     this.#cancel()
   }
 
-  /** Validators whose replies this one needs before it signs; empty if it may sign. */
+  /** Validators whose replies this validator needs before it signs; empty once it may sign. */
   get awaited(): readonly ValidatorIndex[] {
     if (this.#options.signingGate.maySign) return []
     const { rules, self } = this.#situation
@@ -123,8 +125,9 @@ export class SigningRecovery {
     return [...validators, ...followers.slice(0, followersMax)]
   }
 
-  /** Whether this validator still needs a reply from a relay. If it is connected to no other validator, it assumes that
-   *  it is behind relays once it learns another validator's height, or once the quiet period has passed. */
+  /** Whether this validator still needs a reply from a relay, a node that forwards the validators' messages. A
+   *  validator that is connected to no other validator assumes that it is behind relays. It makes that assumption once
+   *  it learns another validator's height, or after `quietMs`. */
   get #needsRelay(): boolean {
     const { transport, heights, clock } = this.#options
     const isEarly = heights.claimed.size === 0 && clock.elapsedMs() - this.#sinceMs <= quietMs
@@ -187,9 +190,10 @@ export class SigningRecovery {
         return
       }
       const isWitness = held.height > 0 && held.height <= final + 1
-      // A peer that is further ahead reports no signatures: they are for heights that this node cannot accept yet.
+      // A peer that is further ahead reports no signatures: they would be for heights that this node cannot accept yet.
       const last = this.#reports.get(validator)
-      // A validator may have several nodes. A non-witness must not mask a witness's reply.
+      // A validator may have several nodes. Only a witness (a node with an intact record and the blocks below its
+      // votes) counts towards a recovery, so another node's reply must not replace a witness's.
       if (!isWitness && last?.isWitness === true && askedMs - last.askedMs < 2 * askEveryMs) return
       const before = last?.reportedFrom ?? Number.POSITIVE_INFINITY
       const reportedFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
@@ -206,7 +210,7 @@ export class SigningRecovery {
     }
   }
 
-  /** Followers run the same checks, because they may become validators, but log them only at debug level. */
+  /** Followers run the same checks, because they may become validators, but log the results only at debug level. */
   #report(fields: object, text: string): void {
     const { sets, keys, log } = this.#options
     log[sets.indexOf(keys.votingKey) === undefined ? 'debug' : 'info'](fields, text)
@@ -233,8 +237,8 @@ export class SigningRecovery {
 
   #close({ name }: Gap): void {
     const { signing, store, onChange, onFatal } = this.#options
-    // A lagging node may have missed a set change, so the quorum that replied may consist of former validators that
-    // stopped following the chain long ago.
+    // A lagging node may have missed a validator set change, so the quorum that replied may consist of former
+    // validators that stopped following the chain long ago.
     if (this.#isClosing || this.#isBehind) return
     const end = decideRecovery(this.#situation)
     if (end === undefined) return

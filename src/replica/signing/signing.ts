@@ -1,7 +1,7 @@
-// Signs this validator's statements through the signing record, which enforces double-sign protection (protocol D3). A
-// node that is not a validator, or whose record cannot be trusted, signs nothing and only follows. Signing also halts
-// if a signature by this key arrives that is not in the record, because another process is then using the key
-// (protocol D4).
+// Signs this validator's statements (votes, proposals and pool commitments) through the signing record, a file of its
+// latest signatures that enforces double-sign protection (protocol D3). A node that is not a validator, or whose record
+// cannot be trusted, signs nothing and only follows. Signing also halts if a signature by this key arrives that is not
+// in the record, because another process is then using the key (protocol D4).
 import type { Frame } from '../../codec/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
@@ -29,7 +29,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, type Unsigned } from './own-statements.ts'
 
-/** A validator's signing backend: the record in its home, or a remote signer that other nodes may share. */
+/** A validator's signing backend: the record in its home directory, or a remote signer that other nodes may share. */
 export interface AnySigning
   extends Pick<
     Signing,
@@ -46,12 +46,12 @@ export interface AnySigning
     | 'earlier'
     | 'signAll'
   > {
-  /** If true, `signAll` may take as long as the height, so callers must not block on it. */
+  /** If true, `signAll` may stay pending until the height ends, so callers must not block on it. */
   readonly answersLater?: boolean
-  /** Remote signer only: why it does not sign, or that another node is the active one. */
+  /** Remote signer only: why the signer does not sign for this node, or gives priority to another node. */
   readonly signerState?: SignerStateCode
-  /** Remote signer only: the highest height voted at, which is missing from `entries` if another node requested the
-   *  vote. */
+  /** Remote signer only: the highest height at which this validator has voted. If another node requested that vote, the
+   *  vote is missing from `entries`. */
   readonly votedHeight?: Height
 }
 
@@ -59,12 +59,12 @@ export interface RecoveryCompletion {
   readonly name: string
   readonly from: Height
   readonly isSure: boolean
-  /** Frames of the height `from` in this node's database. */
+  /** The blocks and certificates of height `from` in this node's database. */
   readonly saved?: readonly HeightFrame[]
 }
 
-/** Expected refusals: while the record has a gap, and while a node with a new database syncs heights that its record
- *  has already passed. */
+/** Expected refusals: the record may lack past signatures (`gap`), a node with a new database is syncing heights that
+ *  the record has already passed (`forgotten`), or signing is halted. */
 const notYet: readonly RefusalCode[] = ['gap', 'forgotten', 'halted']
 
 /** The explanation shown in the operator's log and wherever else the halt is reported. */
@@ -87,7 +87,8 @@ export class Signing {
   })
   readonly #collected = new CollectedSignatures()
   #refusedCount = 0
-  /** Signatures up to this number were not requested by the core in its current state. */
+  /** The record numbers its signatures. Those up to this number date from before the last start or recovery, so the
+   *  consensus core does not know of them. */
   #earlierTo: number
 
   constructor(options: {
@@ -103,7 +104,7 @@ export class Signing {
     this.#earlierTo = options.record.number
   }
 
-  /** Number of the last signature on disk. */
+  /** Sequence number of the last signature on disk. */
   get number(): number {
     return this.#record.number
   }
@@ -112,7 +113,8 @@ export class Signing {
     return this.#refusedCount
   }
 
-  /** Nothing is signed until `finishRecovery`, because peers may hold signatures that the record lacks. */
+  /** Defined while the record has a gap: peers may hold signatures by this key that the record lacks, for example
+   *  because the record was lost. Nothing is signed until `finishRecovery` closes the gap. */
   get gap(): Gap | undefined {
     return this.#record.gap
   }
@@ -122,13 +124,13 @@ export class Signing {
     return this.#record.halted
   }
 
-  /** Nothing is signed below this height. It is above the node's current height after a gap, and while the node syncs
-   *  heights that its record has already passed. */
+  /** Nothing is signed below this height. It is above the node's current height in two cases: just after a recovery,
+   *  and while the node syncs heights that the record has already passed. */
   get firstHeight(): Height {
     return Math.max(this.#record.first, this.#sets.provenFrom)
   }
 
-  /** Examines a verified frame from any channel. */
+  /** Examines a verified frame (a protocol message) from any channel. */
   notice(frame: Frame): void {
     this.#watch.notice(frame)
   }
@@ -138,9 +140,10 @@ export class Signing {
     this.#watch.noticeFinal(event)
   }
 
-  /** Resumes signing. Durable when it resolves.
-   *  @param end.isSure whether no one holds signatures at this height or above. Otherwise those received are
-   *  recorded. */
+  /** Closes the gap called `name`, and resumes signing at height `from`. The change is on disk when the promise
+   *  resolves.
+   *  @param isSure true if no one holds signatures by this key at `from` or above. If false, the signatures that peers
+   *  sent are added to the record. */
   async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {
     const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
     await this.#record.finishRecovery({ name, from, ...found })
@@ -152,21 +155,21 @@ export class Signing {
     return this.#record.discardCommitment(signature)
   }
 
-  /** All signatures of the current heights. */
+  /** All signatures in the record, which keeps only the most recent heights. */
   entries(): readonly RecordedSignature[] {
     return this.#record.entries()
   }
 
-  /** Signatures at a height that are unknown to the core. */
+  /** The recorded signatures at a height that the consensus core does not know of. */
   earlier(height: Height): readonly RecordedSignature[] {
     return this.#record
       .entries()
       .filter(({ number, subject }) => number <= this.#earlierTo && subject.height === height)
   }
 
-  /** Signs in order. The signatures are durable in the record when it resolves. Refused statements are omitted, logged
-   *  and counted. Nothing is signed below a height that a later set proves final: the key may have signed there before
-   *  its home was lost. */
+  /** Signs in order. The signatures are on disk when the promise resolves. Refused statements are omitted, logged and
+   *  counted. Nothing is signed at heights that a validator set change or a checkpoint proves to be final already: the
+   *  key may have signed there before the node's home directory was lost. */
   async signAll(all: readonly Unsigned[]): Promise<Statement[]> {
     const wanted = all.filter((item) => heightOfUnsigned(item) >= this.#sets.provenFrom)
     const validator = this.#validator
@@ -183,7 +186,7 @@ export class Signing {
     })
   }
 
-  /** This key's registry index, whether or not it has voting power; undefined if it never had any. */
+  /** This key's index among all past and present validators; undefined if the key was never a validator's. */
   get #validator(): ValidatorIndex | undefined {
     return this.#sets.indexOf(this.#votingKey)
   }

@@ -1,6 +1,6 @@
 // Online block repair: refetches a block that turns out to be corrupt on disk when read for a client or peer. The
-// replacement is verified as in block sync. Its finalization proves that it is the same block, because a height has
-// only one final block.
+// replacement is verified as in block sync. The replacement's finalization certificate proves that it is the same
+// block, because a height has only one final block.
 import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
@@ -19,7 +19,7 @@ export interface BlockRepairOptions {
 /** Maximum number of peers to try for one block, because the reader is waiting. */
 const peersMax = 4
 
-/** For `ChainReader.repair`. */
+/** Returns the function for `ChainReader.repair`, which refetches the block at a height. */
 export function createBlockRepair(options: BlockRepairOptions): (height: Height) => Promise<boolean> {
   const blockRepair = new BlockRepair(options)
   return (height) => blockRepair.repair(height)
@@ -45,7 +45,7 @@ class BlockRepair {
 
   async #repair(height: Height): Promise<boolean> {
     const { genesis, transport, store, log } = this.#options
-    // The block's validators may have left the set long ago.
+    // The block's validators may have left the validator set long ago.
     const rules = (await storedRules(genesis, store))(height)
     for (const { peerId: peer } of transport.peers().slice(0, peersMax)) {
       const final = await askPeer(this.#options, { peer, what: `block ${height} again` }, async () => {

@@ -1,5 +1,5 @@
-// Presents the local disk as a peer, so that state sync can check or repair a database that starts at an era.
-// Everything read is verified as if it came from an untrusted peer.
+// Presents the local disk as a peer, so that state sync can check or repair a database whose blocks start at an era (an
+// epoch) rather than at genesis. Everything read is verified as if it came from an untrusted peer.
 import { decodeHeaderWithIds, type RepliesTo } from '../../codec/index.ts'
 import { type ChainReader, StorageError } from '../../storage/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -10,14 +10,15 @@ type EraTransport = EraJoinOptions['transport']
 /** Pseudo peer id for the local disk. */
 const disk = 'disk' as PeerId
 
-/** @param others real peers to ask as well.
+/** Returns a transport whose first peer is the database behind `reader`.
+ *  @param others real peers to ask as well.
  *  @param onFault called with each fault found on disk. */
 export function withDisk(
   reader: ChainReader,
   { others, onFault }: { readonly others?: EraTransport; readonly onFault: (fault: string) => void },
 ): EraTransport {
-  // A database under repair is corrupt, and is closed once its blocks are copied. Neither error is fatal: peers have
-  // the rest.
+  // During a repair, a read can fail because the old database is corrupt, or because it was closed once its blocks were
+  // copied. Neither error is fatal: peers have the rest.
   const read = async <T>(reading: () => T | Promise<T>): Promise<T> => {
     try {
       return await reading()

@@ -1,7 +1,9 @@
-// The state sync download: joins a chain with eras without its history (protocol §3.9). Fetches from peers the
-// validator set changes, each proven by the previous set; the last block before the newest era, finalized by those
-// validators; and the hash-linked headers below it, each with the batch and message ids that it commits to. All of this
-// goes into an empty database, from which block sync then re-executes the era from its first block.
+// The state sync download: joins a chain at its newest era (epoch), without the history before it (protocol §3.9). It
+// fetches three things from peers:
+// - the validator set changes, each proven by the previous set;
+// - the last block before the era, finalized by the validators of its height;
+// - the hash-linked headers below that block, each with the batch and message ids that the header commits to.
+// All of this goes into an empty database. Block sync then executes the era from its first block.
 import { convictedBy } from '../../chain/index.ts'
 import {
   decodeHeader,
@@ -66,12 +68,12 @@ export class EraJoin {
     this.#source.stop()
   }
 
-  /** Fills an empty store, which is complete when this resolves.
+  /** Fills an empty store.
    *  @returns height of the last block before the era.
    *  @throws SourceEnded if stopped, or if no peer has the blocks any more; OtherHistory; StorageError. */
   async run(store: KeyValueStore): Promise<Height> {
     const { genesis, bestHeight, log, partMessages } = this.#options
-    // Read the height first, because the sets are known only as of the peers' replies.
+    // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
     await this.#learnSets()
     const start = eraStart(this.#newest.set, best + 1)
@@ -148,7 +150,8 @@ export class EraJoin {
     this.#sets.push({ from: read.from, set: read.set, link: { header, finalization } })
   }
 
-  /** Guards against a long-range attack: former validators could sign links to other sets. */
+  /** Guards against a long-range attack: former validators could sign set changes that lead away from the checkpoint's
+   *  validators. */
   #requireTrustedSet(): void {
     const { checkpoint, genesis } = this.#options
     if (checkpoint === undefined || this.#newest.from < checkpoint.from) return
@@ -222,8 +225,8 @@ export class EraJoin {
       })
   }
 
-  /** Returns the sets up to two heights after a block, and all validators convicted up to that block. The next height's
-   *  set lists the earlier convictions. */
+  /** Returns the validator sets up to two heights after a block, and all validators convicted of double-signing up to
+   *  that block. Convictions from before the block are read from the next height's set. */
   #setsAfter(final: FinalBlock, ids: HeaderWithIds['messageIds']) {
     const { height } = final.block.header
     const skipped = skippedOf(final, { sequence: ids, isDue: this.#isDueAt(height) })
@@ -239,7 +242,7 @@ export class EraJoin {
   }
 }
 
-/** Returns the header if it has the expected id and the batch and message ids match its roots. */
+/** Returns the header if it has the expected id and the batch and message ids match the hashes in the header. */
 function verifiedHeader(
   { header, batchIds, messageIds }: HeaderWithIds,
   { height, id }: { readonly height: Height; readonly id: BlockId },

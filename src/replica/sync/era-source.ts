@@ -5,14 +5,14 @@ import type { PeerId } from '../../types/index.ts'
 import type { Clock, Log, Transport } from '../ports.ts'
 import { askPeer } from '../peers/asking.ts'
 
-/** Thrown when stopped, or when no peer has the requested data any more. */
+/** Thrown after `stop`, or when no peer has the requested data any more. */
 export class SourceEnded extends Error {}
 
 export interface EraSourceOptions {
   readonly transport: Pick<Transport, 'peers' | 'reportPeer'>
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
-  /** Rounds before giving up. By then the chain has advanced, so the caller starts over. */
+  /** Number of rounds through all peers before giving up. By then the chain has advanced, so the caller starts over. */
   readonly roundsMax?: number
 }
 
@@ -37,7 +37,7 @@ export class EraSource {
   }
 
   /** Tries peers in turn until one has the data.
-   *  @param ask returns undefined if the peer does not have it.
+   *  @param ask asks one peer; returns undefined if that peer does not have the data.
    *  @throws SourceEnded */
   ask<T>(what: string, ask: (peer: PeerId) => Promise<T | undefined>): Promise<T> {
     return this.#inRounds(what, async () => {
@@ -75,7 +75,7 @@ export class EraSource {
     throw new SourceEnded(`no peer has ${what}`)
   }
 
-  /** Undefined if the peer does not have it, or fails. */
+  /** Asks one peer. Undefined if the peer does not have the data, or the request fails. */
   async #try<T>(
     what: string,
     peer: PeerId,

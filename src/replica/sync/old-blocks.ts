@@ -20,7 +20,7 @@ export interface OldBlocks extends Pick<ChainStore, 'readSets'> {
 /** Pseudo peer id for the local disk, so that blocks are recovered even if no peer has them. */
 export const oldBlocksSource = 'disk' as PeerId
 
-/** Wraps `fromPeer` to read every intact block from disk instead. */
+/** Wraps `fromPeer` so that it reads intact blocks from disk, and asks the peer only for the others. */
 export function withOldBlocks(
   options: {
     readonly genesis: Genesis
@@ -31,7 +31,7 @@ export function withOldBlocks(
 ): SyncPorts['downloadBlocks'] {
   const { genesis, old, verifier } = options
   let reading: Promise<Awaited<ReturnType<typeof storedRules>> | undefined> | undefined
-  // The new database does not yet know the validator sets after a change.
+  // The new database may not have reached a validator set change yet, so verify against the old database's sets.
   const isFinalByOldSets = async (block: FinalBlock) => {
     reading ??= storedRules(genesis, old).catch(() => undefined)
     const rules = (await reading)?.(block.block.header.height)
@@ -45,7 +45,7 @@ export function withOldBlocks(
   return async function* download(peer, { from, count }) {
     const end = from + count
     for (let height = from; height < end; height++) {
-      // The old database is closed and removed as soon as its last block is in the chain.
+      // The old database is closed and removed as soon as its last block is in the new database.
       if (height > old.tipHeight) {
         if (peer !== oldBlocksSource) yield* fromPeer(peer, { from: height, count: end - height })
         return

@@ -1,4 +1,4 @@
-// Wires block sync into the replica: the source of blocks, their verification, and how they are appended.
+// Wires block sync into the replica: where blocks come from, and how they are verified and appended.
 import { BlockSync, type SyncPorts } from '../../sync/index.ts'
 import type { BlockId, Checkpoint, Genesis, Height } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
@@ -15,13 +15,13 @@ export interface OpenSyncOptions {
   readonly work: Pick<BlockWork, 'applySynced'>
   readonly clock: Pick<Clock, 'elapsedMs'>
   readonly checkpoint?: Checkpoint | undefined
-  /** If omitted, nothing is pre-verified. */
+  /** Verifies parts of a block ahead of time. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead'] | undefined
   /** Blocks of a database that is being repaired. */
   readonly oldBlocks?: OldBlocks | undefined
-  /** Only in the synchronous model (protocol X1). */
+  /** Fork handling, only in the synchronous fault model (protocol X1). */
   readonly forks?: {
-    /** Whether an operator chose another block of this height. */
+    /** Whether an operator resolved a fork by choosing a different block at this height. */
     isLeft(height: Height, blockId: BlockId): boolean
     /** Called for a final block that does not extend the local tip. */
     onForeignBlock(): void

@@ -1,6 +1,6 @@
 // Consensus timers for the current height (protocol V9): computes each timeout and cancels all timers when the height
-// ends. The core decides which to start (consensus/timers.ts, proposing.ts) and what happens when they fire.
-// view-pace.ts computes the first view's timeout.
+// ends. The consensus core decides which timers to start (consensus/timers.ts, proposing.ts) and what happens when they
+// fire. view-pace.ts computes the timeout of the height's first view (round).
 import type { Timer } from '../../consensus/index.ts'
 import type { Clock, Inputs } from '../ports.ts'
 import { ViewPace } from './view-pace.ts'
@@ -9,12 +9,12 @@ import { ViewPace } from './view-pace.ts'
 export interface Pace {
   /** Upper bound of the first view's timeout. */
   readonly viewTimeoutMs: number
-  /** Lower bound of the first view's timeout, which adapts to measured views. */
+  /** Lower bound of the first view's timeout, which adapts to the measured duration of views. */
   readonly viewTimeoutMinMs: number
   readonly viewTimeoutCapMs: number
   readonly finalizeTimeoutMs: number
   readonly proposalGraceMs: number
-  /** 0: an idle chain makes no blocks. */
+  /** Interval between empty blocks. If 0, an idle chain makes no blocks. */
   readonly emptyBlockIntervalMs: number
 }
 
@@ -26,7 +26,7 @@ export interface CoreTimersOptions {
   readonly deltaMs?: number | undefined
 }
 
-/** V9s: the synchronous model adds this many D to a view's timeout, because a leader may have to wait 4D. */
+/** V9s: the synchronous model adds this multiple of D to a view's timeout, because a leader may have to wait 4D. */
 const deltasPerView = 8
 
 export class CoreTimers {
@@ -51,7 +51,7 @@ export class CoreTimers {
   arm(timer: Timer, growth: number): void {
     const { pace, clock, deltaMs } = this.#options
     if (deltaMs !== undefined && timer.kind === 'view') {
-      // The timeout is not adaptive here: next to 8D the gain would be small.
+      // The timeout is not adaptive here: the gain would be small compared with the fixed 8D.
       const growingMs = Math.min(pace.viewTimeoutCapMs, pace.viewTimeoutMs * 2 ** growth)
       this.#start(timer, deltasPerView * deltaMs + growingMs)
       return
@@ -70,7 +70,7 @@ export class CoreTimers {
     this.#start(timer, delayMs)
   }
 
-  /** Wakes the core at a monotonic time, replacing any earlier request. */
+  /** Wakes the core at a monotonic time, replacing any previous wake-up request. */
   wake(atMs: number): void {
     const { clock, inputs } = this.#options
     this.#cancelWake()

@@ -1,5 +1,5 @@
-// The consensus event loop: feeds inputs to the core one at a time and has its outputs performed. Contains no protocol
-// logic.
+// The consensus event loop: feeds inputs one at a time to the core (the consensus state machine), and passes the core's
+// outputs to outputs.ts. Contains no protocol logic.
 import { type CoreState, type Input, type Output, type RestoredHeight, step } from '../../consensus/index.ts'
 import type { BatchId } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
@@ -46,7 +46,7 @@ export class Driver {
     this.#options = options
   }
 
-  /** Starts the height after the tip, with its state restored from disk. */
+  /** Starts the height after the tip, from the consensus state that was saved for that height. */
   start(restored: RestoredHeight): void {
     const { inputs, head, run = runInRounds, onFatal } = this.#options
     inputs.add({ kind: 'start-height', context: head.context(), restored })
@@ -58,8 +58,9 @@ export class Driver {
   }
 
   /** Call when a block has been appended. The next height starts before any queued input.
-   *  @param goneBatches the block's batches, and those that left the pool with it.
-   *  @param restored this validator's signatures for the next height that the core does not know of. */
+   *  @param goneBatches the block's batches, and the other batches that left the pool when the block was appended.
+   *  @param restored signatures that this validator has already made for the next height, and that the core does not
+   *  know of. */
   onFinal(goneBatches: Iterable<BatchId>, restored?: RestoredHeight): void {
     const { pendingWrites, head, timers, inputs, proofs, signing } = this.#options
     pendingWrites.onFinal(head.state.height, goneBatches)

@@ -1,4 +1,4 @@
-// The core's input queue: many producers, with the driver as the only consumer.
+// The consensus core's input queue: many producers, with the driver as the only consumer.
 import type { HeightContext, Input, RestoredHeight } from '../../consensus/index.ts'
 
 export class InputQueue {
@@ -24,14 +24,17 @@ export class InputQueue {
   }
 
   /** Starts the next height before any queued input.
-   *  @param restored this validator's signatures for that height that the core does not know of. */
+   *  @param restored signatures that this validator has already made for that height, and that the core does not know
+   *  of. */
   beginHeight(context: HeightContext, restored?: RestoredHeight): void {
-    // Block sync can append several blocks during one signing write. Heights that are still queued are then obsolete.
+    // Block sync can append several blocks while one signature is being written to disk. Any `start-height` inputs that
+    // are still queued are then obsolete.
     this.#waiting = this.#waiting.filter((input) => input.kind !== 'start-height')
     this.addFirst({ kind: 'start-height', context, ...(restored && { restored }) })
   }
 
-  /** Resolves when an input is queued, or after `close`. Inputs that arrive in the same turn are delivered together. */
+  /** Resolves when an input is queued, or after `close`. Inputs that arrive in the same turn of the event loop are
+   *  delivered together. */
   async ready(): Promise<void> {
     await Promise.resolve()
     while (this.#waiting.length === 0 && !this.#isClosed) {
@@ -41,8 +44,8 @@ export class InputQueue {
     }
   }
 
-  /** Dequeues the oldest inputs. Pass them to the core before any await: otherwise a block could be finalized in
-   *  between, and the next height would not start ahead of them. */
+  /** Dequeues the oldest inputs. Pass them to the core before any await. During an await a block could be finalized,
+   *  and these inputs would then reach the core before the start of the next height. */
   take(countMax: number): readonly Input[] {
     return this.#waiting.splice(0, countMax)
   }

@@ -1,6 +1,6 @@
-// Withholds this validator's pool commitment if its batches were lost with the database, because no leader could build
-// a block from it (protocol D11). If no one turns out to have the commitment or its batches, it is discarded from the
-// signing record and the validator signs a new one.
+// Withholds this validator's pool commitment (its signed list of pending batches) if the listed batches were lost with
+// the database. No leader could build a block from such a commitment (protocol D11). If no peer turns out to have the
+// commitment or the batches, the validator discards the commitment from its signing record and signs a new one.
 import type { ChainState } from '../../chain/index.ts'
 import type { CoreState, RestoredHeight } from '../../consensus/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
@@ -14,9 +14,10 @@ export interface LostCommitmentsOptions {
   /** Requests a batch from peers. */
   readonly fetch: (id: BatchId, height: Height) => void
   readonly head: { readonly state: Pick<ChainState, 'height' | 'lastBlock'> }
-  /** Whether the core is at this height and lacks this validator's commitment. */
+  /** Whether the consensus core is at this height and lacks this validator's commitment. */
   readonly isWanted: (height: Height) => boolean
-  /** Whether enough validators are online to form a quorum with this one and report what they hold. */
+  /** Whether enough validators are online to form a quorum with this validator. Each of them can then report what it
+   *  holds. */
   readonly areOthersThere: () => boolean
   readonly signing: { discardCommitment(signature: Uint8Array): Promise<void> }
   /** Called when the height must be restarted. */
@@ -24,7 +25,7 @@ export interface LostCommitmentsOptions {
   readonly onFatal: (error: unknown) => void
 }
 
-/** Quiet period: no frame with the commitment is still in flight after this long. */
+/** Quiet period: no message with the commitment is still in flight after this long. */
 const quietMs = 60_000
 const pollIntervalMs = 500
 
@@ -42,7 +43,7 @@ export function waitingOf(
     areOthersThere: () => {
       const { self, powers, thresholds } = core.context.voters
       const connected = transport.peers().map(({ validator }) => validator)
-      // Frames from a validator that is not connected may be relayed by others.
+      // Messages from a validator that is not connected may be relayed by others.
       const there = [self, ...connected, ...core.commitments.keys()].flatMap((each) => each ?? [])
       return isQuorum(thresholds, powerOf(powers, new Set(there)))
     },
@@ -58,7 +59,7 @@ export class LostCommitments {
     this.#options = options
   }
 
-  /** Whether the record has a commitment of this height that cannot be sent. */
+  /** Whether the signing record has a commitment of this height that cannot be sent. */
   has(height: Height): boolean {
     return this.#lost.has(height)
   }
@@ -68,7 +69,7 @@ export class LostCommitments {
     return [...this.#lost.keys()].some(this.#options.isWanted)
   }
 
-  /** Returns the restored height without the own commitments that cannot be sent. */
+  /** Returns the restored height without those of this validator's commitments that cannot be sent. */
   leaveOut(restored: RestoredHeight): RestoredHeight {
     return { ...restored, commitments: restored.commitments.filter((each) => !this.isLost(each)) }
   }
@@ -89,7 +90,8 @@ export class LostCommitments {
 
   #missingOf({ entries }: PoolCommitment): BatchId[] {
     const { batches, head } = this.#options
-    // A commitment made ahead may list batches of the previous block (O3). Those are not needed.
+    // A commitment signed before the previous block was final may list that block's batches (O3). Those batches are not
+    // needed.
     const final = new Set(head.state.lastBlock.batchIds)
     return entries
       .map(({ batchId }) => batchId)

@@ -1,6 +1,7 @@
-// Performs the core's outputs in a fixed order: persist, sign, send, then timers and asynchronous work whose result
-// returns as an input. pending-writes.ts buffers the data to persist before signing, pool-commitments.ts builds
-// commitments, and core-timers.ts sets timers.
+// Performs the consensus core's outputs in a fixed order: persist, sign, send, and finally start timers and
+// asynchronous work. The results of that work return to the core as inputs. pending-writes.ts buffers the data to
+// persist before signing, pool-commitments.ts builds pool commitments (signed lists of pending batches), and
+// core-timers.ts sets timers.
 import type { Output } from '../../consensus/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
 import type { ChainStore } from '../../storage/index.ts'
@@ -33,10 +34,10 @@ export interface OutputsOptions {
   readonly store: Pick<ChainStore, 'noteSigningNumber'>
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'execute' | 'batchesOf' | 'build' | 'appendFinal'>
-  /** Requests for frames and blocks of the height that this node lacks. */
+  /** Asks peers for the current height's blocks and frames (protocol messages) that this node lacks. */
   readonly gossipRepair: {
     fetchBlock(blockId: BlockId, holders: readonly ValidatorIndex[]): void
-    /** Schedules a request for the height's missing frames, which also pushes this node's own. */
+    /** Schedules a request for the missing frames. The request also pushes this node's own frames. */
     soon(): void
   }
   readonly submissions: { onVote(): void }
@@ -56,7 +57,7 @@ export class Outputs {
   /** Resolves when everything is persisted and sent. Timers and asynchronous work have been started by then. */
   async perform(outputs: readonly Output[]): Promise<void> {
     const { transport, pendingWrites, commitments, submissions, admission } = this.#options
-    // Wait for admission, so that batches that arrived with the last votes are listed too.
+    // Let the pool finish admitting batches, so that the commitment also lists those that arrived with the last votes.
     if (outputs.some(({ kind }) => kind === 'make-commitment')) await admission.settled()
     const unsigned: Unsigned[] = []
     const later: Output[] = []
@@ -120,15 +121,15 @@ export class Outputs {
     }
   }
 
-  /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the record, then send
-   *  the frames. Only then are the signed statements fed back to the core. */
+  /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the signing record
+   *  (double-sign protection), then send the frames. Only then are the signed statements fed back to the core. */
   async #sign(unsigned: readonly Unsigned[]): Promise<void> {
     const { signing, pendingWrites, allowed, onFatal } = this.#options
     if (unsigned.length === 0 || signing === undefined) return
     if (pendingWrites.isUnsaved) await pendingWrites.save()
     const signed = signing.signAll(allowed?.(unsigned) ?? unsigned)
-    // A remote signer may be offline. The node keeps following the chain, and the core accepts its own votes at any
-    // time.
+    // Do not wait for a remote signer, which may be offline. The node keeps following the chain, and the core accepts
+    // this validator's votes whenever they arrive.
     if (signing.answersLater === true) signed.then((late) => this.#send(late, signing)).catch(onFatal)
     else this.#send(await signed, signing)
   }

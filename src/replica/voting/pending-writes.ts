@@ -1,6 +1,7 @@
 // Write-ahead buffer for the data that must be on disk before a signature is sent (protocol D1): the current height's
-// certificates and blocks, and the batches that blocks and commitments refer to. The driver flushes it in one write
-// before signing. Tracks which batches are already on disk, so that they are not rewritten with every vote.
+// certificates and blocks, and the batches that blocks and pool commitments refer to. The buffer is flushed in one
+// write before signing. This class also tracks which batches are already on disk, so that they are not rewritten with
+// every vote.
 import { heightOf } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import type { ChainStore, HeightFrame, PoolBatch } from '../../storage/index.ts'
@@ -17,9 +18,9 @@ export class PendingWrites {
   readonly #options: PendingWritesOptions
   /** Batches on disk: those of the pool, and those that votes of this height depend on. */
   readonly #stored = new Set<BatchId>()
-  /** Batches that were saved for a block but are not in the pool, which therefore does not report their removal. */
+  /** Batches that were saved for a block but are not in the pool. The pool never reports their removal. */
   readonly #unpooled = new Set<BatchId>()
-  /** Frames to save with the next signature. */
+  /** Blocks and certificates to save with the next signature. */
   #frames: HeightFrame[] = []
   #batches = new Map<BatchId, PoolBatch>()
 
@@ -41,7 +42,7 @@ export class PendingWrites {
     this.#frames.push({ kind: 'certificate', certificate })
   }
 
-  /** Adds a block and all of its batches, because a vote for it, or its proposal, depends on them. */
+  /** Adds a block and all of its batches, because proposing the block or voting for it depends on them. */
   addBlock(block: Block, batches: readonly Batch[]): void {
     const { clock, mempool } = this.#options
     this.#frames.push({ kind: 'block', block })
@@ -53,8 +54,8 @@ export class PendingWrites {
     }
   }
 
-  /** Adds a batch, preserving its pinned flag. Otherwise a batch from this node's clients would not be retransmitted
-   *  after a restart. */
+  /** Adds a batch with its `pinned` flag, which marks a batch from this node's clients. Without the flag, such a batch
+   *  would not be retransmitted after a restart. */
   addBatch(batch: Batch, receivedAt: TimeMs): void {
     if (this.#stored.has(batch.id)) return
     const pinned = this.#options.mempool.isPinned(batch.id)
@@ -66,22 +67,24 @@ export class PendingWrites {
     this.#stored.add(id)
   }
 
-  /** Flushes the buffer in one fsynced write. Durable when it resolves. */
+  /** Flushes the buffer in one fsynced write. The data is on disk when the promise resolves. */
   save(): Promise<void> {
     const frames = this.#frames
     const batches = [...this.#batches.values()]
     this.#frames = []
     this.#batches = new Map()
-    // Mark before the write, because a block finalized during it removes its batches from both the disk and this set.
+    // Mark the batches before the write. A block may be finalized during the write, which removes the block's batches
+    // from both the disk and `#stored`.
     for (const { batch } of batches) this.#stored.add(batch.id)
     return this.#options.store.saveStep({ frames, batches })
   }
 
   /** Call when a block has been appended.
-   *  @param goneBatches the block's batches, and those that left the pool with it. */
+   *  @param goneBatches the block's batches, and the other batches that left the pool when the block was appended. */
   onFinal(height: Height, goneBatches: Iterable<BatchId>): void {
     for (const id of goneBatches) this.#forget(id)
-    // These belong to blocks that were not finalized. If another block needs one, it is written again.
+    // The remaining unpooled batches belong to blocks that were not finalized. If another block needs such a batch, the
+    // batch is written again.
     for (const id of this.#unpooled) if (!this.#options.mempool.held().has(id)) this.#forget(id)
     this.#unpooled.clear()
     this.#frames = this.#frames.filter((frame) => heightOf(frame) > height)

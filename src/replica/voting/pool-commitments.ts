@@ -1,10 +1,10 @@
-// Builds this validator's pool commitments (protocol K1, K2): one per height, and none for a height that has ended.
-// Listed batches are retained and persisted with the signature. The driver calls this when the core requests a
-// commitment; sequencing/listing.ts selects the batches.
+// Builds this validator's pool commitments, its signed lists of pending batches (protocol K1, K2): one per height, and
+// none for a height that has ended. The listed batches are retained and persisted before signing. `make` is called when
+// the consensus core requests a commitment; sequencing/listing.ts selects the batches.
 //
 // Commitments are deliberately not throttled. A 40 ms minimum interval would save a quarter of the CPU time at 1,000
-// messages/s, but add 6 to 9 ms of latency. Listing fewer bytes on long chains would avoid failed views, but the
-// smaller blocks cost as much as those views.
+// messages/s, but add 6 to 9 ms of latency. Nor do commitments list fewer bytes as the chain grows. That would avoid
+// views (rounds) that time out, but the smaller blocks would cost as much as those views do.
 import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -27,7 +27,8 @@ export interface PoolCommitmentsOptions {
   readonly pendingWrites: PendingWrites
   readonly clock: Clock
   readonly sets: Pick<ValidatorSets, 'at' | 'newest'>
-  /** Provides the highest height known to be final from validators' claims. Nothing is listed up to that height. */
+  /** Provides the highest height known to be final from validators' claims. No commitment is made for that height or
+   *  below. */
   readonly heights: { readonly knownFinal: Height }
   readonly work: Pick<BlockWork, 'executed'>
   readonly lost: Pick<LostCommitments, 'has'> | undefined
@@ -42,13 +43,14 @@ export class PoolCommitments {
     this.#options = options
   }
 
-  /** Call when a height restarts, because its last commitment may not have been signed. */
+  /** Call when a height restarts, because the last commitment made may not have been signed. */
   beginAgain(): void {
     this.#lastHeight = 0
   }
 
   /** Returns the content of the next commitment; undefined if none is due.
-   *  @param assuming list the pool as it would be with this block appended, and nothing if it would be empty. */
+   *  @param wanted.assuming a block that is not final yet. The commitment lists the pool as it would be with that block
+   *  appended, and none is made if that pool would be empty. */
   make(wanted: {
     readonly height: Height
     readonly assuming?: BlockId
@@ -56,18 +58,21 @@ export class PoolCommitments {
   }): Pick<PoolCommitment, 'height' | 'time' | 'entries'> | undefined {
     const { height, assuming, evenIfEmpty } = wanted
     const { mempool, batches, head, core, pendingWrites, clock, sets, heights } = this.#options
-    // K1: one per height. The core asks again if the pool drains and refills before it sees the last commitment.
+    // K1: one per height. The core asks again if the pool drains and refills before the previous commitment has reached
+    // the core.
     if (height <= this.#lastHeight || this.#options.lost?.has(height) === true) return undefined
     // A syncing node would otherwise write and sign a useless commitment for every block.
     if (height <= heights.knownFinal) return undefined
     const rules = sets.at(height)
     assert(rules !== undefined, 'commits to a height whose validators are not known')
-    // An absent validator's early commitment (K3) lists nothing, because any batch that is pending now may end up in
-    // the block before it. Its only purpose is to show that the validator is online.
+    // A validator that is missing from recent blocks signs a commitment one height early, only to show that it is
+    // online (K3). That commitment lists nothing, because any batch that is pending now may end up in the current
+    // height's block.
     const isEarly = assuming === undefined && height > head.state.height + 1
     const leaving = this.#leavingWith(assuming)
     if (leaving === undefined) return undefined
-    // Just before limits rise or eras start, the pool may hold batches that are valid only at later heights.
+    // Just before the chain raises its limits or enables eras (epochs), the pool may hold batches that are not valid
+    // until that change.
     const pool = [...(isEarly ? [] : mempool.inOrder())].filter(
       ({ batch, isWithheld }) => !isWithheld && (rules === sets.newest || isListable(rules.set, batch)),
     )
@@ -99,7 +104,8 @@ export class PoolCommitments {
     return certainBatches({ commitments: core.commitments.values(), rules, sizeOf })
   }
 
-  /** Undefined if the block's content is not known. */
+  /** The batches that would leave the pool if the block were appended; undefined if the block's content is not
+   *  known. */
   #leavingWith(assuming: BlockId | undefined): ReadonlySet<BatchId> | undefined {
     if (assuming === undefined) return new Set()
     const executed = this.#options.work.executed(assuming)

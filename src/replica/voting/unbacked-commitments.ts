@@ -1,6 +1,7 @@
-// When no validator may fail (f = 0), a block needs every commitment and every listed batch, so one commitment whose
-// batches were lost with a database would halt the chain. Each validator drops such a commitment (protocol D12), and
-// the validator that signed it then replaces it (D11, lost-commitments.ts).
+// A pool commitment is a validator's signed list of pending batches. It is unbacked if those batches were lost with a
+// database. When no validator may fail (f = 0), a block needs every commitment and every listed batch, so one unbacked
+// commitment would halt the chain. Each validator therefore drops it (protocol D12), and the validator that made it
+// signs a replacement after one minute (D11, lost-commitments.ts).
 import type { CoreState } from '../../consensus/index.ts'
 import type { BatchId, Height, PoolCommitment, Statement } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
@@ -16,9 +17,11 @@ interface UnbackedCommitmentsOptions {
   readonly log: Log
 }
 
-/** Well below the one minute of D11, so that the others accept the replacement when it arrives. */
+/** How long to wait for missing batches. Well below the one minute of D11, so that the others accept the replacement
+ *  when it arrives. */
 const timeoutMs = 15_000
-/** The one minute of D11, minus an allowance for clock skew between a validator's nodes. */
+/** Minimum time between a commitment and its replacement: the one minute of D11, minus an allowance for clock skew
+ *  between a validator's nodes. */
 const replacedAfterMs = 50_000
 
 export class UnbackedCommitments {
@@ -36,14 +39,15 @@ export class UnbackedCommitments {
     if (this.#needsAll) clock.schedule(timeoutMs, () => this.#forget(height))
   }
 
-  /** Whether the core must ignore this commitment. It counts again as soon as its batches arrive. */
+  /** Whether the consensus core must ignore this commitment. The commitment counts again as soon as its batches
+   *  arrive. */
   has({ height, entries }: PoolCommitment): boolean {
     return height === this.#height && entries.some(({ batchId }) => this.#isMissing(batchId))
   }
 
-  /** Whether two statements are a commitment and its replacement (D11). Such a pair is not reported as evidence,
-   *  because followers and nodes that were offline still hold the first one. Two processes with one key, by contrast,
-   *  sign at about the same time. */
+  /** Whether two statements are a commitment and its replacement (D11). Followers and nodes that were offline may still
+   *  hold the first commitment and so see both, but the pair is not reported as double-signing. The times tell the
+   *  cases apart: two processes with one key sign at about the same time. */
   isReplacement([first, second]: readonly [Statement, Statement]): boolean {
     if (first.kind !== 'pool-commitment' || second.kind !== 'pool-commitment') return false
     return this.#needsAll && Math.abs(first.commitment.time - second.commitment.time) >= replacedAfterMs

@@ -1,18 +1,19 @@
-// Adaptive timeout for a height's first view (protocol V9). It tracks measured view durations, within the operator's
-// bounds, so that an offline leader costs little. The estimator is TCP's retransmission timer (RFC 6298): a smoothed
-// mean and deviation, doubled for every view that ends without a block until a view is measured again. The timeout
-// only decides when a validator abandons a view, so a bad estimate costs time, never safety.
+// Adaptive timeout for a height's first view, or consensus round (protocol V9). The timeout tracks measured view
+// durations, within the operator's bounds, so that an offline leader costs little. The estimator is TCP's
+// retransmission timer (RFC 6298): a smoothed mean and deviation. The timeout doubles for every view that ends without
+// a block, until a view is measured again. The timeout only decides when a validator abandons a view, so a bad estimate
+// costs time, never safety.
 //
-// The first view is deliberately not extended for blocks that are slow to execute. Extending it would spare slow nodes
-// with a long chain a second view, but expensive blocks would raise the timeout for every leader: a leader that sends
-// pool commitments and never proposes would cost 12 s per turn instead of 1.5 s. Any cap on the extension that prevents
-// this also removes its benefit.
+// The first view is deliberately not extended for blocks that are slow to execute. An extension would save slow nodes
+// with a long chain from needing a second view. But expensive blocks would then raise the timeout for every leader, and
+// a leader that looks online but never proposes would cost 12 s per turn instead of 1.5 s. A cap that is low enough to
+// prevent this would also make the extension useless.
 
 /** RFC 6298, section 2. */
 const meanGain = 1 / 8
 const deviationGain = 1 / 4
 const deviations = 4
-/** Allows for a block with twice the messages of recent ones. */
+/** Factor on the estimate, to allow for a block with twice as many messages as recent blocks. */
 const margin = 2
 
 export class ViewPace {
@@ -36,7 +37,8 @@ export class ViewPace {
 
   /** Timeout of the next height's first view. */
   get timeoutMs(): number {
-    // Failures double the minimum too: doubling an estimate far below it, or one of 0, would change nothing.
+    // Apply the minimum before doubling. Doubling an estimate that is 0, or far below the minimum, would change
+    // nothing.
     return Math.min(this.#maxMs, this.#measuredMs * 2 ** this.#failures)
   }
 
@@ -47,9 +49,9 @@ export class ViewPace {
     return Math.max(this.#minMs, margin * (meanMs + deviations * deviationMs))
   }
 
-  /** Call when a view's timer is armed: for the first view once there are enough commitments for a block, for a later
-   *  view once the previous ones have failed. Returns this height's first-view timeout in milliseconds. Later views
-   *  double that value, which itself stays fixed for the height. */
+  /** Call when a view's timer is armed. The first view's timer is armed once there are enough pool commitments for a
+   *  block, and every other view's once the previous views have failed. Returns the first view's timeout in
+   *  milliseconds. That value is fixed for the height, and the caller doubles it for each further view. */
   onViewTimer({ height, view, nowMs }: { height: number; view: number; nowMs: number }): number {
     if (this.#due?.height !== height) this.#due = { height, ms: this.timeoutMs }
     this.#current = { height, view, sinceMs: nowMs }
@@ -64,8 +66,9 @@ export class ViewPace {
     if (current?.height !== height || view !== current.view) return
     const tookMs = Math.min(nowMs - current.sinceMs, this.#maxMs)
     if (view === 0) this.#failures = 0
-    // If the timeout is too short for some blocks, first views sample only the fast ones, which would keep it too
-    // short. So a later view counts if it took longer than the estimate.
+    // If the timeout is too short for some blocks, only the fast blocks succeed in a first view, and measuring only
+    // those would keep the timeout too short. So a view after the first is measured too, if it took longer than the
+    // estimate.
     else if (tookMs <= this.#measuredMs) return
     if (this.#estimate === undefined) {
       this.#estimate = { meanMs: tookMs, deviationMs: tookMs / 2 }

@@ -1,4 +1,5 @@
-// Creates and caches this validator's VRF proofs as leader (protocol §3.5). One proof serves every view of a height.
+// Creates and caches this validator's VRF proofs as leader (protocol §3.5). One proof serves every view (round) of a
+// height.
 import type { HeightContext } from '../../consensus/index.ts'
 import { vrfInput } from '../../crypto/native/index.ts'
 import type { Genesis, Hash } from '../../types/index.ts'
@@ -20,9 +21,9 @@ export class VrfProofs {
     this.#options = options
   }
 
-  /** Returns the proof for the height after the tip. It takes no height from the caller, whose height may already have
-   *  ended: a proof over that height and the new beacon would be cached, and would make this validator's next blocks
-   *  invalid. */
+  /** Returns the proof for the height after the tip. The height is not a parameter, because the caller's height may
+   *  already have ended. A proof over an ended height and the tip's random beacon would be cached, and would make this
+   *  validator's next blocks invalid. */
   prove(): Uint8Array | Promise<Uint8Array> {
     const { head, genesis, keys } = this.#options
     const { height, beacon } = head.state
@@ -40,7 +41,7 @@ export class VrfProofs {
   }
 
   /** Precomputes the proof. A height's first leader is known from the previous block, so the first message on an idle
-   *  network need not wait for it. */
+   *  network need not wait for the proof. */
   proveAhead({ height }: HeightContext): void {
     const { clock, head } = this.#options
     clock.schedule(0, () => {
