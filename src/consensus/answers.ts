@@ -1,4 +1,5 @@
-// Handles the responses to the core's outputs: fetched and built blocks, validation results and timer expiries.
+// Handles the responses to the consensus core's outputs: fetched and built blocks, validation results and timer
+// expiries.
 import type { Input } from './input.ts'
 import { noteBlock, noteVerdict } from './proposals.ts'
 import type { CoreState } from './state.ts'

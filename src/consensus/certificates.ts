@@ -1,5 +1,5 @@
 // Vote tallying and quorum certificates. Aggregates votes into certificates, detects equivocation (E1), and applies
-// each certificate regardless of how this validator voted (V6, V7, V8).
+// each certificate regardless of how this validator voted (V6, V7, V8). Rule labels refer to docs/protocol.md.
 import { assert } from '../util/assert.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type {
@@ -21,7 +21,8 @@ export function noteVote(state: CoreState, vote: Verified<Vote>, outputs: Output
   if (certificate !== undefined) noteCertificate(state, certificate, outputs)
 }
 
-/** Returns false if the vote is not counted: it is stale, too far ahead, a duplicate or an equivocation.
+/** Adds a vote to its view's tally. Returns false instead if the vote is stale, too far ahead, a duplicate or an
+ *  equivocation.
  *  @param contradicted finds a counted vote that conflicts with this one. */
 export function countVote(
   state: CoreState,
@@ -63,7 +64,7 @@ export function noteCertificate(
       if (view.nullification !== undefined) return
       view.nullification = certificate
       announce(certificate, outputs)
-      // V6: U(v) advances to view v+1.
+      // V6: a nullification of view v advances this node to view v+1.
       enterView(state, certificate.view + 1)
       return
     case 'notarization':
@@ -94,7 +95,7 @@ export function noteSigners(state: CoreState, { height, signatures }: Certificat
   return true
 }
 
-/** Fetches the notarized block if it is missing. V6: N(v,·) advances to view v. */
+/** Fetches the notarized block if it is missing. V6: a notarization in view v advances this node to view v. */
 export function followNotarization(
   state: CoreState,
   { view, blockId, signatures }: Notarization,
@@ -107,7 +108,7 @@ export function followNotarization(
   enterView(state, view)
 }
 
-/** V7: F(v,B) from any view finalizes B and ends the height. */
+/** V7: a finalization from any view makes its block final and ends the height. */
 export function endHeight(state: CoreState, finalization: Finalization, outputs: Output[]): void {
   state.finalization = finalization
   const block = state.blocks.get(finalization.blockId)?.block
@@ -127,7 +128,8 @@ export function blockOf(vote: Vote): BlockVote['blockId'] | undefined {
   return vote.kind === 'nullify' ? undefined : vote.blockId
 }
 
-/** V8: forwards a newly seen certificate. D1: persists it before signing anything that depends on it. */
+/** V8: forwards a newly seen certificate. D1: the certificate is persisted before anything that depends on it is
+ *  signed. */
 function announce(certificate: Certificate, outputs: Output[]): void {
   outputs.push({ kind: 'save-certificate', certificate }, { kind: 'forward-certificate', certificate })
 }

@@ -1,4 +1,6 @@
-// Collects pool commitments and decides when this validator issues its own (K1, K3).
+// Collects pool commitments, each validator's signed list of its pending batches, and decides when this validator
+// issues its own (protocol K1, K3). The consensus core only requests a commitment; the driver, which executes the
+// core's outputs, signs it.
 import { exceedsByzantine, powerOf } from '../quorum/index.ts'
 import type { PoolCommitment, Verified } from '../types/index.ts'
 import { equalBytes } from '../util/bytes.ts'
@@ -22,9 +24,9 @@ export function noteCommitment(
   }
 }
 
-/** K3: if the pool triggered the request for a commitment, the driver may have signed none, for example because the
- *  pool held only the last block's batches. So once the pool is empty, the request is forgotten. The next trigger must
- *  repeat it, or the height could stall forever. */
+/** Records whether the pool has work. K3: a request that the pool triggered may yield no commitment, for example
+ *  because the pool held only the last block's batches. Such a request is forgotten once the pool is empty, so that the
+ *  next trigger makes a new one. Without a new request, the height could stall forever. */
 export function notePool(state: CoreState, hasWork: boolean): void {
   state.hasWork = hasWork
   if (hasWork || !state.commitmentIsTentative) return
@@ -32,14 +34,14 @@ export function notePool(state: CoreState, hasWork: boolean): void {
   state.commitmentIsTentative = false
 }
 
-/** K1: records our own commitment for this height or the next, so that it is not requested again. */
+/** K1: records our own commitment for this height or the next, so that the core does not request it again. */
 export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment): void {
   state.commitmentAskedFor = Math.max(state.commitmentAskedFor, commitment.height)
   state.commitmentIsTentative = false
 }
 
-/** K3: whether other validators have started the height. This takes power above l, because validators with less may all
- *  be Byzantine, or be absent ones that commit early in order to rejoin. */
+/** K3: whether other validators have started the height. Together those validators must hold more voting power than may
+ *  be Byzantine. A smaller group may be all Byzantine, or may consist of absent validators (see `commitEarly`). */
 export function isHeightStarted({ context, heardFrom }: Pick<CoreState, 'context' | 'heardFrom'>): boolean {
   const { powers, thresholds } = context.voters
   return exceedsByzantine(thresholds, powerOf(powers, heardFrom))
@@ -58,10 +60,11 @@ export function commitPool(state: CoreState, outputs: Output[]): boolean {
   return true
 }
 
-/** K3: an absent validator issues its commitments for a height and the next as soon as the first starts, even with an
- *  empty pool. Otherwise a distant validator's commitment would always arrive after a quorum's, no block would attach
- *  it, and L2 would keep the validator demoted forever. This rule runs before `commitPool`, because a request from that
- *  rule may yield no commitment, and the height could then stall. */
+/** K3: lets an absent validator rejoin. A validator is absent if no recent block attaches a commitment from it, and
+ *  leaders do not wait for it (L2). As soon as height h starts, an absent validator issues its commitments for h and
+ *  h+1, even with an empty pool. Without this head start, a distant validator's commitment would always arrive too late
+ *  to be attached, and the validator would stay absent forever. This rule runs before `commitPool`, whose request may
+ *  yield no commitment and could then stall the height. */
 export function commitEarly(state: CoreState, outputs: Output[]): boolean {
   const { height, isAbsent, nextVoters } = state.context
   const due = Math.max(height, state.commitmentAskedFor + 1)

@@ -26,18 +26,19 @@ export type Timer =
 export interface Voters {
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
-  /** This node's validator index. Without it the node only observes and never signs. */
+  /** This node's validator index. A node without an index only observes and never signs. */
   readonly self?: ValidatorIndex
 }
 
-/** Consensus parameters for a height, derived from the previous block. */
+/** Consensus parameters for one height, derived from the previous block. */
 export interface HeightContext {
   readonly height: Height
-  /** `leaderOrder` for this height. */
+  /** The order in which validators lead the views of this height (`leaderOrder`). */
   readonly leaders: readonly ValidatorIndex[]
   /** Validators that a leader does not wait for (L2). */
   readonly demoted: ReadonlySet<ValidatorIndex>
-  /** Whether this node's validator is demoted only because it counts as absent (K3). */
+  /** Whether this node's validator is demoted only for being absent: no recent block attaches its pool commitment
+   *  (K3). */
   readonly isAbsent?: boolean
   readonly voters: Voters
   /** Validators of the next height, whose commitments are issued and collected in advance (K3). */
@@ -52,7 +53,7 @@ export interface RestoredHeight {
   readonly blocks: readonly Block[]
   /** Our own commitments for this height and the next. */
   readonly commitments: readonly Verified<PoolCommitment>[]
-  /** Everything in the signing record for this height. */
+  /** Our own votes and proposals for this height, from the double-sign protection record. */
   readonly votes: readonly Verified<Vote>[]
   readonly proposals: readonly Verified<Proposal>[]
 }

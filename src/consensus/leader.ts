@@ -3,9 +3,9 @@ import { sha256 } from '../crypto/portable/hash.ts'
 import { fromHex } from '../crypto/portable/hex.ts'
 import type { Hash, ValidatorIndex, View } from '../types/index.ts'
 
-/** L1, L2: the order in which validators with power lead the views of a height. They are sampled without replacement,
- *  weighted by power, using SHA-256(beacon(h−1) ‖ k). A stable partition then moves those in `demoted` (absent, or
- *  convicted by on-chain evidence) to the end. */
+/** L1, L2: the order in which validators with voting power lead the views of height h. Validators are drawn without
+ *  replacement, weighted by power. Draw k uses SHA-256(beacon ‖ k), where `beacon` is the random value of block h−1. A
+ *  stable partition then moves the validators in `demoted` (absent, or convicted by on-chain evidence) to the end. */
 export function leaderOrder(options: {
   beacon: Hash
   powers: readonly number[]

@@ -13,7 +13,7 @@ export function deferToNextHeight(state: CoreState, input: Input): void {
   if (input.kind === 'pool-commitment' && sender === state.context.nextVoters.self)
     noteOwnCommitment(state, input.commitment)
   const kept = state.next.get(sender) ?? []
-  // Peers retransmit their frames. Duplicates must not crowd out later inputs.
+  // Peers retransmit, so the same input may arrive again. Duplicates must not crowd out later inputs.
   if (kept.length >= nextHeightInputsPerValidator || kept.some((other) => isSame(other, input))) return
   state.next.set(sender, [...kept, input])
 }

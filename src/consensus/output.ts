@@ -1,6 +1,6 @@
-// Outputs of the consensus core. The driver executes a step's outputs in a fixed order: save, sign, send, then the
-// rest. This enforces the write-ahead rule: no signature is sent until the data it depends on is on disk (protocol
-// D1).
+// Outputs of the consensus core. The driver (replica/voting/driver.ts) executes a step's outputs in a fixed order:
+// save, sign, send, then the rest. This enforces the write-ahead rule: no signature is sent until the data that the
+// signature depends on is on disk (protocol D1).
 import type {
   Block,
   BlockId,
@@ -26,8 +26,8 @@ export type Output =
   | { readonly kind: 'sign-vote'; readonly body: VoteBody }
   /** Like `sign-vote`. A new proposal carries `block`; a re-proposal may refer to it by id. */
   | { readonly kind: 'sign-proposal'; readonly proposal: Omit<Proposal, 'leader' | 'signature'> }
-  /** Selects entries from the pool, as if block `assuming` were final, then signs and sends the commitment and feeds it
-   *  back as an input. */
+  /** Builds a pool commitment as if block `assuming` were final, then signs it, sends it and feeds it back as an
+   *  input. */
   | {
       readonly kind: 'make-commitment'
       readonly height: Height
@@ -38,7 +38,7 @@ export type Output =
   | { readonly kind: 'forward-certificate'; readonly certificate: Certificate }
   /** V8s: forwards a newly seen pool commitment, or a proposal without its block. */
   | { readonly kind: 'forward-statement'; readonly statement: Statement }
-  /** Resends our own frames from before a restart. */
+  /** Resends the votes, proposals and commitments that this validator signed before a restart. */
   | { readonly kind: 'resend-own' }
   | { readonly kind: 'arm-timer'; readonly timer: Timer; readonly growth: number }
   | {
@@ -49,15 +49,16 @@ export type Output =
     }
   | { readonly kind: 'check-block'; readonly block: Block }
   | { readonly kind: 'fetch-block'; readonly blockId: BlockId; readonly holders: readonly ValidatorIndex[] }
-  /** Immediately requests frames of this height that peers must have. */
+  /** Immediately asks peers for consensus messages of this height that this node lacks. */
   | { readonly kind: 'fetch-view' }
-  /** V7: appends the final block, which ends the height. If `block` is absent, it must be fetched first. */
+  /** V7: appends the final block, which ends the height. If `block` is absent, the driver must fetch the block
+   *  first. */
   | { readonly kind: 'append-block'; readonly finalization: Finalization; readonly block?: Block }
   /** Equivocation: two conflicting statements from one validator (protocol E1). */
   | { readonly kind: 'evidence'; readonly pair: readonly [Statement, Statement] }
-  /** Schedules `woken` for this time on the monotonic clock. Replaces the previous request. */
+  /** Schedules a `woken` input for this time on the monotonic clock. Replaces the previous request. */
   | { readonly kind: 'wake'; readonly atMs: number }
-  /** A1: the core considers itself away (offline) until it receives `back`. */
+  /** A1: the core considers itself away (offline) until it receives a `back` input. */
   | { readonly kind: 'away'; readonly reason: 'late-timer' | 'far-behind' }
   /** X1: two blocks are final at one height, which violates the fault model. */
   | { readonly kind: 'fork'; readonly finalizations: readonly [Finalization, Finalization] }

@@ -1,4 +1,4 @@
-// Records incoming proposals and blocks (P3, L1) for rule V1 to vote on.
+// Records incoming proposals and blocks (protocol P3, L1) for voting.ts to vote on.
 import type { Block, BlockId, Proposal, Verified } from '../types/index.ts'
 import { noteCertificate } from './certificates.ts'
 import { leaderOf } from './leader.ts'
@@ -32,8 +32,8 @@ export function keepProposal(state: CoreState, proposal: Verified<Proposal>, out
 /** Keeps a block only if a proposal or notarization refers to it, so that untrusted peers cannot exhaust memory. */
 export function noteBlock(state: CoreState, block: Block): void {
   const known = state.blocks.get(block.id)
-  // Replace the known copy, which may be unsigned: two nodes of this validator may have built the same block, and only
-  // one of them gets the signature.
+  // Replace the known copy, which may be unsigned. If this validator runs two nodes, both may have built the same
+  // block, and only one node gets the signature.
   if (known !== undefined) state.blocks.set(block.id, { ...known, block })
   if (known !== undefined || !isNamed(state, block.id)) return
   // V1: the block's proposer must be the leader of the view in which it was built.
@@ -41,7 +41,7 @@ export function noteBlock(state: CoreState, block: Block): void {
   state.blocks.set(block.id, { block, verdict: isByLeader ? 'unchecked' : 'invalid' })
 }
 
-/** Records the result of the driver's block validation (V1). */
+/** Records the result of a block's validation (V1), which runs outside the consensus core. */
 export function noteVerdict(state: CoreState, blockId: BlockId, isValid: boolean): void {
   const known = state.blocks.get(blockId)
   if (known !== undefined && known.verdict !== 'invalid') known.verdict = isValid ? 'valid' : 'invalid'

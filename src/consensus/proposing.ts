@@ -1,4 +1,4 @@
-// The leader's logic: when to propose, and which block (P1, P2, P3).
+// The leader's logic: when to propose, and which block (protocol P1, P2, P3).
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import { mark } from '../util/marks.ts'
 import type { Block, BlockId, Certificate, Notarization } from '../types/index.ts'
@@ -9,8 +9,9 @@ import { type CoreState, viewOf } from './state.ts'
 /** Maximum number of certificates in a proposal. The latest are included; nodes request older ones. */
 const justificationMax = 64
 
-/** P2, P3: the leader of the current view proposes once. It re-proposes the highest notarized block that it can
- *  justify; otherwise it builds a new block and proposes when that is ready. */
+/** P2, P3: the leader of the current view proposes once. If an earlier view has a notarized block, the leader
+ *  re-proposes the block of the highest such view. If none has, the leader builds a new block and proposes it when it
+ *  is ready. */
 export function propose(state: CoreState, outputs: Output[]): boolean {
   return isToPropose(state) && proposeOn(state, highestBelow(state), outputs)
 }
@@ -21,7 +22,8 @@ export function isToPropose(state: CoreState): boolean {
   return own.proposed === undefined && !own.nullify && state.ownBlock !== 'building'
 }
 
-/** @param highest the notarization whose block is re-proposed; undefined for a new block. */
+/** Takes the next step towards a proposal in the current view. Returns whether the state changed.
+ *  @param highest the notarization whose block is re-proposed; undefined for a new block. */
 export function proposeOn(state: CoreState, highest: Notarization | undefined, outputs: Output[]): boolean {
   const justification = justificationOf(state, highest)
   if (justification === undefined) {
@@ -42,8 +44,8 @@ export function proposeOn(state: CoreState, highest: Notarization | undefined, o
   return sign(state, { blockId: block.id, block, justification }, outputs)
 }
 
-/** P1: waits for a quorum of commitments and, in view 0, a short grace period for the remaining validators that are not
- *  demoted. */
+/** P1: requests a new block once a quorum's pool commitments have arrived. In view 0, the leader first gives the
+ *  remaining validators a short grace period, unless they are all demoted (absent or convicted of equivocation). */
 function buildBlock(state: CoreState, outputs: Output[]): boolean {
   const { context, commitments } = state
   const { powers, thresholds } = context.voters
@@ -82,8 +84,9 @@ function highestBelow(state: CoreState): Notarization | undefined {
   return undefined
 }
 
-/** The certificates that justify a proposal in the current view (P4, P5): N(v',B) plus U for every view in between, or
- *  U for every lower view. Undefined if any is missing. */
+/** The certificates that justify a proposal in the current view (P4, P5); undefined if any is missing. A re-proposal
+ *  needs the notarization `highest` and a nullification of every view since. A new block needs a nullification of every
+ *  earlier view. */
 function justificationOf(state: CoreState, highest: Notarization | undefined): Certificate[] | undefined {
   const nullifications: Certificate[] = []
   for (let below = state.view - 1; below > (highest?.view ?? -1); below--) {

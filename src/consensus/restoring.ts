@@ -1,5 +1,5 @@
-// Crash recovery (D2): restores the height at which the node stopped. Earlier signatures remain binding. Certificates,
-// blocks and our own votes are replayed like new inputs.
+// Crash recovery (D2): restores the height at which the node stopped. What this validator signed before the crash still
+// binds it. Certificates, blocks and our own votes are replayed like new inputs.
 import { enterView, noteCertificate, noteVote } from './certificates.ts'
 import { noteOwnCommitment } from './collecting.ts'
 import type { RestoredHeight } from './input.ts'
@@ -40,9 +40,9 @@ export function resume(state: CoreState, outputs: Output[]): void {
   outputs.push({ kind: 'resend-own' })
 }
 
-/** V6: votes are cast only in the current view, which must not regress across a restart. Replaying N(v,·) advances only
- *  to v. But if this validator signed anything in v+1, the finalize timer of v had expired before the restart, so it
- *  enters v+1 without waiting again. */
+/** V6: votes are cast only in the current view, which must not regress across a restart. Replaying a notarization of
+ *  view v advances only to v, and entering v+1 normally waits for a timer. If this validator signed anything in v+1,
+ *  that timer had expired before the restart, so the validator enters v+1 immediately. */
 function enterSignedView(state: CoreState): void {
   const signed = [...state.views].filter(([, { own }]) => Object.keys(own).length > 0).map(([view]) => view)
   const highest = Math.max(0, ...signed)

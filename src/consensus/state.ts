@@ -1,5 +1,5 @@
-// Consensus state for the current height, plus buffered inputs for the next. Plain data, so that the exhaustive search
-// and the simulator can copy, compare and print it.
+// Consensus state for the current height, plus buffered inputs for the next. Plain data, so that tests (the exhaustive
+// search and the simulator) can copy, compare and print it.
 import type {
   Block,
   BlockId,
@@ -19,7 +19,8 @@ import type { HeightContext, Input, Voters } from './input.ts'
 import type { Output } from './output.ts'
 import { createSynchrony, type Synchrony, type SynchronousView } from './synchronous/state.ts'
 
-/** How many views ahead of the current one votes and proposals are kept. Certificates need no such bound. */
+/** Votes and proposals more than this many views ahead of the current one are dropped. Certificates need no such
+ *  bound. */
 export const viewsAhead = 8
 /** Votes more than this many views behind the current one are dropped. Certificates are kept. */
 export const viewsBehind = 64
@@ -29,7 +30,7 @@ export const nextHeightInputsPerValidator = 8
 /** Key of `CoreState.next` for certificates, which have no single sender. */
 export const certificateSender: ValidatorIndex = -1
 
-/** What this validator has signed in a view. Restored from the signing record to prevent double-signing. */
+/** What this validator has signed in a view. Restored from disk after a restart, to prevent double-signing. */
 export interface OwnVotes {
   notarize?: BlockId
   nullify?: true
@@ -48,7 +49,7 @@ export interface ViewState {
   readonly notarized: Set<BlockId>
   nullification?: Nullification
   readonly own: OwnVotes
-  /** The timer expired while this was the current view. */
+  /** The view timer expired while this was the current view. */
   timedOut: boolean
   /** Only in the synchronous model. */
   readonly synchronous?: SynchronousView
@@ -63,7 +64,7 @@ export interface KnownBlock {
 export interface CoreState {
   context: HeightContext
   view: View
-  /** V9: the timers of the current view. */
+  /** V9: whether each timer of the current view has been started. */
   viewTimerArmed: boolean
   finalizeTimerArmed: boolean
   /** The block that this validator is building as leader of the current view; absent if none was requested. */
@@ -74,14 +75,14 @@ export interface CoreState {
   readonly views: Map<View, ViewState>
   readonly commitments: Map<ValidatorIndex, Verified<PoolCommitment>>
   readonly blocks: Map<BlockId, KnownBlock>
-  /** Validators that sent anything for this height (K3), and those that sent a vote (V9). */
+  /** Validators that sent anything for this height (K3). `votersSeen` has those that sent a vote (V9). */
   readonly heardFrom: Set<ValidatorIndex>
   readonly votersSeen: Set<ValidatorIndex>
   hasWork: boolean
   emptyBlockDue: boolean
-  /** Height of the last commitment requested from the driver. */
+  /** Height of the last pool commitment that this validator was asked to sign (`make-commitment`). */
   commitmentAskedFor: Height
-  /** The pool triggered the request, so no commitment is issued if the pool has since emptied (K3). */
+  /** Only pending batches triggered that request, so it yields no commitment if the pool has since emptied (K3). */
   commitmentIsTentative: boolean
   finalization?: Finalization
   /** Buffered inputs for the next height, by validator. */
@@ -90,7 +91,7 @@ export interface CoreState {
   readonly synchrony?: Synchrony
 }
 
-/** State of the synchronous model. */
+/** State in the synchronous fault model, which assumes a bound D on network delay. */
 export interface SynchronousCore extends CoreState {
   readonly views: Map<View, SynchronousViewState>
   readonly synchrony: Synchrony
@@ -128,9 +129,9 @@ export function createState(voters: Voters, deltaMs?: number): CoreState {
   }
 }
 
-/** Resets the state for a new height. Inputs buffered for it are kept. */
+/** Resets the state for a new height. Inputs buffered for that height are kept. */
 export function beginHeight(state: CoreState, context: HeightContext, outputs: Output[]): void {
-  // A restarted height requests its commitment again, unless the signing record has one.
+  // A restarted height requests its commitment again, unless a signed one is restored from disk.
   if (state.context.height === context.height) state.commitmentAskedFor = context.height - 1
   state.context = context
   beginView(state, 0)
@@ -187,7 +188,8 @@ export function proposalsOf({ proposal, synchronous }: ViewState): Proposal[] {
   return proposal === undefined ? [] : [proposal]
 }
 
-/** Whether the view is fully notarized, so that further votes for its blocks add nothing. */
+/** Whether further notarize votes in this view add nothing. That takes a notarization, and in the synchronous model a
+ *  strong one: signed by so much power that any two such groups share an honest validator. */
 export function isNotarizedWhole({ notarization, synchronous }: ViewState): boolean {
   if (synchronous === undefined) return notarization !== undefined
   return [...synchronous.notarizations.values()].some(({ strongMs }) => strongMs !== undefined)

@@ -2,8 +2,9 @@
 // deterministic: it consumes verified inputs and timer events, mutates only the given state, and returns outputs.
 // replica/voting/driver.ts and the simulator feed it one input at a time. Rule numbers refer to docs/protocol.md.
 //
-// A step has two phases. First `note` records the input; its only other effect is that certificates advance the view,
-// regardless of how this validator votes (V6, V7, V8). Then the rules below act on the recorded state.
+// A step has two phases. First, the function `note` records the input. A certificate takes effect in this phase,
+// regardless of how this validator voted: it is forwarded, and may advance the view or end the height (V6, V7, V8).
+// Second, the rules below act on the recorded state.
 import { noteAnswer } from './answers.ts'
 import { noteCertificate, noteVote } from './certificates.ts'
 import { commitEarly, commitPool, noteCommitment, notePool } from './collecting.ts'

@@ -1,5 +1,5 @@
-// Consensus timeouts: arms timers and handles their expiry (V6, V9, K3, P1). replica/voting/core-timers.ts sets their
-// durations.
+// Consensus timeouts: arms timers and handles their expiry (V6, V9, K3, P1). replica/voting/core-timers.ts sets each
+// timer's duration.
 import { exceedsByzantine, isQuorum, powerOf } from '../quorum/index.ts'
 import { enterView } from './certificates.ts'
 import type { Timer } from './input.ts'
@@ -13,7 +13,7 @@ export function noteTimer(state: CoreState, timer: Timer): void {
       if (timer.view === state.view) viewOf(state, timer.view).timedOut = true
       return
     case 'finalize':
-      // V6: N(v,·) advances to view v+1 if no finalization follows in time.
+      // V6: if view v is notarized and no finalization follows in time, advance to view v+1.
       if (timer.view === state.view && state.views.get(timer.view)?.notarization !== undefined)
         enterView(state, timer.view + 1)
       return
@@ -25,7 +25,7 @@ export function noteTimer(state: CoreState, timer: Timer): void {
   }
 }
 
-/** V9: arms the view timer and, after N(v,·), the finalization timer, each once per view. */
+/** V9: arms the view timer and, once the view is notarized, the finalize timer. Each is armed once per view. */
 export function armTimers(state: CoreState, outputs: Output[]): boolean {
   const { view } = state
   if (armViewTimer(state, view, outputs)) return true
@@ -44,9 +44,9 @@ export function armViewTimer(state: CoreState, growth: number, outputs: Output[]
   return true
 }
 
-/** V9: view 0 starts with a quorum of commitments, or votes of power > l. If view 0 is already notarized, its timer is
- *  not armed: it would serve no purpose, and the adaptive timeout would record a view that took no time. Later views
- *  start on entry. */
+/** V9: whether the current view's timer should start. Views above 0 start on entry. View 0 starts with a quorum of pool
+ *  commitments, or with votes from more power than may be Byzantine. If view 0 is already notarized, a timer would
+ *  serve no purpose, and would make the adaptive timeout record a view that took no time. */
 function isViewUnderWay(state: CoreState): boolean {
   if (state.view > 0) return true
   if (state.views.get(0)?.notarization !== undefined) return false

@@ -1,4 +1,5 @@
-// The voting rules (V1 to V4). Each rule performs at most one pending action and returns whether the state changed.
+// The voting rules (protocol V1 to V4). Each rule performs at most one pending action and returns whether the state
+// changed.
 import { exceedsFaulty, powerOf } from '../quorum/index.ts'
 import { mark } from '../util/marks.ts'
 import type { Block, BlockId, View } from '../types/index.ts'
@@ -6,12 +7,12 @@ import { leaderOf } from './leader.ts'
 import type { Output } from './output.ts'
 import { type CoreState, type ViewState, viewOf } from './state.ts'
 
-/** V1: votes once per view to notarize the leader's proposal, if it is justified and valid and all its batches are
- *  available. */
+/** V1: votes once per view to notarize the leader's proposal. The block must be valid, justified by certificates of the
+ *  earlier views (`isJustified`), and have all its batches available. */
 export function notarize(state: CoreState, outputs: Output[]): boolean {
   const { proposal, own } = state.views.get(state.view) ?? {}
-  // A leader does not wait to receive its own proposal, so both signatures share one signing-record write and one
-  // packet.
+  // A leader does not wait to receive its own proposal, so the proposal and the leader's vote share one disk write and
+  // one packet.
   const blockId = proposal?.blockId ?? own?.proposed
   if (blockId === undefined || own?.notarize !== undefined) return false
   const block = checkBlock(state, blockId, outputs)
@@ -45,8 +46,8 @@ export function signNotarize(state: CoreState, block: Block, outputs: Output[]):
   return sign(state, { kind: 'notarize', view: state.view, blockId: block.id }, outputs)
 }
 
-/** V2: votes to finalize on N(v,B) from any view, unless nullify(v) was sent. Also issues the commitment for the next
- *  height (K3), so that collection is pipelined and adds no latency under load. */
+/** V2: votes to finalize a block that is notarized in any view, unless this validator voted to nullify that view. Also
+ *  issues the pool commitment for the next height (K3), so that collecting commitments adds no latency under load. */
 export function finalize(state: CoreState, outputs: Output[]): boolean {
   if (state.context.voters.self === undefined) return false
   for (const [view, { notarization, own }] of state.views) {
@@ -70,8 +71,9 @@ export function signFinalize(
   return true
 }
 
-/** V3, V4: votes to nullify the current view if it timed out without a notarization, its leader abandoned it, or at
- *  least one honest validator has nullified it. Never after voting to finalize. */
+/** V3, V4: votes to nullify the current view if the view timed out without a notarization, if the leader gave up, or if
+ *  at least one honest validator has voted to nullify. A validator never does so after voting to finalize in that
+ *  view. */
 export function nullify(state: CoreState, outputs: Output[]): boolean {
   const view = state.views.get(state.view)
   return view !== undefined && isGivenUp(state, view) && signNullify(state, view, outputs)
@@ -95,7 +97,8 @@ export function signNullify(state: CoreState, view: ViewState, outputs: Output[]
   return sign(state, { kind: 'nullify', view: state.view }, outputs)
 }
 
-/** P4, P5: a new block needs U(0) … U(view−1); a re-proposed one needs N(v',B), v' < view, and U(v'+1) … U(view−1). */
+/** P4, P5: whether certificates justify a proposal. A new block needs a nullification of every earlier view. A
+ *  re-proposed block needs its notarization from an earlier view, and a nullification of every view since. */
 function isJustified(state: CoreState, proposed: { view: View; madeIn: View; blockId: BlockId }): boolean {
   for (let below = proposed.view - 1; below >= 0; below--) {
     const view = state.views.get(below)

@@ -1,21 +1,23 @@
-// Index of live messages: those in pooled batches that the next block could include. A batch stays in the pool as long
-// as it has one. A message becomes dead, permanently and in all batches at once, when it is in the chain, expired or
-// invalid. On a chain with eras, batches may give it different last heights, and the latest applies. Memory is bounded
-// because entries are charged to their batches (`Shares`).
+// Index of live messages: the messages in the mempool that the next block could include. A batch stays in the pool as
+// long as it has a live message. A message becomes dead, permanently and in all batches at once, when it is in the
+// chain, expired or invalid. On a chain with eras (epochs), two batches may give one message different expiry heights,
+// and the later height applies. Memory is bounded because each index entry counts towards its batch's size in the
+// pool's quotas (`Shares`).
 import { isTrailer } from '../codec/index.ts'
 import type { Batch, Height, Message, MessageId } from '../types/index.ts'
 
 /** A pooled batch, with a counter that the index maintains. */
 export interface Holder {
   readonly batch: Batch
-  /** Number of its distinct live messages. Only this index writes it. */
+  /** Number of distinct live messages in the batch. Only this index writes the field. */
   liveCount: number
 }
 
 const NO_HOLDERS: readonly never[] = []
 
 export class LiveMessages<H extends Holder> {
-  /** Nearly every message is in a single batch, which is then stored directly rather than in a set. */
+  /** The batches that hold each live message. Nearly every message is in a single batch, which is then stored directly
+   *  rather than in a set. */
   readonly #holders = new Map<MessageId, H | Set<H>>()
   readonly #expiresAt = new Map<MessageId, Height>()
   /** Live messages by their `expiresAt`. */
@@ -68,7 +70,8 @@ export class LiveMessages<H extends Holder> {
     return live
   }
 
-  /** Adds a batch's messages. @param live result of `liveOf` for it at this height. */
+  /** Adds a batch's messages.
+   *  @param live result of `liveOf` for the batch at the current height. */
   addBatch(holder: H, live: ReadonlyMap<MessageId, Height | undefined>): void {
     for (const [id, expiresAt] of live) {
       holder.liveCount += 1

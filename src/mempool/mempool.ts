@@ -1,9 +1,13 @@
-// The mempool: this node's batches that are not yet final (protocol §2, §3.1). A batch stays while the next block
-// could include one of its messages, or while one of its predecessors (its author's earlier batches, O1) is in the
-// pool. Removing it sooner would break the chain of predecessors that keeps later batches behind earlier ones.
-// The pool owns its state and reads no clock; storage mirrors its results. Quotas apply only on admission (`Shares`).
-// There is no eviction: a batch stays until it is in the chain or unusable, so one acknowledged with 202 survives a
-// full pool.
+// The mempool: the batches that this node holds and that are not yet final (protocol §2, §3.1). The pool owns its state
+// and reads no clock; storage mirrors the pool's changes.
+//
+// A batch's author is the node that signed it. For FIFO order, a batch may end in a trailer that names its
+// predecessors: earlier batches of the same author that must be sequenced first (O1). A batch stays while it has a live
+// message, one that the next block could include. It also stays while one of its predecessors is in the pool, because
+// removing it would break the chain of predecessors.
+//
+// Quotas apply only on admission (`Shares`), and nothing is evicted. So a pinned batch, one that this node acknowledged
+// to a client with HTTP 202, survives a full pool.
 import { isReserved, isTrailer, predecessorsOf } from '../codec/index.ts'
 import type { Batch, BatchId, Height, Message, MessageId, PublicKey, TimeMs } from '../types/index.ts'
 import { type Holder, LiveMessages } from './live-messages.ts'
@@ -18,17 +22,19 @@ import {
 } from './shares.ts'
 
 interface MempoolOptions {
-  /** Limit on the total charge of all batches (`chargeOf`), which approximates their memory. A quarter is reserved for
-   *  proposed blocks, so voting on any block is guaranteed if this is at least 4 times the largest block's charge. The
-   *  shared partition is three sixteenths of the pool, and a non-validator may fill a fifth of that partition. So its
-   *  largest batches are admitted only if this limit is at least 27 times their charge. */
+  /** Limit on the total charge of all batches. A batch's charge is its approximate memory use (`chargeOf`).
+   *  A quarter of the pool is reserved for proposed blocks. To guarantee a vote on any block, `maxBytes` must therefore
+   *  be at least 4 times the largest block's charge.
+   *  An author that is not a validator may fill about 1/27 of the pool (see shares.ts). To admit a batch from such an
+   *  author, `maxBytes` must be at least 27 times the batch's charge. */
   readonly maxBytes: number
   readonly maxBatches: number
-  /** As for `reserveFor`. */
+  /** The validators' node keys, for which parts of the pool are reserved (`reserveFor`). */
   readonly reservedAuthors: ReservedAuthors
   /** Height of the next block. */
   readonly nextHeight: Height
-  /** Last height whose block may include a message; undefined if it never expires. Defaults to its `expiresAt`. */
+  /** Last height whose block may include a message; undefined if it never expires. Defaults to the message's
+   *  `expiresAt`. */
   readonly lastHeightOf?: (message: Message) => Height | undefined
 }
 
@@ -42,7 +48,7 @@ export interface Settlement {
   readonly batchIds: readonly BatchId[]
   /** Messages of the block. */
   readonly messageIds: readonly MessageId[]
-  /** Height of the block after it. */
+  /** Height of the following block. */
   readonly nextHeight: Height
   /** Pending messages in reserved namespaces that the block made invalid. */
   readonly invalid?: readonly MessageId[]
@@ -60,7 +66,7 @@ interface PooledBatch {
   readonly receivedAt: TimeMs
   /** Whether a client of this node got a 202 for the batch. */
   readonly isPinned: boolean
-  /** Its predecessors that are still in the pool. They were all received earlier. */
+  /** The batch's predecessors that are still in the pool. All were received before the batch. */
   readonly after: readonly BatchId[]
   /** Whether this node created the batch and must not publish it yet, because its trailer omits a pending
    *  predecessor. */
@@ -72,7 +78,7 @@ interface MempoolStats {
   readonly pinnedBatches: number
   /** Number of distinct messages that the next block could include. */
   readonly messages: number
-  /** Bytes as charged. */
+  /** Total charge of all batches (`chargeOf`). */
   readonly bytes: number
   readonly parts: Readonly<Record<PartName, PartUse>>
   /** Batches rejected since startup, by reason. */
@@ -83,19 +89,19 @@ interface Entry extends Holder {
   readonly receivedAt: TimeMs
   readonly charge: Charge
   isPinned: boolean
-  /** Its predecessors that were in the pool when it entered. */
+  /** The batch's predecessors that were in the pool when the batch entered. */
   readonly after: readonly BatchId[]
-  /** The subset of `after` that its trailer omits. */
+  /** The subset of `after` that the batch's trailer omits. */
   readonly undeclared: readonly BatchId[]
-  /** Its namespaces, once it is pinned. */
+  /** The batch's namespaces; empty until it is pinned. */
   namespaces: readonly Namespace[]
 }
 
 type Namespace = Message['namespace']
 
-/** Memory overhead beyond the encoded bytes, measured on Node 24 with ids as flat strings and rounded up: the id,
- *  decoded object and index entry of a message (250 to 400 bytes) and of a batch (1,700). Without it, a batch of 10,000
- *  empty messages would use fifteen times the memory that it is charged for. */
+/** Memory overhead beyond the encoded bytes: an id, a decoded object and an index entry. On Node 24, with ids as flat
+ *  strings, these measure 250 to 400 bytes per message and 1,700 per batch, rounded up here. If the overhead were
+ *  ignored, a batch of 10,000 empty messages would use fifteen times the memory that it is charged for. */
 const messageOverheadBytes = 400
 const batchOverheadBytes = 1_800
 const noMessages: ReadonlySet<MessageId> = new Set()
@@ -150,7 +156,8 @@ export class Mempool {
     this.#shares = new Shares({ max: { bytes: maxBytes, batches: maxBatches }, reservedAuthors })
   }
 
-  /** Reserves partitions for each of these validators, as author and as lister. Nothing is evicted. */
+  /** Reserves two partitions of the pool for each of these validators: one for the batches that its node signs, and one
+   *  for the batches that its pool commitments list. Nothing is evicted. */
   reserveFor(authors: ReservedAuthors): void {
     this.#shares.reserveFor(authors)
   }
@@ -162,12 +169,12 @@ export class Mempool {
 
   /** Adds a valid batch that is not in the chain, or returns why it is rejected. A known batch is left unchanged,
    *  except that `isPinned` pins it.
-   *  @param receivedAt when this node first received it. The pool raises it above the times of the batch's
-   *  predecessors.
-   *  @param deadMessages its messages that are in the chain or invalid in their reserved namespace; the pool detects
-   *  expiry itself. A final message that is missing here would never leave the pool.
-   *  @param isPinned whether this node has promised to keep it: true for a batch acknowledged with 202, also after a
-   *  restart. */
+   *  @param receivedAt when this node first received the batch. If necessary, the pool raises this time above the
+   *  receive times of the batch's predecessors.
+   *  @param deadMessages the batch's messages that are in the chain or invalid in their reserved namespace; the pool
+   *  detects expiry itself. A final message that is missing here would never leave the pool.
+   *  @param isPinned whether this node has promised to keep the batch: true for a batch acknowledged with 202, also
+   *  after a restart. */
   add({
     batch,
     receivedAt,
@@ -210,7 +217,8 @@ export class Mempool {
     return { kind: 'added' }
   }
 
-  /** The pinned batches that a new one with these messages must follow: the newest of each of their namespaces (O1). */
+  /** The pinned batches that a new batch with these messages must follow: the newest in each of the messages'
+   *  namespaces (O1). */
   tailsOf(messages: readonly Message[]): BatchId[] {
     return [...new Set(namespacesOf(messages).flatMap((namespace) => this.tailOf(namespace) ?? []))]
   }
@@ -250,8 +258,9 @@ export class Mempool {
     return true
   }
 
-  /** Applies a final block: removes its batches, marks its messages and the expired and invalid ones dead, and removes
-   *  batches left with no live message. The cost depends on the block and the expired messages, not on the pool size.
+  /** Applies a final block: removes the block's batches, and any other batch left with no live message. The block's
+   *  messages stop being live, as do expired and invalid messages. The cost depends on the block and the expired
+   *  messages, not on the pool size.
    *  @throws RangeError if the height would decrease. */
   settle({ batchIds, messageIds, nextHeight, invalid = [] }: Settlement): Settled {
     if (nextHeight < this.#live.nextHeight) throw new RangeError('the chain does not go back')
@@ -304,7 +313,8 @@ export class Mempool {
     return leaving
   }
 
-  /** The spent batches whose predecessors have all left or are `leaving`. Adds them to `leaving`. */
+  /** Returns the batches in `spent` whose predecessors have all left the pool or are in `leaving`. Adds the returned
+   *  batches to `leaving`. */
   #freeOf(spent: ReadonlySet<Entry>, leaving: Set<BatchId>): Entry[] {
     const oldestFirst = [...spent].sort((a, b) => a.receivedAt - b.receivedAt)
     return oldestFirst.filter(
@@ -335,7 +345,7 @@ export class Mempool {
     return this.#entries.get(batchId)?.isPinned ?? false
   }
 
-  /** See `PooledBatch`. */
+  /** Whether this node must not publish the batch yet. See `PooledBatch.isWithheld`. */
   isWithheld(batchId: BatchId): boolean {
     return this.#entries.get(batchId)?.undeclared.some((id) => this.#entries.has(id)) ?? false
   }
@@ -358,7 +368,8 @@ export class Mempool {
     )
   }
 
-  /** Whether every batch with one of these messages has exactly these messages. */
+  /** Whether these messages are pooled only as a group: any batch that has one of them has all of them and no
+   *  others. */
   holdsOnlyAsGroup(ids: readonly MessageId[]): boolean {
     return this.#holdersOf(ids).every(({ batch }) => isGroup(batch, ids))
   }
@@ -367,7 +378,7 @@ export class Mempool {
     return [...new Set(ids.flatMap((id) => [...this.#live.holdersOf(id)]))]
   }
 
-  /** The `count` oldest batches at most; ties are in no particular order. */
+  /** Up to `count` of the oldest batches; ties are in no particular order. */
   oldest(count: number): PooledBatch[] {
     const batches: PooledBatch[] = []
     for (const batch of count > 0 ? this.inOrder() : []) {
@@ -442,7 +453,7 @@ export class Mempool {
     this.#pinnedBytes += sign * charge.bytes
   }
 
-  /** Times get out of order when one is raised or the clock is set back. They are sorted lazily. */
+  /** Sorts `#held` on demand. Receive times get out of order when `add` raises one or the clock is set back. */
   #putInOrder(): void {
     const inOrder = [...this.#held].sort(([, a], [, b]) => a - b)
     this.#held.clear()

@@ -1,26 +1,26 @@
 // Mempool quotas, which bound memory and keep one spammer from starving others. Admission rejects and never evicts. A
-// rejected batch is not lost to the network, because its author keeps it and retransmits it.
+// rejected batch is not lost to the network, because its author, the node that signed it, keeps and retransmits it.
 //
-// Author keys are free, so a per-author quota alone limits no one. Peers are scarcer, since each takes one of a few
-// connections, but a per-peer quota is not enough either: an honest peer relays everyone's batches, including a
-// spammer's. Only the validators and this node are known in advance. So the pool is divided into partitions, each a
-// fixed fraction of the whole, none of which can exhaust another:
+// Anyone can create author keys, so a per-author quota alone limits no one. Peers are scarcer, since each takes one of
+// a few connections. But a per-peer quota is not enough either: an honest peer relays everyone's batches, including a
+// spammer's. Only the validators and this node are known in advance. So the pool is divided into partitions of fixed
+// size. All but the last are reserved:
 //
 // - local: batches from this node's clients. Gossip cannot crowd them out.
 // - author, per validator: batches signed by the validator's node, whichever peer relays them. No one else can create
 //   such batches, so spam through the same peers cannot keep them out.
-// - lister, per validator: batches fetched because the validator's commitment lists them. An honest validator lists
-//   batches that it has admitted, so an honest batch that this node rejected amid spam gets in this way. A Byzantine
-//   validator that lists a spammer's batches fills only its own partition.
-// - block: missing batches of a proposed block, without which this node could not vote for it. Power > f lists them,
-//   so an honest validator has admitted them.
-// - shared: the rest, open to all. A peer (or a lister beyond its partition) may hold at most half as much as remains
-//   free, and an author at most a quarter, counting all that it holds here. So one spamming peer is capped at a third
-//   of this partition and one author at a fifth. A second peer finds two thirds free, and so on, which leaves room for
-//   new peers without fixing their number. Sybil identities can crowd out other untrusted peers, but not the
-//   partitions above.
+// - lister, per validator: batches fetched because the validator (their "lister") lists them in its pool commitment. If
+//   this node rejected an honest batch amid spam and an honest validator admitted it, the batch gets in this way. A
+//   Byzantine validator that lists a spammer's batches fills only its own partition.
+// - block: missing batches of a proposed block, without which this node could not vote for the block. The validators
+//   that list such a batch hold more power than may be faulty, so an honest one has admitted it.
+// - shared: the rest, open to all. A peer's batches here may take at most half as much space as remains free, which
+//   caps one spamming peer at a third of this partition. A second peer finds two thirds free, and so on, so there is
+//   room for new peers without fixing their number. A lister whose own partition is full counts as a peer. An author's
+//   batches may take at most a quarter as much space as remains free, which caps one author at a fifth. Sybil
+//   identities can crowd out other untrusted peers, but not the partitions above.
 //
-// If a reserved partition is full, the batch overflows into the shared one, under that partition's rules.
+// If a reserved partition is full, the batch overflows into the shared one, and the shared partition's quotas apply.
 import type { PeerId, PublicKey, ValidatorIndex } from '../types/index.ts'
 
 /** How a batch reached this node. */
@@ -34,7 +34,7 @@ export type Origin =
   | { readonly kind: 'author' }
   /** Fetched because this validator's pool commitment lists it. */
   | { readonly kind: 'lister'; readonly validator: ValidatorIndex }
-  /** Fetched because a proposed block includes it: attached commitments of power > f list it. */
+  /** Fetched because a proposed block includes it. */
   | { readonly kind: 'block' }
   /** Loaded from disk at startup. Never rejected, because it was admitted before it was stored. */
   | { readonly kind: 'restored' }
@@ -56,13 +56,13 @@ export type PartName = 'local' | 'authors' | 'listers' | 'block' | 'shared'
 
 /** Partition sizes, in sixteenths of the pool. The shared partition gets the remainder: three, or more if there are no
  *  validators. `authors` and `listers` are split evenly among validators. The block partition must fit a block of the
- *  smallest messages, whose charge is 45 times their size. */
+ *  smallest messages. With its memory overhead, such a message counts as 45 times its encoded size. */
 const sixteenths = { local: 4, authors: 3, listers: 2, block: 4 } as const
 /** A peer's usage of the shared partition, times this number, may not exceed the partition's free space. */
 const peerDivisor = 2
 const authorDivisor = 4
 
-/** The accounts that an admitted batch is charged to, released when it leaves. */
+/** The bytes that an admitted batch counts as, and the accounts that count them until the batch leaves the pool. */
 export interface Charge {
   readonly bytes: number
   readonly accounts: readonly Account[]
@@ -111,7 +111,7 @@ class Account {
     this.#successor?.remove(bytes)
   }
 
-  /** Closes the account. `successor` counts its batches until they leave the pool. */
+  /** Closes the account. `successor` takes over this account's batches until they leave the pool. */
   passTo(successor: Account): void {
     this.#successor = successor
     successor.#bytes += this.#bytes
@@ -133,7 +133,7 @@ export class Shares {
   /** Accounts of the authors and peers that currently use the shared partition. */
   readonly #users = new Map<string, Account>()
 
-  /** @param max limits of the whole pool: bytes as charged, and number of batches. */
+  /** @param max limits of the whole pool: bytes including memory overhead, and number of batches. */
   constructor({ max, reservedAuthors }: { readonly max: Size; readonly reservedAuthors: ReservedAuthors }) {
     this.#max = max
     this.#local = new Account('local', portion(max, sixteenths.local))
@@ -173,7 +173,7 @@ export class Shares {
     }
   }
 
-  /** Admits and charges a batch, or returns why it is rejected. */
+  /** Admits a batch and counts it against its quotas, or returns why the batch is rejected. */
   admit(arrival: Arrival): Admission {
     const { from, bytes } = arrival
     if (from.kind === 'restored') return charge(bytes, [arrival.isPinned ? this.#local : this.#shared])
@@ -227,7 +227,8 @@ export class Shares {
     return charge(bytes, [this.#shared, ...users])
   }
 
-  /** Whether the user's usage with this batch, times `divisor`, is at most the space that would remain free. */
+  /** Whether an author or peer (`user`) may add `bytes` to the shared partition. Afterwards, its usage times `divisor`
+   *  must not exceed the free space. */
   #isWithinShare(user: Account, bytes: number, divisor: number): boolean {
     const { used, max } = this.#shared
     const freeBytes = max.bytes - used.bytes - bytes
@@ -247,8 +248,8 @@ function charge(bytes: number, accounts: readonly Account[]): Admission {
   return { kind: 'admitted', charge: { bytes, accounts } }
 }
 
-/** Account key, in the shared partition, of the peer that delivered a batch. Undefined if it came directly from its
- *  author, in which case only the author is charged. */
+/** Account key, in the shared partition, of the peer that delivered a batch. Undefined if the batch came directly from
+ *  its author, in which case only the author's quota applies. */
 function relayerOf(from: Origin): string | undefined {
   if (from.kind === 'peer') return `peer ${from.peer}`
   return from.kind === 'lister' ? `lister ${from.validator}` : undefined

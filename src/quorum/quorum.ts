@@ -1,23 +1,25 @@
-// Voting power sums and quorum thresholds, in integers and computed only here (protocol §1). Safety requires 2Q − W >
-// l, or Q > f and 2S − W > f in the synchronous model. `thresholdsOf` asserts this.
+// Voting power sums and quorum thresholds, in integers and computed only here (protocol §1). `thresholdsOf` asserts the
+// conditions for safety. In the letters that `Thresholds` defines below, the synchronous fault model requires Q > f and
+// 2S − W > f, and the other models require 2Q − W > l.
 import type { FaultModel, ValidatorIndex } from '../types/index.ts'
 
 export interface Thresholds {
   /** W: the total voting power. */
   readonly powerTotal: number
-  /** f: the tolerated faulty voting power. */
+  /** f: the voting power that may be faulty (offline or Byzantine). */
   readonly faultyMax: number
   /** l: the power that may be Byzantine. */
   readonly lyingMax: number
-  /** Q = W − f. */
+  /** Q: the power of a quorum, W − f. */
   readonly quorum: number
-  /** S: any two sets with this power share an honest validator. Synchronous model only, where two quorums need not. */
+  /** S: the power of a strong quorum. Any two strong quorums share an honest validator. Defined only in the synchronous
+   *  model, where two ordinary quorums may share none. */
   readonly strong?: number
 }
 
 /** Computes the thresholds of a validator set (protocol §1, table).
- *  @param powers by validator index, 0 for former validators. Throws RangeError unless they are integers whose sum is
- *  at least 1 and below 2^52. */
+ *  @param powers by validator index, 0 for former validators.
+ *  @throws RangeError unless the powers are integers whose sum is at least 1 and below 2^52. */
 export function thresholdsOf(powers: readonly number[], faultModel: FaultModel): Thresholds {
   const powerTotal = powers.reduce((sum, power) => sum + power, 0)
   const sound = powerTotal > 0 && powers.every((power) => Number.isInteger(power) && power >= 0)
@@ -47,7 +49,7 @@ export function isQuorum(thresholds: Thresholds, power: number): boolean {
   return power >= thresholds.quorum
 }
 
-/** Whether the power is at least S. Never outside the synchronous model. */
+/** Whether the power is at least S. Always false outside the synchronous model. */
 export function isStrong({ strong }: Thresholds, power: number): boolean {
   return strong !== undefined && power >= strong
 }

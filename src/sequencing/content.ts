@@ -28,10 +28,10 @@ export interface SelectedContent extends BlockContent {
 
 export type Selection =
   | { readonly kind: 'content'; readonly content: SelectedContent }
-  /** The block may need batches that the caller does not have. Retry once they are available. */
+  /** The block may need batches that the caller does not have. Retry once those batches are available. */
   | { readonly kind: 'missing'; readonly batchIds: readonly BatchId[] }
 
-/** Queries on the chain before the block. None may depend on the block itself. */
+/** Queries on the chain before the block. No answer may depend on the block itself. */
 export interface ChainView {
   readonly isInChain: (batchId: BatchId) => boolean
   readonly isMessageInChain: (messageId: MessageId) => boolean
@@ -46,7 +46,7 @@ const minBatchBytes = batchOverheadBytes + minMessageBytes
 /** Returns the content of block `height`, or the batches needed to determine it.
  *  @param ordered result of `orderBatches`.
  *  @param batchOf returns the batch if this node has it and it is valid.
- *  @param eras the era plan of the block's validator set. */
+ *  @param eras the length and start of the chain's eras (epochs), as recorded in the block's validator set. */
 export function selectContent({
   ordered,
   batchOf,
@@ -131,7 +131,7 @@ interface Once {
 }
 
 /** A message in a reserved namespace must be valid. Within a block, only the first evidence against each validator and
- *  the first change request are valid. */
+ *  the first validator set change request are valid. */
 function isAllowed(message: Message, id: MessageId, chain: ChainView, once: Once): boolean {
   if (!isReserved(message)) return true
   if (isTrailer(message) || !chain.isReservedValid(message, id)) return false

@@ -1,6 +1,6 @@
 // Era (epoch) arithmetic and message expiry. Eras are consecutive block ranges of equal length. The validator set
-// holds their length and first height, which never change once set. Messages expire within one era, so deduplication
-// needs no older history.
+// records the era plan: that length and the first era's start, which never change once chosen. Messages expire within
+// one era, so deduplication needs no older history.
 import { isReserved } from '../codec/index.ts'
 import type { Height, Message, ValidatorSet } from '../types/index.ts'
 
@@ -20,7 +20,7 @@ export function previousEraStart(plan: EraPlan, height: Height): Height | undefi
   return start === undefined ? undefined : eraStart(plan, start - 1)
 }
 
-/** Whether this block starts an era, and with it an empty trie. */
+/** Whether this block starts an era, and with it an empty trie of final messages. */
 export function beginsEra(plan: EraPlan, height: Height): boolean {
   return eraStart(plan, height) === height
 }
@@ -38,8 +38,8 @@ export function lastHeightOf(plan: EraPlan, message: Message): Height | undefine
   return Math.min(lastHeight, expiresAt)
 }
 
-/** The default last height for a message that has none: the block before the first era. Messages in reserved namespaces
- *  are exempt. */
+/** The last height for a message without a `lastHeight` field: the block before the first era. Messages in reserved
+ *  namespaces are exempt. */
 function lastWithoutEras({ eraBlocks, firstEra }: EraPlan, message: Message): Height | undefined {
   return eraBlocks === 0 || isReserved(message) ? undefined : firstEra - 1
 }

@@ -1,5 +1,5 @@
 // Equivocation evidence: decides whether two signed payloads prove that a validator double-signed (protocol §2, §3.7).
-// Compares the signed content, not the signature bytes. Used when the core detects a conflict, when evidence enters
+// Compares the signed content, not the signature bytes. Used when consensus detects a conflict, when evidence enters
 // the pool, and when a block is computed.
 import {
   commitmentEntryBytes,
@@ -29,8 +29,8 @@ export type Conflict =
   | 'notarizes'
   | 'finalizes'
   | 'finalize-and-nullify'
-  /** Conflicting finalize votes in two views (protocol E1s). Synchronous model only: in the others, honest validators
-   *  may sign both. */
+  /** Finalize votes for different blocks in two views (protocol E1s). A conflict only in the synchronous fault model:
+   *  in the other models, an honest validator may sign both votes. */
   | 'finalizes-of-a-height'
 
 type EvidenceFault = 'unknown-validator' | 'not-canonical' | 'no-conflict' | 'bad-signature'
@@ -43,8 +43,8 @@ export type VerifySigned = (signed: {
   readonly key: PublicKey
 }) => boolean
 
-/** The most commitment entries that any genesis allows. A commitment above this chain's own limit was still signed, so
- *  it counts as evidence. */
+/** The most entries that any genesis allows in a pool commitment. A commitment that exceeds this chain's own limit
+ *  still counts as evidence, because the validator signed it. */
 const anyEntriesMax = Math.floor((1024 * 1024) / commitmentEntryBytes)
 
 /** Returns the conflict between two payloads from one validator, in either order. Undefined if an honest validator
@@ -71,8 +71,8 @@ export function conflictOf(
   return conflictOfTwoBlocks(a.kind)
 }
 
-/** Builds evidence from two payloads, the smaller first; undefined if they do not conflict. The caller must verify
- *  their signatures. */
+/** Builds evidence from two payloads, which it sorts bytewise; undefined if they do not conflict. The caller must
+ *  verify their signatures. */
 export function makeEvidence({
   validator,
   payloads: [a, b],
@@ -88,9 +88,10 @@ export function makeEvidence({
   return { validator, height, first, second }
 }
 
-/** Checks whether evidence convicts a validator. The chain decides whether it is the first against that validator.
- *  @param genesis `validators` is the newest set's full list. It serves for evidence of any height, because indexes and
- *  keys are permanent. */
+/** Checks whether evidence convicts a validator. Does not check whether the chain already has evidence against that
+ *  validator.
+ *  @param genesis its `validators` must be the full list from the newest validator set. That list serves for evidence
+ *  of any height, because indexes and keys are permanent. */
 export function checkEvidence({
   evidence,
   genesis,

@@ -1,5 +1,6 @@
-// Builds and compares block headers (protocol §3.3, §3.4). The commitments, content and chain determine exactly one
-// header. Leaders build it; voters and block sync recompute it and compare.
+// Builds and compares block headers (protocol §3.3, §3.4). A block's attached pool commitments, its content and the
+// preceding chain determine exactly one header. The leader builds that header; voters and block sync recompute it and
+// compare.
 import {
   ByteWriter,
   bytesToHex,
@@ -47,8 +48,8 @@ export function checkAttached({
 }
 
 /** The block time, a power-weighted median: the least t such that commitments with time ≤ t hold at least half of the
- *  attached power, but no less than the previous block's time + 1. Byzantine validators hold less than half of any
- *  quorum, so the median lies between the times of honest validators.
+ *  attached power. The result is raised to the previous block's time + 1 if it is lower. Byzantine validators hold less
+ *  than half of any quorum, so the median lies between the times of honest validators.
  *  @param commitments must pass `checkAttached`. */
 export function blockTime({
   commitments,
@@ -71,8 +72,8 @@ export function blockTime({
   return previousTime + 1
 }
 
-/** SHA-256 of the commitments as signed, ascending by validator: u16 count, then of each u16 validator ‖ u32 length ‖
- *  signed bytes ‖ signature (64). */
+/** SHA-256 of the commitments as signed, ascending by validator: u16 count, then for each commitment u16 validator ‖
+ *  u32 length ‖ signed bytes ‖ signature (64). */
 export function commitmentsHash(commitments: readonly PoolCommitment[], sha256: Sha256): Hash {
   const ascending = [...commitments].sort((a, b) => a.validator - b.validator)
   return bytesToHex(sha256(encodeCommitments(ascending))) as Hash
@@ -91,7 +92,7 @@ export interface HeaderParts {
   readonly height: Height
   readonly view: View
   readonly leader: ValidatorIndex
-  /** 80 bytes. Verified when beacon(h) is derived from it. */
+  /** The leader's VRF proof, 80 bytes. Verified when the block's random beacon is derived from it. */
   readonly vrfProof: Uint8Array
   readonly previous: { readonly id: BlockId; readonly time: TimeMs }
   readonly commitments: readonly PoolCommitment[]

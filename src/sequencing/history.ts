@@ -1,14 +1,14 @@
-// Retention rules for pruning and state sync: the blocks and ids that a node needs on a chain with eras (protocol
-// §3.9).
+// Retention rules for pruning and state sync: the blocks and ids that a node needs on a chain divided into eras, or
+// epochs (protocol §3.9).
 import type { Height, KeptFrom } from '../types/index.ts'
 import { type EraPlan, eraStart, previousEraStart } from './eras.ts'
 
-/** Number of full blocks before an era that are retained with it. They determine the era's first leaders (L2), and
- *  peers request this many during state sync, whichever release they run. */
+/** Number of blocks before an era that are retained in full along with the era. These blocks determine the era's first
+ *  leaders (L2). Peers of every release request this many during state sync. */
 export const eraLeadBlocks = 64
 
-/** How many blocks into an era nodes wait before pruning the era before last. This gives state syncs to the previous
- *  era time to finish. */
+/** How many blocks into an era nodes wait before pruning the era before last. The delay lets a peer finish a state sync
+ *  to the previous era. */
 const pruningDelayBlocks = 4_096
 
 /** What a node needs to resume at the first height of an era: the preceding blocks and the ids for deduplication. */
@@ -23,8 +23,8 @@ export function keptAt(plan: EraPlan, height: Height, delay = pruningDelayBlocks
   return start === undefined ? undefined : keptFrom(plan, start)
 }
 
-/** Whether a node should state sync to the newest era rather than block sync up to `best`: it has not yet reached the
- *  previous era. */
+/** Whether a node should state sync to the newest era rather than fetch every block up to `best`, the highest known
+ *  final height. True if the node, at `height`, has not yet reached the era before the newest. */
 export function isErasBehind(plan: EraPlan, height: Height, best: Height): boolean {
   const start = eraStart(plan, best + 1)
   return start !== undefined && height + 1 < start - plan.eraBlocks

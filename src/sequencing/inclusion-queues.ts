@@ -1,12 +1,14 @@
-// Fair queuing for an overloaded mempool: three queues share a block when the backlog exceeds its capacity (protocol
-// K2). Each orders the pending batches differently, but a batch always follows its predecessors.
+// Fair queuing for an overloaded mempool: three queues share a block when the backlog exceeds the block's capacity
+// (protocol K2). The first queue gives fair shares to the nodes that created the batches, the second has the batches
+// carried over from the previous block, and the third is oldest first. In every queue, a batch follows its
+// predecessors: the earlier batches from the same node that FIFO order puts before it.
 import type { Batch, BatchId, Height, PoolCommitment, TimeMs, ValidatorSet } from '../types/index.ts'
 
 /** A pending batch. */
 export interface Candidate {
   readonly batch: Batch
   readonly receivedAt: TimeMs
-  /** Its pending predecessors, which were all received earlier. */
+  /** The batch's pending predecessors. All were received before the batch. */
   readonly after: readonly BatchId[]
 }
 
@@ -18,9 +20,10 @@ type Cost = (candidate: Candidate) => number
 /** Merges the queues so that each gets an equal share.
  *  @param pool oldest first.
  *  @param previous the commitments attached to the previous block.
- *  @param block the block's capacity. A batch costs the sum of its shares of both limits.
+ *  @param block the block's capacity. A batch's cost is its fraction of the byte limit plus its fraction of the batch
+ *  limit.
  *  @returns the merged queue, and the `heads`: the first batch of the carried-over queue and of the oldest-first queue.
- *  Always listing those guarantees progress. */
+ *  Always listing the heads in the pool commitment guarantees progress. */
 export function queuesOf({
   pool,
   previous,
@@ -42,9 +45,9 @@ export function queuesOf({
   }
 }
 
-/** Batches listed in the previous block's commitments but left out of it, round-robin across validators. The order
- *  derives from the chain, so validators agree on it regardless of arrival order. The starting validator rotates with
- *  the height. */
+/** Batches that the previous block left out although its commitments listed them, round-robin across validators. The
+ *  order derives from the chain, so validators agree on it regardless of arrival order. The starting validator rotates
+ *  with the height. */
 function carriedOver(pool: Queue, previous: readonly Listed[], height: Height): Queue {
   const byId = new Map(pool.map((candidate) => [candidate.batch.id, candidate]))
   const lists = previous.map(({ entries }) =>
@@ -54,7 +57,7 @@ function carriedOver(pool: Queue, previous: readonly Listed[], height: Height): 
   return [...new Set(interleave([...lists.slice(first), ...lists.slice(0, first)], () => 1))]
 }
 
-/** Gives each validator's node an equal share. Keys are free to create, so all other authors split a single share. */
+/** Gives each validator's node an equal share. Anyone can create node keys, so all other nodes split a single share. */
 function fairShares(pool: Queue, { validators }: ValidatorSet, cost: Cost): Queue {
   const nodeKeys = new Set(validators.map(({ nodeKey }) => nodeKey))
   const shares = Map.groupBy(pool, ({ batch }) => (nodeKeys.has(batch.author) ? batch.author : undefined))
@@ -68,9 +71,9 @@ function fairShares(pool: Queue, { validators }: ValidatorSet, cost: Cost): Queu
   return interleave([...shares.values()].map(amongAuthors), cost)
 }
 
-/** Sorts one author's batches by the cost of the longest chain that each belongs to. A chain is a sequence of batches
- *  linked as predecessors (O1), which is a namespace's backlog, so a quiet namespace goes first no matter how many
- *  others are flooded. */
+/** Sorts one node's batches by the cost of the longest chain that each belongs to. A chain is a sequence of batches
+ *  linked as predecessors (O1), and corresponds to a namespace's backlog. So a quiet namespace goes first no matter how
+ *  many others are flooded. */
 function shortestChainFirst(own: Queue, cost: Cost): Queue {
   const behind = new Map<BatchId, number>()
   for (const candidate of own.toReversed()) {
@@ -89,7 +92,8 @@ function shortestChainFirst(own: Queue, cost: Cost): Queue {
   return sorted(keyed)
 }
 
-/** Fair queuing: orders batches by their queue's cumulative cost, including their own. The earlier queue wins a tie. */
+/** Fair queuing: merges queues by sorting each batch on the total cost of its queue up to and including that batch. The
+ *  earlier queue wins a tie. */
 function interleave(queues: readonly Queue[], cost: Cost): Queue {
   return sorted(
     queues.flatMap((queue) => {

@@ -1,13 +1,15 @@
 // The listing rule: which mempool batches a validator lists in its pool commitment, and with which times (protocol K2,
-// O3). This is local policy that peers do not verify. docs/protocol.md explains how it provides ordering, fairness and
-// bounded latency.
+// O3). This is local policy that peers do not verify. docs/protocol.md explains how the rule provides ordering,
+// fairness and bounded latency. A batch's predecessors are the earlier batches from the same node that FIFO order puts
+// before it.
 import type { SetRules } from '../codec/index.ts'
 import { exceedsFaulty } from '../quorum/index.ts'
 import type { BatchId, Height, PoolCommitment, PoolCommitmentEntry, TimeMs } from '../types/index.ts'
 import { type Candidate, type Listed, queuesOf } from './inclusion-queues.ts'
 
-/** Fraction of a block that the queues fill. A full block drops its newest batches first, and validators choose
- *  slightly different batches, so without headroom a new batch could not overtake a backlog. */
+/** Fraction of a block that the fair queues (inclusion-queues.ts) fill under overload. The rest is headroom. Validators
+ *  choose slightly different batches, which together can overfill a block, and a full block drops its newest batches
+ *  first. Without headroom, a new batch could therefore not overtake a backlog. */
 const queuedPart = 3 / 4
 /** How far a listed time may run ahead of the clock. Each batch is listed at least 1 ms after its predecessor, so
  *  without a bound a long chain of predecessors could skew block times. */
@@ -27,9 +29,10 @@ export interface Listing extends Pick<PoolCommitment, 'time' | 'entries'> {
   readonly batches: readonly Candidate[]
 }
 
-/** Returns the content of a commitment, or undefined if it must wait for the previous block to become final.
+/** Returns the content of a commitment, or undefined if the commitment must wait for the previous block to become
+ *  final.
  *  @param leaving batches that leave the pool if the previous block becomes final. That block may still be abandoned,
- *  so they are listed again whenever one of their successors is listed.
+ *  so such a batch is listed again whenever one of its successors is listed.
  *  @param certain batches that any block at the previous height includes (`certainBatches`). These need not be listed
  *  again. */
 export function listBatches({
@@ -57,7 +60,7 @@ export function listBatches({
 }
 
 /** O3: each batch's receive time, adjusted to follow its predecessors' times. A batch is omitted if one of its
- *  predecessors is omitted, or if its time would be too far ahead of the clock. */
+ *  predecessors is omitted, or if the adjusted time would be too far ahead of the clock. */
 function listedTimes(pool: readonly Candidate[], now: TimeMs): Map<BatchId, TimeMs> {
   const times = new Map<BatchId, TimeMs>()
   for (const { batch, receivedAt, after } of pool) {
@@ -95,7 +98,7 @@ function choose({ pool, previous, height, rules }: Choice): Set<BatchId> {
     bytes: block.bytes * queuedPart,
     batches: Math.min(entriesMax, Math.ceil(limits.maxBlockBatches * queuedPart)),
   })
-  // Newer batches cannot displace the chosen ones (B3), so they may use the headroom.
+  // Batches newer than all the chosen ones may use the headroom, because they cannot displace a chosen batch (B3).
   take(
     pool.filter(({ receivedAt }) => receivedAt >= newest),
     block,
@@ -110,9 +113,10 @@ function withAncestors(pool: readonly Candidate[], ids: ReadonlySet<BatchId>): C
   return pool.filter(({ batch }) => needed.has(batch.id))
 }
 
-/** The batches that every possible block at a height includes: in every quorum they are listed by power > f, and no
- *  block can be full. Without this, commitments would list nearly every batch twice under load.
- *  @param commitments those that this node has for the height, at most one per validator.
+/** The batches that every possible block at a height includes. A batch qualifies if, in every quorum, the validators
+ *  that list it hold more power than may be faulty. No batch qualifies if a block could be full. Without this function,
+ *  nearly every batch would be listed at two heights under load.
+ *  @param commitments the commitments that this node has for the height, at most one per validator.
  *  @param sizeOf the batch's size in the block, in bytes; undefined if unknown. */
 export function certainBatches({
   commitments,

@@ -1,5 +1,5 @@
 // The Merkle tree hash of RFC 9162, section 2.1: root, inclusion paths and their verification. roots.ts defines the
-// leaves. Portable.
+// leaves. Also runs in browsers.
 import type { Sha256 } from '../codec/index.ts'
 import { equalBytes } from '../util/bytes.ts'
 
@@ -18,7 +18,7 @@ export function merklePath(leaves: readonly Uint8Array[], index: number, sha256:
 }
 
 /** Whether `leaf` is leaf `index` of the `size` leaves under `root`. The path must have exactly the length that size
- *  and index require, so it proves those too. Accepts any input and never throws. */
+ *  and index require, so the path also proves `size` and `index`. Accepts any input and never throws. */
 export function verifyMerklePath({
   leaf,
   ...position
@@ -33,8 +33,8 @@ export function verifyMerklePath({
   return verifyMerkleRange({ ...position, leaves: [leaf] })
 }
 
-/** Range proof for leaves `index` to `index + count − 1`: the missing siblings bottom up, left before right on each
- *  level. For one leaf it equals `merklePath`.
+/** Range proof for leaves `index` to `index + count − 1`: the sibling hashes that the range itself does not yield,
+ *  bottom up, left before right on each level. For one leaf it equals `merklePath`.
  *  @throws RangeError if there are no such leaves. */
 export function merkleRangePath(
   leaves: readonly Uint8Array[],

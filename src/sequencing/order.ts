@@ -1,5 +1,6 @@
-// Fair ordering: derives a block's batches and their order solely from the attached commitments and the beacon
-// (protocol §3.3). Used by leaders, voters and block sync.
+// Fair ordering: derives a block's batches and their order solely from the block's pool commitments and its beacon
+// (protocol §3.3). A commitment lists a validator's pending batches and when it received each. The beacon is a random
+// value from the leader's VRF. f is the voting power that may be faulty. Used by leaders, voters and block sync.
 import { bytesToHex, hexToBytes, type Sha256 } from '../codec/index.ts'
 import { exceedsFaulty, type Thresholds } from '../quorum/index.ts'
 import type { BatchId, Hash, PoolCommitment, TimeMs } from '../types/index.ts'
@@ -15,10 +16,10 @@ interface Reception {
   readonly power: number
 }
 
-/** Returns the batches listed by attached commitments with power > f, sorted by fair time. Ties are broken by
- *  SHA-256(beacon(h) ‖ batchId) as unsigned bytes, which is unpredictable until the leader publishes its VRF output.
+/** Returns the batches that validators with total power > f list, sorted by fair time. Ties are broken by
+ *  SHA-256(beacon ‖ batchId) as unsigned bytes, which is unpredictable until the leader publishes its VRF output.
  *  @param commitments must pass `checkAttached`; any order.
- *  @param beacon beacon(h) for this block's height.
+ *  @param beacon this block's beacon.
  *  @throws Error if a validator appears twice, because its power would count twice. */
 export function orderBatches({
   commitments,
@@ -43,7 +44,7 @@ export function orderBatches({
 }
 
 /** The earliest time by which validators with power > f had received the batch; undefined if too few list it. At least
- *  one of them is honest, so the time cannot precede the first honest receipt. */
+ *  one of those validators is honest, so the time cannot precede the first honest receipt. */
 function fairTimeOf(receptions: Reception[], thresholds: Thresholds): TimeMs | undefined {
   receptions.sort((a, b) => a.receivedAt - b.receivedAt)
   let power = 0

@@ -1,15 +1,15 @@
-// Validates changes to chain parameters in a change request (protocol §3.8, U1 and U2).
+// Validates changes to chain parameters in a validator set change request (protocol §3.8, U1 and U2).
 import { eraBlocksBounds, limitNames } from '../codec/index.ts'
 import type { SetPlan, ValidatorSet } from '../types/index.ts'
 
-/** The protocol version that introduces eras. */
+/** The protocol version that introduces eras (epochs). */
 export const protocolOfEras = 2
 const [shortestEra, longestEra] = eraBlocksBounds
 
 type Parameters = Omit<SetPlan, 'validators'>
 
-/** Returns why these parameters cannot follow `set`, or undefined if they can. The decoder already enforces the genesis
- *  bounds on limits.
+/** Returns why the `wanted` parameters cannot replace those of the validator set `set`, or undefined if they can. The
+ *  decoder has already checked that each limit is within the range allowed in a genesis file.
  *  @param fewestBlocks minimum era length; overridden only in tests and simulations. */
 export function checkParameters(
   wanted: Parameters,
@@ -19,7 +19,7 @@ export function checkParameters(
   const { protocol, limits } = wanted
   if (protocol < set.protocol)
     return `the request downgrades to protocol ${protocol}, but protocol ${set.protocol} is in effect`
-  // After a decrease, a pending batch might fit no block and would hold up the queue forever. Lowering
+  // If a limit were lowered, a pending batch might fit no block and would hold up the queue forever. Lowering
   // `maxCommitmentEntries` has no such effect.
   const lowered = limitNames.find(
     (name) => name !== 'maxCommitmentEntries' && limits[name] < set.limits[name],

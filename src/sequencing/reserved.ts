@@ -1,5 +1,5 @@
-// System messages, in the reserved `diseq/` namespaces (protocol §3.7). Blocks skip invalid ones like duplicates, and
-// the HTTP API rejects them.
+// System messages, in the reserved `diseq/` namespaces (protocol §3.7). A block skips an invalid system message just as
+// it skips a duplicate. The HTTP API rejects invalid ones.
 import {
   type Decoded,
   decodeEvidence,
@@ -18,13 +18,13 @@ export { isReserved } from '../codec/index.ts'
 export const evidenceNamespace = 'diseq/evidence'
 export const validatorsNamespace = 'diseq/validators'
 
-/** The canonical message for this evidence. It is as large as its payloads: two pool commitments of K entries need a
- *  `maxMessageBytes` of about 80·K + 300. */
+/** The canonical message for this evidence of double-signing. The message is as large as the two signed payloads: two
+ *  pool commitments of K entries need a `maxMessageBytes` of about 80·K + 300. */
 export function messageOfEvidence(evidence: Evidence): Message {
   return { namespace: evidenceNamespace, data: encodeEvidence(evidence), timestamp: 0 }
 }
 
-/** Decodes the evidence in a message. Only the canonical form is accepted; otherwise the same evidence could fill many
+/** Decodes the evidence in a message. Only the canonical form is accepted, so that the same evidence cannot fill many
  *  messages. Does not verify signatures. */
 export function evidenceOfMessage(message: Message): Decoded<Evidence> {
   if (message.namespace !== evidenceNamespace)
@@ -34,7 +34,7 @@ export function evidenceOfMessage(message: Message): Decoded<Evidence> {
   return decodeEvidence(message.data)
 }
 
-/** Wraps a change request in a message.
+/** Wraps a validator set change request in a message.
  *  @param timestamp must differ on each retry. A batch stays in the chain even if its block skipped the request, so an
  *  identical batch would be dropped as a duplicate. */
 export function messageOfSetChange(change: SignedRequest, timestamp: number): Message {
@@ -62,7 +62,8 @@ function checkRequestEnvelope({ namespace, expiresAt }: Message): string | undef
 
 /** Returns why the next block may not include a message in a reserved namespace, or undefined if it may.
  *  @param message must satisfy `isReserved`.
- *  @param isConvicted whether the chain has evidence against the validator: only the first is valid.
+ *  @param isConvicted whether the chain already has evidence against the validator, which makes further evidence
+ *  invalid.
  *  @param changeContext the block that would include a change request. If absent, no change request is valid. */
 export function checkReservedMessage({
   message,

@@ -1,4 +1,5 @@
-// Validates a validator set change request for inclusion in a block (protocol §3.8).
+// Validates a validator set change request for inclusion in a block (protocol §3.8). "Set" below means a validator set,
+// and rules (a) to (e) are the parts of protocol rule S5.
 import {
   bytesToHex,
   decodeRequestHead,
@@ -23,7 +24,8 @@ import type {
 import type { VerifySigned } from './evidence.ts'
 import { checkParameters } from './parameters.ts'
 
-/** Maximum age, in blocks, of the block that a ready confirmation cites to show that the validator is in sync. */
+/** An incoming validator signs a ready confirmation, which cites a recent block to show that the validator is in sync.
+ *  This is the maximum age of the cited block, in blocks. */
 export const readyWindowBlocks = 65_536
 /** Maximum time difference, either way, between a ready confirmation and the block that includes the request. */
 export const readyWindowMs = 3_600_000
@@ -46,8 +48,8 @@ export interface ChangeContext {
 }
 
 /** Returns why a block cannot include a request (rules S5 a to e), or undefined if it can. Anyone can submit a request,
- *  so its approvals are verified before it is decoded. Validating its keys is the most expensive check and comes
- *  last. */
+ *  so the approval signatures are verified before the request is decoded. Validating the new validators' keys is the
+ *  most expensive check and comes last. */
 export function checkSetChange({
   change,
   changeContext,
@@ -145,7 +147,7 @@ function checkReady(
   { request, ready }: SetChange,
   { set, height, time, blockIdAt }: ChangeContext,
 ): string | undefined {
-  // With eras, older blocks may have been pruned.
+  // On a chain with eras (epochs), blocks older than one era may have been pruned.
   const window = set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)
   for (const word of ready) {
     const isRecent = word.height < height && word.height >= height - window && word.height >= 1
@@ -166,8 +168,8 @@ function checkAlive(
   { request, ready, approvals }: SetChange,
   changeContext: ChangeContext,
 ): string | undefined {
-  // A protocol upgrade requires validators to run a release that supports it. A validator's approval shows that it runs
-  // such a release; its commitment does not.
+  // A protocol upgrade requires validators to run a release that supports the new protocol. An approval or ready
+  // confirmation shows that a validator runs such a release; an attached commitment does not.
   const isNewer = request.protocol > changeContext.set.protocol
   const others = isNewer ? approvals.map(({ validator }) => validator) : changeContext.attached
   if (others === undefined) return undefined

@@ -3,11 +3,12 @@ import { makeSet, type Sha256 } from '../codec/index.ts'
 import type { Height, SequencedMessage, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import { setChangeOfMessage, validatorsNamespace } from './reserved.ts'
 
-/** Derives the set for height h+2 from the set for h+1 and block h. Returns `current` itself if nothing changes.
+/** Derives the validator set for height h+2 from block h and the set for h+1. Returns `current` itself if nothing
+ *  changes.
  *  @param height h.
  *  @param current the set for h+1.
  *  @param messages block h's messages, with at most one change request, which must be valid.
- *  @param convicted all validators with evidence against them in blocks up to h. */
+ *  @param convicted all validators with evidence of double-signing against them in blocks up to h. */
 export function nextSet({
   height,
   current,
@@ -22,7 +23,8 @@ export function nextSet({
   readonly sha256: Sha256
 }): ValidatorSet {
   const request = requestIn(messages)
-  // With eras every set lists convictions, because a node that joins at an era learns them from nothing else.
+  // Until the first change request, the genesis set stays as it is, except on a chain with eras (epochs). There every
+  // set lists the convicted validators, because a node that joins by state sync has no other source for them.
   if (request === undefined && current.number === 0 && current.eraBlocks === 0) return current
   const indexes = [...convicted].sort((a, b) => a - b)
   if (request === undefined) {

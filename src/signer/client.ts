@@ -11,7 +11,7 @@ export interface SignerClientOptions {
   /** Opens a connection. The stream may still be connecting. */
   readonly connect: () => Duplex
   readonly genesisHash: Hash
-  /** Number of the last signature that the node's database knows of. */
+  /** Sequence number of the last signature that the node's database knows of. */
   readonly databaseNumber: () => number
   readonly log: {
     info(fields: object, text: string): void
@@ -31,9 +31,9 @@ interface Waiting {
 const defaultTimes = {
   /** Interval between state requests, which also serve as keepalives. */
   beatMs: 1_000,
-  /** After this many consecutive unanswered keepalives, the signer is hung or the connection is dead. A timeout would
-   *  not do: after a pause of this process, timers fire before sockets are read, so it would expire with replies still
-   *  unread. */
+  /** After this many consecutive unanswered keepalives, the signer is hung or the connection is dead. Keepalives are
+   *  counted because a timeout could expire with replies still unread: after a pause of this process, timers fire
+   *  before sockets are read. */
   unansweredMax: 3,
   retryMs: 250,
   /** Minimum interval between warnings about an unreachable signer. */
@@ -63,12 +63,12 @@ export class SignerClient {
   constructor(options: SignerClientOptions) {
     this.#options = options
     this.#times = { ...defaultTimes, ...options.times }
-    // Avoid an unhandled rejection if nothing is awaiting it when the client closes.
+    // Avoid an unhandled rejection if nothing is awaiting `met` when the client closes.
     this.#met.promise.catch(() => undefined)
     this.#connect()
   }
 
-  /** Resolves on the first successful connection, with the signer's keys and signatures. */
+  /** Resolves on the first successful connection, with the signer's public keys and the signatures in its record. */
   get met(): Promise<Introduction> {
     return this.#met.promise
   }
@@ -85,7 +85,7 @@ export class SignerClient {
     return this.#unreachableReason
   }
 
-  /** Resolves to one result per request. The requests may stay pending until their height is final, and then resolve to
+  /** Resolves to one result per request. If the requests' height becomes final before the signer answers, resolves to
    *  an empty list. */
   sign(requests: readonly SigningRequest[]): Promise<readonly SignerAnswer[]> {
     const height = Math.max(0, ...requests.map((request) => subjectOf(request)?.height ?? 0))
@@ -93,7 +93,7 @@ export class SignerClient {
   }
 
   /** Reports signatures by the validator's key that were seen on the network. Best effort: a report that is lost with
-   *  the connection is not resent, because later signatures will be reported too. */
+   *  the connection is not resent, because the next signature seen triggers a new report. */
   reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
     this.#send(++this.#lastId, { ask: 'seen', signed, isEvidence })
   }
@@ -106,7 +106,7 @@ export class SignerClient {
     await this.ask('strike', { signature })
   }
 
-  /** Call when a block is final. Cancels the signing requests up to its height. */
+  /** Call when a block is final. Cancels the signing requests up to that block's height. */
   settle(height: number): void {
     for (const [id, asked] of this.#asked) {
       if (asked.question.ask !== 'sign' || asked.height > height) continue
@@ -206,8 +206,8 @@ export class SignerClient {
     })
   }
 
-  /** Sends a request, unless it is an `open` that the signer does not support. Support is checked on each connection,
-   *  because the signer may have been downgraded since the first attempt. */
+  /** Sends a request, but rejects an `open` request (for key shares of sealed messages) if the signer does not support
+   *  it. Support is checked on each connection, because the signer may have been downgraded since the first attempt. */
   #put(id: number, { question, reject }: Waiting): void {
     if (question.ask !== 'open' || this.#introduction?.canOpen === true) {
       this.#send(id, question)

@@ -1,10 +1,12 @@
-// Active/standby failover among a validator's nodes. Safety comes from the signing record alone, but if two nodes
-// alternated at random, the validator's commitments would switch between their pools. So one node is active, and a
-// standby's requests wait briefly: the active node usually requests the same statement in the meantime, and both get
-// that signature. If it does not, the standby becomes active.
+// Active/standby failover among a validator's nodes. The signing record (the signer's log of what it has signed)
+// prevents double-signing without any help from this file. But if two nodes alternated at random, the validator's pool
+// commitments would switch between two different mempools. So one node is active, and a standby's requests wait
+// briefly. Usually the active node requests the same statement in the meantime, and both nodes get that signature. If
+// the active node stays silent, the standby becomes active.
 
-/** Failover timeout: how long a standby's request waits for an active node that is connected but silent. Longer than a
- *  height's first view; otherwise a standby would abandon views that a busy active node is about to finish. */
+/** Failover timeout: how long a standby's request waits for an active node that is connected but silent. The timeout is
+ *  longer than a height's first view, so that a standby does not abandon views that a busy active node is about to
+ *  finish. */
 export const failoverDelayMs = 3_000
 
 export class Failover<Node extends object> {
@@ -31,13 +33,14 @@ export class Failover<Node extends object> {
     return this.#first === node
   }
 
-  /** Whether another node is active. If none is, the longest-connected node counts as active. */
+  /** Whether a node other than `node` is active. While no node is active, the longest-connected node counts as
+   *  active. */
   isBehindAnother(node: Node): boolean {
     const [oldest = node] = this.#connected
     return (this.#first ?? oldest) !== node
   }
 
-  /** Call when a node has connected. It ranks behind those already connected, even on an idle chain. */
+  /** Call when a node has connected. The node ranks behind those already connected, even on an idle chain. */
   arrive(node: Node): void {
     if (this.#gone.has(node)) return
     this.#connected.add(node)

@@ -1,5 +1,5 @@
-// The remote signer's RPC methods: one row each, with its request fields and result type. service.ts has a handler of
-// the same name for each.
+// The remote signer's RPC methods: the table `methods` gives each one's request fields and result type. service.ts has
+// a handler of the same name for each method.
 import type { SharesOrComplaint } from '../codec/index.ts'
 import type { RecoveryEnd, RefusalCode, SigningRequest } from '../storage/index.ts'
 import type { Hash, PeerId, PublicKey, SignedKind, SignedPayload, TimeMs } from '../types/index.ts'
@@ -9,11 +9,12 @@ export type SignerAnswer =
   | { readonly signature: Uint8Array }
   | {
       readonly refused: RefusalCode | 'record-older'
-      /** The earlier, conflicting signature. It belongs to this validator, so any of its nodes may send it. */
+      /** The earlier signature that the request conflicts with. Any of this validator's nodes may broadcast it. */
       readonly signed?: SignedPayload
     }
 
-/** A delegation to a node (protocol §4), without the validator's index. */
+/** A delegation: the validator's signed statement that a node acts for it (protocol §4). Omits the validator's
+ *  index. */
 export interface SignedDelegation {
   readonly until: TimeMs
   readonly signature: Uint8Array
@@ -22,7 +23,7 @@ export interface SignedDelegation {
 export interface Introduction {
   readonly votingKey: PublicKey
   readonly vrfKey: string
-  /** All signatures that the signing record retains: those of its highest heights. */
+  /** All signatures in the signer's double-sign protection record, which retains only the most recent heights. */
   readonly entries: readonly SignedPayload[]
   /** Absent in signers of earlier releases, which close the connection on an `open` request. */
   readonly canOpen?: boolean
@@ -53,7 +54,8 @@ export const methods = {
     isListOf(requests, isRequest),
   ),
   prove: row<{ readonly alpha: Uint8Array }, Uint8Array>(({ alpha }) => alpha instanceof Uint8Array),
-  /** Reports signatures by this key that were seen on the network. Evidence consists of two conflicting ones. */
+  /** Reports signatures by the validator's key that were seen on the network. With `isEvidence`, they are a conflicting
+   *  pair. */
   seen: row<{ readonly signed: readonly SignedPayload[]; readonly isEvidence: boolean }, null>(
     ({ signed, isEvidence }) => isListOf(signed, isPayload) && typeof isEvidence === 'boolean',
   ),
@@ -61,10 +63,11 @@ export const methods = {
     ({ name, from, held = [], again = [] }) =>
       typeof name === 'string' && isCount(from) && isListOf(held, isPayload) && isListOf(again, isRequest),
   ),
-  /** Discards the pool commitment with this signature because no one has its batches. Refused within a minute of
-   *  signing it. */
+  /** Discards the pool commitment with this signature because no node has the commitment's batches. Refused during the
+   *  first minute after the commitment was signed. */
   strike: row<{ readonly signature: Uint8Array }, null>(({ signature }) => signature instanceof Uint8Array),
-  /** Requests a delegation for this peer id, with which other validators recognize the node as this validator's. */
+  /** Requests a delegation for the node with this peer id, so that other validators recognize it as this validator's
+   *  node. */
   vouch: row<{ readonly peer: PeerId }, SignedDelegation>(
     ({ peer }) => typeof peer === 'string' && peer.length < 256,
   ),
@@ -74,8 +77,8 @@ export const methods = {
   attest: row<{ readonly kind: (typeof statementKinds)[number]; readonly bytes: Uint8Array }, Uint8Array>(
     ({ kind, bytes }) => statementKinds.some((each) => each === kind) && bytes instanceof Uint8Array,
   ),
-  /** The validator's key shares of the sealed messages in these calls. It holds the secret-sharing points `first` to
-   *  `first + count − 1`. */
+  /** Returns the validator's key shares for sealed (encrypted) messages. Each `call` is an encoded request to open one
+   *  such message. The validator holds the secret-sharing points `first` to `first + count − 1`. */
   open: row<
     {
       readonly requests: readonly {

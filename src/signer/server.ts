@@ -5,12 +5,12 @@ import { type Client, SignerService, type SignerServiceOptions } from './service
 import { readLines, readMethodCall, writeLine } from './wire.ts'
 
 export interface SignerServerOptions extends SignerServiceOptions {
-  /** Called when a write to the record fails. The process must stop. */
+  /** Called when a write to the signing record (double-sign protection) fails. The process must stop. */
   readonly onFatal: (error: unknown) => void
 }
 
-/** Idle timeout. A node polls the state every second, so one that is silent for this many consecutive checks is dead,
- *  whatever the TCP state. */
+/** Interval between checks for an idle connection. A node polls the signer every second, so a node that stays silent
+ *  for more than `silentPollsMax` consecutive checks is dead, whatever the TCP state. */
 const pollIntervalMs = 2_000
 const silentPollsMax = 5
 
@@ -24,7 +24,7 @@ export class SignerServer {
   }
 
   /** Serves a node until the stream ends.
-   *  @param name for the log. */
+   *  @param name the node's name in the log. */
   serve(stream: Duplex, name: string): void {
     const { log } = this.#options
     const client: Client = { name, isKnown: false }

@@ -1,7 +1,8 @@
-// The remote signer's request handlers, shared by all nodes of one validator. The signing record provides double-sign
-// protection for all of them (protocol D3): it sees all requests in one order, so two nodes are as safe as one. If a
-// request conflicts with an earlier signature, the refusal includes that signature. The refused node can then
-// broadcast it, in case the node that first obtained it is gone.
+// The remote signer's request handlers, shared by all nodes of one validator. The signing record, a persistent log of
+// what the validator has signed, protects all these nodes from double-signing (protocol D3). The record sees all
+// requests in one order, so two nodes are as safe as one. If a request conflicts with an earlier signature, the refusal
+// includes that signature. The refused node can then broadcast the signature, in case the node that first obtained it
+// is gone.
 import {
   type RecoveryEnd,
   type RecordedSignature,
@@ -34,7 +35,7 @@ export interface SignerServiceOptions extends Omit<Introduction, 'entries' | 'ca
   readonly genesisHash: Hash
   readonly prove: (alpha: Uint8Array) => Uint8Array
   readonly vouch: (peer: PeerId) => SignedDelegation
-  /** The validator's key for Ethereum contracts. Without it, attestation requests are refused. */
+  /** The validator's key for Ethereum contracts. Without this key, attestation requests are refused. */
   readonly attestingKey?: Answer<'card'> & {
     readonly sign: (kind: MethodParams<'attest'>['kind'], bytes: Uint8Array) => Promise<Uint8Array>
   }
@@ -48,7 +49,8 @@ export interface SignerServiceOptions extends Omit<Introduction, 'entries' | 'ca
   readonly elapsedMs?: () => number
 }
 
-/** The one-minute wait of protocol D11. The signer enforces it itself, because a node may be faulty. */
+/** Minimum age at which a pool commitment may be discarded (protocol D11). The signer enforces this wait itself,
+ *  because a node may be faulty. */
 const discardAfterMs = 60_000
 
 /** A connected node. */
@@ -144,14 +146,16 @@ export class SignerService {
     return { votingKey, vrfKey, entries: record.entries().map(payloadOf), canOpen: true }
   }
 
-  /** Several nodes may try to finish the recovery. The first one wins. */
+  /** Ends a recovery, in which a node collects from its peers the signatures that the record lacks. If several nodes
+   *  try to end the same recovery, the first one wins. */
   async #finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<void> {
     const own = held?.filter((each) => this.#options.isOwn(each))
     await this.#options.record.finishRecovery({ name, from, again, ...(own && { held: own }) })
     this.#noteCommitments()
   }
 
-  /** D11: the only way to obtain a second pool commitment for the same height. */
+  /** D11: discards a pool commitment whose batches are lost. This is the only way to obtain a second pool commitment
+   *  for the same height. */
   async #discardCommitment(signature: Uint8Array, client: Client): Promise<void> {
     const { record, log } = this.#options
     const entry = record.entries().find((each) => Buffer.compare(each.signature, signature) === 0)
@@ -216,7 +220,8 @@ export class SignerService {
     return entry === undefined ? { refused: code } : { refused: code, signed: payloadOf(entry) }
   }
 
-  /** D4, across all nodes: a signature that is not in the record was made by another process. */
+  /** D4: halts signing if a node has seen a signature by the validator's key that is not in the record. The record
+   *  covers all of the validator's nodes, so another process must have made that signature. */
   async #checkSeen({ signed, isEvidence }: MethodParams<'seen'>): Promise<void> {
     const { record, isOwn, log } = this.#options
     if (record.halted !== undefined) return

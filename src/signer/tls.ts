@@ -1,6 +1,6 @@
 // Mutual TLS with key pinning between a node and its remote signer. Each side presents a self-signed certificate that
-// carries only its Ed25519 key, and compares the other's key with the configured one. No certificate authority is
-// involved.
+// carries only its Ed25519 key, and compares the other side's key with the key configured for that side. No certificate
+// authority is involved.
 import { createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 
@@ -14,7 +14,7 @@ const noName = sequence()
 
 /** A TLS key and its self-signed certificate. */
 export interface TlsIdentity {
-  /** Hex. */
+  /** The public key in hex. */
   readonly publicKey: string
   readonly key: string
   readonly cert: string
@@ -66,7 +66,7 @@ export function serveTls(options: {
   readonly identity: TlsIdentity
   readonly allowed: ReadonlySet<string>
   readonly onNode: (socket: TLSSocket, key: string) => void
-  /** Called with the stream and key of any other client. It must end the stream. */
+  /** Called with the stream and key of any other client. The callback must end the stream. */
   readonly onUntrustedPeer: (socket: TLSSocket, key: string | undefined) => void
 }): Server {
   const { identity, allowed, onNode, onUntrustedPeer } = options

@@ -9,18 +9,19 @@ export const signerProtocol = 2
 /** Maximum line length. The largest signed payload, a pool commitment, takes 60 KB. */
 const lineMaxChars = 4 * 1024 * 1024
 
-/** State of the signing record, sent with every reply. */
+/** State of the signing record, the signer's persistent log for double-sign protection. Sent with every reply. */
 export interface SignerState {
   readonly number: number
   readonly gap: Gap | undefined
   readonly halted: SigningHalt | undefined
   /** Nothing is signed at lower heights. */
   readonly firstHeight: number
-  /** Highest height of a vote or proposal, whichever node requested it. Absent in signers of earlier releases. */
+  /** Highest height at which a vote or proposal was signed, for any of the validator's nodes. Absent in signers of
+   *  earlier releases. */
   readonly votedHeight?: number
-  /** Another node is active, and this one is a standby. */
+  /** Another of the validator's nodes is active, so the node that gets this reply is a standby. */
   readonly isBehindAnother: boolean
-  /** The record is stale: a node's database knows of later signatures. */
+  /** The record is stale: a node's database knows of signatures made after the record's last one. */
   readonly isRecordOld: boolean
 }
 
@@ -80,7 +81,8 @@ function wrong(name: string): TypeError {
   return new TypeError(`the other end sent something that is not ${name} in this protocol`)
 }
 
-/** `Buffer.toJSON` has already converted `value`, so inspect the original. */
+/** A `JSON.stringify` replacer that writes bytes as base64. `Buffer.toJSON` has already converted `value`, so the
+ *  replacer inspects the original, `this[key]`. */
 function encodeBytes(this: unknown, key: string, value: unknown): unknown {
   const original = (this as Record<string, unknown>)[key]
   return original instanceof Uint8Array ? { base64: Buffer.from(original).toString('base64') } : value

@@ -1,23 +1,23 @@
 // Block sync: fetches final blocks from peers and applies them in order (protocol §4). It downloads from several peers
-// in parallel and verifies every block before storing it, so a Byzantine peer can waste a request but never corrupt
-// the chain. It runs alongside consensus and resumes from the tip.
+// in parallel and verifies every block before storing it, so a Byzantine peer can waste a request but never corrupt the
+// chain. Block sync runs alongside consensus and resumes from the tip, this node's last final block.
 import type { Block, Height, PeerId } from '../types/index.ts'
 import type { ReceivedBlock, SyncPorts } from './ports.ts'
 
-/** Maximum blocks per request. */
+/** Maximum blocks in a range: the consecutive blocks requested from one peer at a time. */
 const rangeBlocks = 32
 /** Maximum number of parallel range downloads, each from a different peer. */
 const rangesAhead = 3
-/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOf`. Above it, backpressure applies: the
- *  earliest unfinished download is read only as fast as blocks are applied, and later downloads are cut off and
+/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOf`. Above the limit, backpressure applies: the
+ *  earliest unfinished download is read only as fast as blocks are applied, and all other downloads are cut off and
  *  requested again. Each download in progress may exceed the limit by one block. */
 export const waitingMaxBytes = 32 * 1024 * 1024
 /** Memory overhead of a decoded message, batch and signature, measured and rounded up. */
 const messageBytes = 300
 const batchBytes = 1_000
 const signatureBytes = 150
-/** Maximum number of blocks being pre-verified. Kept small, so that the next block to apply never queues behind many,
- *  and little work is lost when blocks are dropped. */
+/** Maximum number of blocks being verified ahead of their turn (pre-verified). Kept small, so that the next block to
+ *  apply never queues behind many others, and little work is lost when blocks are dropped. */
 const aheadMax = 4
 /** Backoff for a peer whose download failed. */
 const penaltyMs = 2_000
@@ -26,9 +26,9 @@ const penaltyMaxMs = 10 * penaltyMs
 /** Download timeout. The blocks received so far are used, and another peer gets the rest of the range. */
 const rangeMaxMs = 30_000
 /** Stall timeout: after waiting this long for the next blocks to apply, the node requests them from another idle peer
- *  that has delivered before. Peer ids are free to create, and without this timeout each new peer could delay all later
- *  blocks for a full download timeout. The timeout doubles each time, because the next peer may be just as slow and
- *  both downloads share this node's link. */
+ *  that has delivered before. Anyone can create peer ids, so without a stall timeout each new peer could hold up the
+ *  sync for a full download timeout. The stall timeout doubles with each change of peer, because the next peer may be
+ *  just as slow and both downloads share this node's link. */
 const stallTimeoutMinMs = 2_000
 const stallTimeoutMaxMs = 300_000
 /** After a stall this long, any idle peer is tried, even one that has never delivered, because the current peer can
@@ -42,7 +42,7 @@ interface Source {
   finalHeight: Height
   isBusy: boolean
   notBeforeMs: number
-  /** The peer has delivered blocks, and none was rejected. */
+  /** The peer has delivered blocks, and none of them was rejected. */
   isProven: boolean
 }
 
@@ -65,11 +65,11 @@ interface Range {
   last: Block | undefined
   state: 'waiting' | 'downloading' | 'downloaded'
   peer: PeerId | undefined
-  /** Total time for which this range, while first, has stalled the others because its next block was missing. */
+  /** Total time that this range has stalled the sync, by being first in line while its next block was missing. */
   heldUpMs: number
   /** Start of the current stall, if any. */
   heldUpSinceMs: number | undefined
-  /** Stall timeout. */
+  /** How long this range may stall the sync before another peer is asked. */
   stallTimeoutMs: number
 }
 
@@ -80,8 +80,8 @@ export class BlockSync {
   #waitingBytes = 0
   /** Called when waiting blocks were applied or dropped. */
   readonly #onRoom = new Set<() => void>()
-  /** Minimum stall timeout for every range. It grows when this node's own link seems slow, where a second download
-   *  would only compete with the first. */
+  /** Minimum stall timeout for every range. It grows when this node's own link seems slow, because on a slow link a
+   *  second download would only compete with the first. */
   #stallTimeoutMs = stallTimeoutMinMs
   #aheadCount = 0
   #isApplying = false
@@ -96,7 +96,7 @@ export class BlockSync {
     return Math.max(0, ...[...this.#sources.values()].map(({ finalHeight }) => finalHeight))
   }
 
-  /** Call for every peer status. Records the peer's final height, and starts or continues syncing. */
+  /** Call for every status message from a peer. Records the peer's final height, and starts or continues syncing. */
   onPeerHeight(peer: PeerId, finalHeight: Height): void {
     const source = this.#sources.get(peer)
     if (source === undefined) {
@@ -140,8 +140,8 @@ export class BlockSync {
     }
   }
 
-  /** Measures how long the first range has stalled the others. If its peer is too slow, reassigns the rest to a peer
-   *  that has delivered before. */
+  /** Measures how long the first range has stalled the others. If the range's peer is too slow, reassigns the remaining
+   *  blocks to a peer that has delivered before. */
   #noteFront(): void {
     const [front] = this.#ranges
     if (front === undefined) return
@@ -158,9 +158,9 @@ export class BlockSync {
     this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * stallTimeoutMs, stallTimeoutMaxMs))
   }
 
-  /** Gives the first range back to a peer that was replaced for stalling, if it delivers before its replacement does.
-   *  Otherwise peers on a slow link could replace each other forever.
-   *  Returns undefined if the block is no longer needed. */
+  /** Gives the first range back to a peer that was replaced for stalling, if that peer delivers before its replacement
+   *  does. Without this rule, peers on a slow link could replace each other forever. Returns undefined if the block at
+   *  `height` is no longer needed. */
   #reclaim(peer: PeerId, height: Height, tookMs: number): Range | undefined {
     const [front] = this.#ranges
     if (front?.from !== height || front.waiting.length > 0) return undefined
@@ -169,7 +169,7 @@ export class BlockSync {
     return this.#ranges[0]
   }
 
-  /** Drops disconnected peers: identities are free and must not exhaust memory. */
+  /** Drops disconnected peers: anyone can create peer ids, so keeping them all could exhaust memory. */
   #forgetThoseGone(): void {
     const connected = new Set(this.#ports.connectedPeers())
     for (const peer of this.#sources.keys()) if (!connected.has(peer)) this.#sources.delete(peer)
@@ -188,7 +188,7 @@ export class BlockSync {
     }
   }
 
-  /** Drops all ranges but these, with their waiting blocks. */
+  /** Keeps only these ranges. The others are dropped with their waiting blocks. */
   #keepRanges(ranges: Range[]): void {
     this.#ranges = ranges
     const waiting = ranges.flatMap((range) => range.waiting)
@@ -201,9 +201,9 @@ export class BlockSync {
     this.#onRoom.clear()
   }
 
-  /** Selects the idle peer that has the start of the range and failed least recently. It need not have the whole range:
-   *  ranges extend to the highest height that any peer claims, so a peer that overstates its height would otherwise
-   *  be the only candidate. */
+  /** Selects the idle peer that has the start of the range and failed least recently. The peer need not have the whole
+   *  range. Ranges extend to the highest height that any peer claims, so requiring the whole range would make a peer
+   *  that overstates its height the only candidate. */
   #sourceFor(range: Range): Source | undefined {
     const nowMs = this.#ports.elapsedMs()
     const isFront = range === this.#ranges[0]
@@ -251,7 +251,7 @@ export class BlockSync {
         if (isCrowded || this.#ports.elapsedMs() - startedMs > rangeMaxMs) break
       }
     } catch {
-      // The download failed or was cut off. Its blocks are used, and another peer gets the rest.
+      // The download failed or was cut off. The blocks received so far are used, and another peer gets the rest.
     }
     source.isBusy = false
     const isCurrent = this.#ranges.includes(range)
@@ -274,7 +274,7 @@ export class BlockSync {
   #verifyAhead(): void {
     if (this.#ports.verifyAhead === undefined) return
     if (this.bestHeight - this.#ports.tipHeight() <= rangeBlocks) return
-    // Skip the first block: it is being applied or is about to be, which verifies it.
+    // Skip the first block: `applyBlock` is verifying it or is about to.
     for (const block of this.#ranges.flatMap(({ waiting }) => waiting).slice(1)) {
       if (this.#aheadCount >= aheadMax) return
       if (block.verified !== undefined) continue
@@ -301,8 +301,9 @@ export class BlockSync {
   }
 
   /** Whether the range may receive another block before the waiting ones are applied. Always true if nothing can be
-   *  applied without it.
-   *  @param part fraction of the limit. Less than 1 for a new download, which may have to be cut off. */
+   *  applied until that block arrives.
+   *  @param part the fraction of `waitingMaxBytes` to use as the limit. Less than 1 for a new download, which may have
+   *  to be cut off. */
   #hasRoomFor(range: Range, part = 1): boolean {
     if (range === this.#ranges[0] && range.waiting.length === 0) return true
     return this.#waitingBytes < waitingMaxBytes * part

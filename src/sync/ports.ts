@@ -18,9 +18,9 @@ export interface SyncPorts {
    *  afterwards regardless of the result. If omitted, nothing is pre-verified.
    *  @param previous the previous block, if the same peer has just delivered it. */
   verifyAhead?(received: ReceivedBlock, previous: Block | undefined): Promise<void>
-  /** Fully verifies a block, including its finalization, then re-executes and stores it. `stale`: the height was
-   *  already final here. `refused`: the block is invalid, and nothing was stored. Rejects on a local failure (disk),
-   *  after reporting it so that the node stops; sync then ends. */
+  /** Fully verifies a block, including its finalization, then re-executes and stores the block. Resolves to `stale` if
+   *  the height was already final on this node, or to `refused` if the block is invalid and nothing was stored. On a
+   *  local failure, such as a disk error, it tells the node to stop and rejects; sync then ends. */
   applyBlock(received: ReceivedBlock): Promise<'applied' | 'stale' | { readonly refused: string }>
   /** Peers that can be asked now. */
   connectedPeers(): readonly PeerId[]

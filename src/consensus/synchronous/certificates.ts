@@ -1,5 +1,6 @@
-// Vote tallying and certificates in the synchronous model. Several blocks may be notarized in one view. A notarization
-// accumulates votes until it is strong. Certificates that prove a violation of the fault model are reported (X1, X2).
+// Vote tallying and certificates in the synchronous fault model (protocol §8). Several blocks may be notarized in one
+// view. A notarization accumulates votes until it is strong: its signers hold so much power (S) that any two such
+// groups share an honest validator. Certificates that prove a violation of the fault model are reported (X1, X2).
 
 import { isStrong, powerOf } from '../../quorum/index.ts'
 import type {
@@ -24,7 +25,7 @@ import type { Output } from '../output.ts'
 import { type SynchronousCore, type SynchronousViewState, viewOf } from '../state.ts'
 import type { Synchrony } from './state.ts'
 
-/** Counts a vote. It may complete a certificate, or make a notarization strong (V8s). */
+/** Counts a vote, which may complete a certificate or make a notarization strong (V8s). */
 export function noteVote(state: SynchronousCore, vote: Verified<Vote>, outputs: Output[]): void {
   const isCounted = countVote(
     state,
@@ -34,7 +35,7 @@ export function noteVote(state: SynchronousCore, vote: Verified<Vote>, outputs: 
   )
   if (!isCounted) return
   const { synchrony } = state
-  // A certificate completed by this vote counts as arriving now, even if the vote was buffered, so it is forwarded.
+  // Even if this vote was buffered, a certificate that it completes counts as arriving now and is therefore forwarded.
   synchrony.arrivedMs = synchrony.nowMs
   const certificate = certificateOf(state, vote) ?? heldFor(viewOf(state, vote.view), vote)
   if (certificate !== undefined) noteCertificate(state, certificate, outputs)
@@ -81,7 +82,7 @@ export function noteAfterFinal(finalization: Finalization, input: Input, outputs
     outputs.push({ kind: 'fork', finalizations: [finalization, input.certificate] })
 }
 
-/** Whether a notarization's signers hold at least power S. */
+/** Whether a notarization is strong. */
 export function isStrongBy({ powers, thresholds }: Voters, { signatures }: Notarization): boolean {
   const signers = signatures.map(({ validator }) => validator)
   return isStrong(thresholds, powerOf(powers, signers))
@@ -96,7 +97,8 @@ export function joinedWith(certificate: Notarization, others: readonly Certifica
   return { ...certificate, signatures: [...signatures.values()].sort((a, b) => a.validator - b.validator) }
 }
 
-/** V8s: a buffered certificate was already forwarded on arrival. */
+/** V8s: saves a certificate and forwards it. A buffered certificate is only saved, because it was forwarded on
+ *  arrival. */
 function announce({ arrivedMs, nowMs }: Synchrony, certificate: Certificate, outputs: Output[]): void {
   outputs.push({ kind: 'save-certificate', certificate })
   if (arrivedMs === nowMs) outputs.push({ kind: 'forward-certificate', certificate })

@@ -1,5 +1,6 @@
-// Proposals and pool commitments in the synchronous model. Records arrival times and forwards what every honest
-// validator must see within D (V8s): up to two proposals per view and two commitments per validator.
+// Proposals and pool commitments in the synchronous fault model. Records arrival times and forwards what every honest
+// validator must see within the network delay bound D (protocol V8s): up to two proposals per view and two commitments
+// per validator.
 import type { BlockId, PoolCommitment, Proposal, Verified } from '../../types/index.ts'
 import { noteCommitment as noteFirst } from '../collecting.ts'
 import { leaderOf } from '../leader.ts'
@@ -13,7 +14,7 @@ import type { Synchrony, SynchronousView } from './state.ts'
 /** Two proposals in one view prove that the leader equivocated and that its block may not be unique. */
 const proposalsMax = 2
 
-/** K1, V8s. */
+/** K1, V8s: records a pool commitment, and forwards it if it is one of its validator's first two. */
 export function noteCommitment(
   state: SynchronousCore,
   commitment: Verified<PoolCommitment>,
@@ -25,7 +26,7 @@ export function noteCommitment(
   noteFirst(state, commitment, outputs)
 }
 
-/** P3, V8s. */
+/** P3, V8s: records a leader's proposal, and forwards it if it is one of the view's first two. */
 export function noteProposal(state: SynchronousCore, proposal: Verified<Proposal>, outputs: Output[]): void {
   if (proposal.leader !== leaderOf(state.context.leaders, proposal.view)) return
   state.heardFrom.add(proposal.leader)
@@ -43,7 +44,7 @@ export function isEarly({ views, view, synchrony }: SynchronousCore, blockId: Bl
   return arrivedMs !== undefined && arrivedMs < synchrony.enteredMs
 }
 
-/** Forwards a stripped copy of a proposal to all validators. */
+/** The output that forwards a proposal to all validators, without its block and certificates. */
 export function passedOn(proposal: Proposal): Output {
   return { kind: 'forward-statement', statement: { kind: 'proposal', proposal: alone(proposal) } }
 }

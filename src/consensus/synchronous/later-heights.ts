@@ -1,5 +1,6 @@
-// Forwards frames for future heights and buffers them with their arrival times (V8s, V8t). In the synchronous model, a
-// validator with a slow disk must know on starting a height which of its frames have already arrived, and when.
+// Forwards consensus messages for future heights and buffers them with their arrival times (protocol V8s, V8t). In the
+// synchronous fault model, waits are measured from a message's arrival. So a validator that starts a height late, for
+// example because of a slow disk, must know which messages for that height have already arrived, and when.
 import type { Certificate, Height } from '../../types/index.ts'
 import { blockOf } from '../certificates.ts'
 import { noteOwnCommitment } from '../collecting.ts'
@@ -11,7 +12,7 @@ import { isStrongBy, joinedWith } from './certificates.ts'
 import { passedOn } from './forwarding.ts'
 import { heightsBehind, type KeptHeight, type Synchrony } from './state.ts'
 
-/** Frames are buffered for twice as many heights as an honest validator can start within D. */
+/** How many heights ahead are buffered: twice as many as an honest validator can start within the delay bound D. */
 export const heightsKept = 2 * heightsBehind
 /** Two conflicting versions of a statement prove equivocation; a third adds nothing. */
 const versionsMax = 2
@@ -24,7 +25,7 @@ export function keepForLater(
 ): void {
   const { synchrony } = state
   const ahead = height - state.context.height
-  // Until its first height starts, the core cannot tell how far behind it is.
+  // Until its first height starts, this node cannot tell how far behind it is.
   if (input.kind === 'certificate' && state.context.height > 0) {
     synchrony.certifiedTo = Math.max(synchrony.certifiedTo, height)
     if (ahead >= heightsBehind) synchrony.missedTo = Math.max(synchrony.missedTo, height + heightsBehind + 1)
@@ -101,7 +102,8 @@ function add(
       if (!isNext) return false
       const { kind, validator, view } = input.vote
       const of = `${kind}/${validator}/${view}/${blockOf(input.vote)}`
-      // A Byzantine validator can sign unlimited votes, and responses to requests deliver them all.
+      // A Byzantine validator can sign unlimited votes, and all of them may arrive in responses to this node's
+      // requests.
       if (kept.versions.has(of) || !count(kept, `votes/${validator}`, nextHeightInputsPerValidator))
         return false
       return count(kept, of, 1) && keep(input)
@@ -111,7 +113,7 @@ function add(
   }
 }
 
-/** Returns the certificate if it is new or has made a notarization strong. */
+/** Returns the certificate if it is new, or if its signatures make a known notarization strong (`isStrongBy`). */
 function newCertificate(
   state: SynchronousCore,
   kept: KeptHeight,
@@ -128,7 +130,7 @@ function newCertificate(
   return known === undefined || isStrongBy(nextVoters, joined) ? joined : undefined
 }
 
-/** Counts a version; returns false if the limit is already reached. */
+/** Increments the counter for `key`. Returns false instead if the counter has already reached `most`. */
 function count({ versions }: KeptHeight, key: string, most: number): boolean {
   const before = versions.get(key) ?? 0
   if (before >= most) return false

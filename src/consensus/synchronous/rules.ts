@@ -1,5 +1,9 @@
-// Consensus rules specific to the synchronous model. Each exported function is one rule: it performs at most one
-// pending action and returns whether the state changed.
+// Consensus rules specific to the synchronous fault model (protocol §8), in which D bounds the network delay. Each
+// exported function is one rule: it performs at most one pending action and returns whether the state changed.
+//
+// A validator is absent if no recent block attaches its pool commitment. Absent validators and those convicted of
+// equivocation are demoted: leaders do not wait for them (L2). A notarization is strong if its signers hold so much
+// power that any two such groups share an honest validator.
 import type { Block, BlockId, Notarization, View } from '../../types/index.ts'
 import { enterView } from '../certificates.ts'
 import { leaderOf } from '../leader.ts'
@@ -12,7 +16,8 @@ import { isEarly, passedOn } from './forwarding.ts'
 import type { HeldNotarization, SynchronousView } from './state.ts'
 import { isFollowed, isPresent, lockMs, proposalMs, rollCallMs, silenceMs } from './waits.ts'
 
-/** L2: the absence window, in blocks. Once per window, a leader waits for validators that have come back online. */
+/** L2: the number of recent blocks that decide absence. Once in this many blocks, a leader waits for absent validators
+ *  that have come back online. */
 const absenceBlocks = 16
 
 /** P1s, P2s: the leader proposes once it has all commitments or its wait has timed out. */
@@ -20,27 +25,27 @@ export function propose(state: SynchronousCore, outputs: Output[]): boolean {
   return isToPropose(state) && mayPropose(state) && proposeOn(state, highestBelow(state), outputs)
 }
 
-/** V1s, V1c. */
+/** V1s, V1c: votes to notarize the leader's proposal, once the block is valid and `mayNotarize` allows it. */
 export function notarize(state: SynchronousCore, outputs: Output[]): boolean {
   const { proposal, own } = state.views.get(state.view) ?? {}
   if (proposal === undefined || own?.notarize !== undefined) return false
   const block = checkBlock(state, proposal.blockId, outputs)
   if (block === undefined || state.context.voters.self === undefined || !mayNotarize(state, block))
     return false
-  // V8s: forward an early proposal again. Peers may have dropped the first copy, because its view was too far ahead of
-  // theirs.
+  // V8s: if the proposal arrived before its view began, forward it again. Peers that were many views behind may have
+  // dropped the first copy.
   if (isEarly(state, block.id)) outputs.push(passedOn(proposal))
   return signNotarize(state, block, outputs)
 }
 
-/** V2s. */
+/** V2s: votes to finalize a notarized block of the current view, once `finalizableOf` allows it. */
 export function finalize(state: SynchronousCore, outputs: Output[]): boolean {
   if (state.context.voters.self === undefined) return false
   const blockId = finalizableOf(state)
   return blockId !== undefined && signFinalize(state, { view: state.view, blockId }, outputs)
 }
 
-/** V4s: a view can be nullified before any frame for it has arrived. */
+/** V4s: votes to nullify the current view. This can happen before any message for the view has arrived. */
 export function nullify(state: SynchronousCore, outputs: Output[]): boolean {
   const view = viewOf(state, state.view)
   if (!mayNullify(state)) return false
@@ -56,8 +61,8 @@ export function leaveView(state: SynchronousCore): boolean {
   return true
 }
 
-/** V9s: a notarized view does not count towards the timeout backoff, unless this validator had nullified it, which
- *  means that the timeout was too short. */
+/** V9s: arms the view timer. A notarized view does not count towards the timeout backoff, unless this validator had
+ *  voted to nullify that view. Such a vote means that the timeout was too short. */
 export function armTimer(state: SynchronousCore, outputs: Output[]): boolean {
   if (state.viewTimerArmed) return false
   let failed = state.view
@@ -72,9 +77,9 @@ function mayPropose(state: SynchronousCore): boolean {
   return synchrony.nowMs >= proposalMs(synchrony, view) || (view === 0 && isCollected(state))
 }
 
-/** P1s: whether all validators that are not demoted have sent commitments. Every `absenceBlocks` heights this also
- *  includes absent validators that were heard from at the previous height, which L2 would otherwise keep demoted
- *  forever. */
+/** P1s: whether all validators that are not demoted have sent commitments. Every `absenceBlocks` heights, absent
+ *  validators that were heard from at the previous height must have sent theirs too. Without that exception, they would
+ *  stay demoted forever. */
 function isCollected({ context, commitments, synchrony }: SynchronousCore): boolean {
   const { height, voters, demoted } = context
   const isOpen = height % absenceBlocks === 0
@@ -97,8 +102,9 @@ function mayNotarize(state: SynchronousCore, block: Block): boolean {
   return block.header.view < view || isRollCalled(state, block)
 }
 
-/** V1c: whether a new block attaches a commitment from every validator whose commitment had arrived by the roll call. A
- *  view 0 block with commitments from all validators that are not demoted needs no roll call. */
+/** V1c: whether a new block attaches a commitment from every validator whose commitment had arrived by the roll call,
+ *  the deadline for commitments. In view 0, no roll call is needed if only demoted validators are missing from the
+ *  block. */
 function isRollCalled({ view, context, synchrony }: SynchronousCore, block: Block): boolean {
   const attached = new Set(block.commitments.map(({ validator }) => validator))
   const { voters, demoted } = context
@@ -114,8 +120,8 @@ function isRollCalled({ view, context, synchrony }: SynchronousCore, block: Bloc
   return true
 }
 
-/** Rank of a block's highest notarization in an earlier view; 0 if there is none. Notarizations rank by view, then by
- *  strength. */
+/** Rank of a block's highest notarization in an earlier view; 0 if there is none. Notarizations rank by view, and
+ *  within a view a strong one ranks higher. */
 function rankOf(state: SynchronousCore, blockId: BlockId): number {
   let best = 0
   for (const [view, { synchronous }] of state.views) {
@@ -125,7 +131,8 @@ function rankOf(state: SynchronousCore, blockId: BlockId): number {
   return best
 }
 
-/** V1s: the highest rank among the notarizations of earlier views that had arrived when the lock was taken. */
+/** V1s: this validator's lock, the lowest rank that it may vote for. The lock is the highest rank among the earlier
+ *  views' notarizations that had arrived by `lockMs`. */
 function lockOf(state: SynchronousCore): number {
   const byMs = lockMs(state.synchrony)
   let best = 0
@@ -149,7 +156,8 @@ function highestBelow(state: SynchronousCore): Notarization | undefined {
   return best?.certificate
 }
 
-/** @param byMs ignores anything that arrived after this time. */
+/** Rank of a notarization in `view`.
+ *  @param byMs ignores anything that arrived after this time. */
 function rankAt(
   view: View,
   { arrivedMs, strongMs }: HeldNotarization,
@@ -164,7 +172,7 @@ function finalizableOf(state: SynchronousCore): BlockId | undefined {
   const { synchronous, own } = state.views.get(state.view) ?? {}
   const { nowMs, deltaMs, enteredMs, presentFromMs } = state.synchrony
   if (synchronous?.firstMs === undefined || own?.finalize !== undefined || own?.nullify) return undefined
-  // A1: a frame that arrived while this validator was away may have reached the others much earlier.
+  // A1: a message that arrived while this validator counted as offline may have reached the others much earlier.
   if (!isPresent(state) || (synchronous.heardMs ?? 0) <= presentFromMs) return undefined
   const overMs = synchronous.firstMs + 2 * deltaMs
   if (overMs <= enteredMs) return undefined
@@ -179,7 +187,8 @@ function mayFinalize(state: SynchronousCore, blockId: BlockId): boolean {
   return true
 }
 
-/** V2s (a): two strong notarizations of a view would share an honest voter. */
+/** V2s (a): the block with a strong notarization in this view. There is at most one, because two strong notarizations
+ *  would share an honest voter. */
 function strongOf({ notarizations }: SynchronousView): BlockId | undefined {
   for (const [blockId, { strongMs }] of notarizations) if (strongMs !== undefined) return blockId
   return undefined
@@ -193,14 +202,15 @@ function soleBlockOf({ notarizations, proposed }: SynchronousView): BlockId | un
   return blockId
 }
 
-/** V4s: whether the current view may be nullified. Views above 0 must wait, because a nullification also moves everyone
- *  past the previous view, and others may still vote to finalize in that view for D after this validator has left
- *  it. */
+/** V4s: whether the current view may be nullified. Views above 0 must wait, because nullifying view v also moves
+ *  everyone past v−1. Other validators may still vote to finalize in v−1 for up to D after this validator has entered
+ *  view v. */
 function mayNullify({ view, synchrony }: SynchronousCore): boolean {
   return isFollowed(synchrony) && (view === 0 || synchrony.nowMs >= silenceMs(synchrony))
 }
 
-/** V4s: whether the first leader's commitment is missing at the roll call. An honest leader's would have arrived. */
+/** V4s: whether the commitment of view 0's leader is missing at the roll call. An honest leader's commitment would have
+ *  arrived by then. */
 function isLeaderSilent({ view, context, commitments, synchrony }: SynchronousCore): boolean {
   const isDue = view === 0 && synchrony.nowMs >= rollCallMs(synchrony)
   return isDue && !commitments.has(leaderOf(context.leaders, view))

@@ -1,4 +1,5 @@
-// Consensus state specific to the synchronous fault model. Times are milliseconds on a single monotonic clock.
+// Consensus state specific to the synchronous fault model (protocol §8), in which D bounds the network delay. Times are
+// milliseconds on a single monotonic clock.
 import type { BlockId, Height, Notarization, Proposal, ValidatorIndex, View } from '../../types/index.ts'
 import type { Input } from '../input.ts'
 
@@ -9,7 +10,8 @@ export const heightsBehind = 32
 export interface HeldNotarization {
   readonly certificate: Notarization
   readonly arrivedMs: number
-  /** When it became strong, i.e. reached power S. */
+  /** When the notarization became strong: signed by so much power that any two such groups share an honest
+   *  validator. */
   readonly strongMs?: number
 }
 
@@ -25,14 +27,14 @@ export interface SynchronousView {
   heardMs?: number
 }
 
-/** Buffered frames for a height that has not started (V8t). */
+/** Buffered consensus messages for a height that has not started (V8t). */
 export interface KeptHeight {
   /** In order of arrival. */
   readonly inputs: { readonly input: Input; readonly arrivedMs: number }[]
-  /** Number of versions of each statement. */
+  /** How many different versions of each vote, proposal, commitment or certificate are buffered. */
   readonly versions: Map<string, number>
   readonly notarizations: Map<string, Notarization>
-  /** The highest view that a certificate advances to. */
+  /** The highest view that the buffered certificates will advance this node to. */
   viewMax: View
 }
 
@@ -45,9 +47,11 @@ export interface Synchrony {
   arrivedMs: number
   /** When the current view was entered. */
   enteredMs: number
-  /** A1: no notarize, finalize or proposal is signed before this time. Infinite while the validator is away. */
+  /** A1: no notarize, finalize or proposal is signed before this time. Infinite while the validator considers itself
+   *  offline. */
   presentFromMs: number
-  /** σ: when the validator first held the last finalization, its own commitment, and commitments of power > f. */
+  /** When the validator first held all of: the previous block's finalization, its own pool commitment, and commitments
+   *  from more power than may be faulty. The protocol calls this time σ. */
   collectedMs?: number
   /** Arrival of each validator's first commitment for the height. */
   readonly commitmentsMs: Map<ValidatorIndex, number>
@@ -62,7 +66,7 @@ export interface Synchrony {
   readonly kept: Map<Height, KeptHeight>
   /** The highest height for which a certificate has arrived. All lower heights are final. */
   certifiedTo: Height
-  /** Frames of heights up to this one may have been dropped, because this node was far behind. */
+  /** Messages for heights up to this one may have been dropped, because this node was far behind. */
   missedTo: Height
 }
 

@@ -1,7 +1,7 @@
-// The consensus step for the synchronous fault model: more than half of the power is honest, and small frames travel
-// between honest validators within D (protocol §8). It works like the step of the other models, but with its own rules,
-// whose numbers end in `s`. Each wait is measured from the arrival of the event that starts it, and is checked against
-// the clock when a rule is evaluated; timers only wake the core.
+// The consensus step for the synchronous fault model: more than half of the power is honest, and small messages travel
+// between honest validators within a known delay D (protocol §8). This step works like ../step.ts, but has its own
+// rules, whose labels end in `s`. Each wait is measured from the arrival of the event that starts it, and is checked
+// against the clock when a rule is evaluated; timers only wake the core.
 import { noteAnswer } from '../answers.ts'
 import { commitPool, notePool } from '../collecting.ts'
 import { heightOf, type Input } from '../input.ts'
@@ -91,7 +91,7 @@ function startHeight(
   const { synchrony } = state
   resetHeightTimes(state)
   beginHeight(state, context, outputs)
-  // P1s uses its own waits instead of the grace period.
+  // Skip the other models' grace period for late commitments: rule P1s has its own waits.
   state.graceOver = true
   if (restored !== undefined) {
     bindToOwn(state, restored)

@@ -1,5 +1,5 @@
-// Timing in the synchronous model: each rule's deadline, whether this validator is online (A1, V8t), and when the core
-// must next wake up.
+// Timing in the synchronous fault model: each rule's deadline, whether this validator is online (protocol A1, V8t), and
+// when the consensus core must next wake up. D is the bound on network delay.
 import { exceedsFaulty, powerOf } from '../../quorum/index.ts'
 import type { View } from '../../types/index.ts'
 import type { Output } from '../output.ts'
@@ -21,7 +21,7 @@ export function setClock(synchrony: Synchrony, nowMs: number, outputs: Output[])
   outputs.push({ kind: 'away', reason: 'late-timer' })
 }
 
-/** Call before the previous height's state is reset. */
+/** Resets the times for a new height. Call before the previous height's state is cleared. */
 export function resetHeightTimes({ heardFrom, synchrony }: SynchronousCore): void {
   synchrony.heardBefore = new Set(heardFrom)
   delete synchrony.collectedMs
@@ -37,26 +37,28 @@ export function goOffline(synchrony: Synchrony): void {
   synchrony.presentFromMs = Number.POSITIVE_INFINITY
 }
 
-/** A1: the validator is back online and has queried its peers. It only observes for the next 2D. */
+/** A1: the validator is back online and has queried its peers. For the next 2D, it does not notarize, finalize or
+ *  propose. */
 export function comeOnline(synchrony: Synchrony): void {
   if (synchrony.presentFromMs === Number.POSITIVE_INFINITY)
     synchrony.presentFromMs = synchrony.nowMs + 2 * synchrony.deltaMs
 }
 
-/** Whether the validator may notarize, finalize and propose (A1, V8t). It abstains at a height that is already final:
- *  its vote is not needed, and it may have missed the outcome. */
+/** Whether the validator may notarize, finalize and propose (A1, V8t). If others have already finalized the height, the
+ *  validator abstains: its vote is not needed, and it may have missed the outcome. */
 export function isPresent({ context, synchrony }: SynchronousCore): boolean {
   const isOver = synchrony.certifiedTo > context.height
   return !isOver && synchrony.nowMs >= synchrony.presentFromMs && isFollowed(synchrony)
 }
 
 /** V8t: whether D has passed since height h − `heightsBehind` started. From then on, every honest validator buffers
- *  frames for the current height h. */
+ *  messages for the current height h. */
 export function isFollowed(synchrony: Synchrony): boolean {
   return synchrony.nowMs >= followedMs(synchrony)
 }
 
-/** Records σ as soon as its conditions hold. */
+/** Records when this validator first holds its own pool commitment and commitments from more power than may be faulty.
+ *  The protocol calls this time σ. */
 export function noteCollected({ context, commitments, synchrony }: SynchronousCore): void {
   const { voters } = context
   if (synchrony.collectedMs !== undefined) return
@@ -77,17 +79,17 @@ export function scheduleWakeUp(state: SynchronousCore, outputs: Output[]): void 
   }
 }
 
-/** V1s, V4s: the end of the quiet period that opens every view above 0. */
+/** V1s, V4s: the earliest time for a notarize or nullify vote in a view above 0. */
 export function silenceMs({ enteredMs, deltaMs }: Synchrony): number {
   return enteredMs + 2 * deltaMs
 }
 
-/** V1s: when the lock of a view above 0 is taken. */
+/** V1s: when, in a view above 0, the validator locks on the highest-ranked notarization of the earlier views. */
 export function lockMs(synchrony: Synchrony): number {
   return Math.max(silenceMs(synchrony), synchrony.presentFromMs)
 }
 
-/** V1c: the time of the roll call in view 0. */
+/** V1c: the time of the roll call in view 0. A new block must attach the commitments that have arrived by then. */
 export function rollCallMs({ collectedMs, presentFromMs, deltaMs }: Synchrony): number {
   return collectedMs === undefined
     ? Number.POSITIVE_INFINITY
