@@ -1,4 +1,5 @@
-// The chain's state transition: how a final block changes the trie and the rules for the next height.
+// The chain's state transition: how a final block changes the Merkle Patricia trie of messages and the rules for the
+// next height.
 export {
   advance,
   type ChainState,

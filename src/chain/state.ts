@@ -1,5 +1,6 @@
-// The chain state that the next height depends on (protocol §3). Each final block produces a new value. The state is
-// not persisted: on restart it is recomputed from the last 16 blocks and the convictions.
+// The chain state that the next height depends on (protocol §3). Each final block produces a new `ChainState`. The
+// state is not persisted: on restart it is recomputed from the last 16 blocks and the list of validators convicted of
+// equivocation.
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { protocolOfForest, setOfGenesis } from '../codec/index.ts'
 import { absenceWindowBlocks, beginsEra, evidenceNamespace, evidenceOfMessage } from '../sequencing/index.ts'
@@ -24,15 +25,16 @@ export interface ChainState {
   /** Height of the last final block; 0 is genesis. */
   readonly height: Height
   readonly blockId: BlockId
-  /** beacon(height), which seeds leader election for the next height. */
+  /** beacon(height): the random value that seeds leader election for the next height. */
   readonly beacon: Hash
   readonly time: TimeMs
   /** The trie after the block. */
   readonly trie: TrieTop
   readonly stateRoot: Hash
-  /** Validators with commitments attached to each of the last 16 blocks, newest last. */
+  /** For each of the last 16 blocks, the validators whose pool commitments it carries; newest block last. */
   readonly recentAttached: readonly ReadonlySet<ValidatorIndex>[]
-  /** The commitments and batches of the last block, which the listing rule reads (K2). */
+  /** The commitments and batches of the last block. Validators use them when choosing batches for the next commitment
+   *  (the listing rule, K2). */
   readonly lastBlock: {
     readonly commitments: Block['commitments']
     readonly batchIds: readonly BatchId[]
@@ -53,14 +55,14 @@ export interface ChainStep {
   readonly batchIds: readonly BatchId[]
   /** The trie after the block. */
   readonly trie: TrieTop
-  /** Result of `convictedBy` for its messages. */
+  /** Result of `convictedBy` for the block's messages. */
   readonly convicted: readonly ValidatorIndex[]
-  /** The set for two heights after the block (`nextSet` in sequencing). */
+  /** The validator set that applies two heights after the block (`nextSet` in sequencing). */
   readonly nextSet: ValidatorSet
 }
 
-/** The state before the first block (protocol §3): id(0) is the genesis hash, beacon(0) the SHA-256 of a label and that
- *  hash. */
+/** The state before the first block (protocol §3): the block id is the genesis hash, and the beacon is the SHA-256 of a
+ *  label and that hash. */
 export function genesisState(genesis: Genesis, sha256: Hasher): ChainState {
   const seed = concatBytes(utf8ToBytes('diseq/1/beacon'), hexToBytes(genesis.hash))
   const set = setOfGenesis(genesis)
@@ -108,13 +110,14 @@ export function advance(state: ChainState, step: ChainStep): ChainState {
   }
 }
 
-/** @param set the set in effect at `height`. */
+/** The trie's rules at a height.
+ *  @param set the validator set in effect at `height`. */
 export function trieRulesAt(set: ValidatorSet, height: Height): TrieRules {
   return { beginsEra: beginsEra(set, height), isForest: set.protocol >= protocolOfForest }
 }
 
-/** Validators convicted by a block's messages. A block only includes evidence that is valid and the first against its
- *  validator. */
+/** Validators convicted by a block's messages. A block includes only valid evidence, and only against validators that
+ *  are not convicted yet. */
 export function convictedBy(messages: readonly SequencedMessage[]): ValidatorIndex[] {
   const convicted: ValidatorIndex[] = []
   for (const { message } of messages) {
@@ -125,7 +128,7 @@ export function convictedBy(messages: readonly SequencedMessage[]): ValidatorInd
   return convicted
 }
 
-/** Rebuilds the state that `advance` reached from a stored chain.
+/** Rebuilds, from a stored chain, the state that `advance` had reached.
  *  @param recent the last `restoreWindowBlocks` final blocks, oldest first; fewer only if the chain is shorter.
  *  @param beacon the last block's beacon.
  *  @param trie the trie after the last block.
@@ -156,7 +159,7 @@ export function restoreState({
     throw new RangeError(`${recent.length} blocks are too few to resume after block ${last.header.height}`)
   }
   const { height, time, stateRoot } = last.header
-  // At an era boundary, the previous era's trie may no longer be available.
+  // At the boundary between two eras (epochs), the previous era's trie may no longer be available.
   const isBetween = trie.hash === null && beginsEra(sets.set, height + 1)
   if (stateRootOf(trie) !== stateRoot && !isBetween)
     throw new RangeError(`block ${height} has a different trie root`)

@@ -11,7 +11,7 @@ export type NetworkFailure =
   | { readonly code: 'not-connected'; readonly peer: PeerId }
   /** The request timed out; the peer may be busy. */
   | { readonly code: 'timeout'; readonly peer: PeerId; readonly timeoutMs: number }
-  /** The stream broke, or the peer rejected the request (over its limits) or does not support the protocol. */
+  /** The stream broke, or the request exceeded the peer's limits, or the peer does not support the protocol. */
   | { readonly code: 'broken'; readonly peer: PeerId }
   /** The peer's response was invalid, and the peer was penalized. */
   | { readonly code: 'bad-reply'; readonly peer: PeerId; readonly reason: string }

@@ -1,5 +1,5 @@
-// Peer-to-peer networking: exchanges frames by gossip, direct streams and requests, and hands the node only verified
-// ones.
+// Peer-to-peer networking: exchanges frames (batches, votes, proposals and so on) by gossip, direct streams and
+// requests. Only verified frames reach the node.
 
 export { NetworkError, type NetworkErrorCode, type NetworkFailure, networkErrorCode } from './errors.ts'
 export type { FrameKind } from './frames/topics.ts'

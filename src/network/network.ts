@@ -1,5 +1,6 @@
-// The network's interface to the rest of the node. Verified frames arrive through `NetworkHandler.onFrame` and are sent
-// with `publish`. Missing data is requested from peers. parts.ts wires up the components.
+// The network's interface to the rest of the node. Peers exchange frames: batches, votes, proposals and so on. The node
+// receives verified frames through `NetworkHandler.onFrame`, and sends its own with `publish`. Missing data is
+// requested from peers. parts.ts wires up the components.
 import { strict as assert } from 'node:assert'
 import type { Connection } from '@libp2p/interface'
 import { type Ask, encodeDelegation, type Frame, type NodeDelegation } from '../codec/index.ts'
@@ -26,7 +27,7 @@ export class Network {
   readonly #parts: Parts
   #running: Running | undefined
 
-  /** Prepares the network without starting it. @throws RangeError unless the seed has 32 bytes. */
+  /** Prepares the network without starting it. @throws RangeError unless `identitySeed` has 32 bytes. */
   constructor(options: NetworkOptions) {
     this.#options = options
     this.#parts = createParts(options, {
@@ -95,9 +96,10 @@ export class Network {
     return listening.addresses().map((address) => `${address}/p2p/${this.peerId}`)
   }
 
-  /** Broadcasts this node's own frame, or a certificate it saw first: directly to connected validators, and by gossip.
-   *  Best effort: never throws, and counts frames dropped from full queues. Blocks cannot be gossiped as frames.
-   *  @param withinMs how long it may be delayed to share a packet with the next frame. */
+  /** Broadcasts this node's own frame, or a certificate that this node saw first: directly to connected validators, and
+   *  by gossip. Best effort: never throws, and counts frames dropped from full queues. Blocks cannot be gossiped as
+   *  frames.
+   *  @param withinMs how long the frame may wait to share a packet with the next one. */
   publish(frame: Frame, withinMs = 0): void {
     assert(frame.kind !== 'block', 'a block travels in proposals and replies only')
     const running = this.#running
@@ -113,13 +115,14 @@ export class Network {
     this.#running?.outgoing.notifyFollowers(frames)
   }
 
-  /** Presents a validator's delegation for this node to all current and future peers. */
+  /** Presents a delegation (a validator's signed statement that this node acts for it) to all current and future
+   *  peers. */
   present(delegation: NodeDelegation): void {
     this.#started().peers.present(encodeDelegation(delegation))
   }
 
-  /** Sends this many bytes and resolves when the peer has acknowledged them. Only peers in a network with the
-   *  synchronous model respond. @throws NetworkError */
+  /** Sends `sizeBytes` bytes and resolves when the peer has acknowledged them. Peers respond only if the network uses
+   *  the synchronous fault model. @throws NetworkError */
   async requestEcho(peer: PeerId, sizeBytes: number): Promise<void> {
     return this.#started().protocols.requestEcho(peer, sizeBytes)
   }
@@ -129,12 +132,12 @@ export class Network {
     return this.#running?.peers.failures ?? []
   }
 
-  /** Number of peers that the operator has listed. */
+  /** Number of peers that the operator names in `allowlist`, `persistentPeers` or `privatePeerIds`. */
   get listedCount(): number {
     return this.#parts.access.listed.size
   }
 
-  /** Undefined unless this node is permissioned. */
+  /** The allowed and refused peers; undefined unless this node is permissioned. */
   permissions(): Permissions | undefined {
     const { isPermissioned, listed } = this.#parts.access
     if (!isPermissioned) return undefined

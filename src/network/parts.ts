@@ -64,7 +64,8 @@ interface Callbacks {
   readonly reachesQuorum: () => boolean
 }
 
-/** Creates the components that outlive a restart of the network. @throws RangeError unless the seed has 32 bytes. */
+/** Creates the components that outlive a restart of the network. @throws RangeError unless `identitySeed` has 32
+ *  bytes. */
 export function createParts(options: NetworkOptions, { onBanned, reachesQuorum }: Callbacks) {
   const { genesis, sets, handler, identitySeed, convicts, hasPex = true } = options
   const settings: NetworkSettings = { ...defaultSettings, ...options.settings }
@@ -182,7 +183,7 @@ export async function createRunning(
         counters.add('connections_not_allowed')
         refusals.note(peer, host, wallClock())
       },
-      // A node without peer exchange has nothing to offer a visitor.
+      // A node without peer exchange has nothing to offer a visitor, which connects only to fetch peer addresses.
       maxConnections: settings.maxPeers + (hasPex ? visitorsMax : 0),
       connections: openConnections,
       onConnection: (peer, connection) => {
@@ -271,7 +272,7 @@ export async function serveRequests(
   const answers: Answers = {
     ...handler.answers,
     status: (status, from) => {
-      // A peer on another chain gets a response too, which shows it why it is being disconnected.
+      // A peer on another chain gets this node's status too, so that the peer can see the reason for the disconnect.
       peers.takeStatus(from, status)
       return handler.status()
     },

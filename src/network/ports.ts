@@ -1,5 +1,5 @@
-// The network's interfaces: callbacks that it needs from the node (`NetworkHandler`), its options, and the plain data
-// that it returns.
+// The network's interfaces: its options, the plain data that it returns, and the callbacks that it needs from the node
+// (`NetworkHandler`). A frame is the unit that peers exchange: a batch, vote, proposal and so on.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import type { Answers, PeerStatus } from '../codec/index.ts'
 import type {
@@ -30,28 +30,29 @@ export interface KnownPeer {
   readonly addresses: readonly string[]
 }
 
-/** Describes the frames that are useful to the node. */
+/** The heights and views for which the node accepts frames. */
 export interface HeightWindow {
   /** The node's final height. Frames of the two heights above it are accepted. */
   readonly final: Height
-  /** Highest view of `final + 1` whose votes and proposals are accepted; absent: any. */
+  /** Highest view of `final + 1` whose votes and proposals are accepted. If absent, all views are. */
   readonly viewMax?: View
   /** Leader of a view of `final + 1`; absent if it is not known. */
   readonly leaderOf?: (view: View) => ValidatorIndex
   /** Whether a vote is redundant because its certificate is already complete; absent if unknown. */
   readonly isSurplus?: (vote: Vote) => boolean
-  /** Only in the synchronous model. */
+  /** Present only in the synchronous fault model, which assumes a bound on network delay. */
   readonly synchronous?: SynchronousWindow
 }
 
 /** Additional frames that a node accepts in the synchronous model, because every honest validator must receive them in
  *  time (protocol V8s, V8t). */
 export interface SynchronousWindow {
-  /** Number of heights above the final one. */
+  /** Number of heights above the final one whose frames are accepted. */
   readonly heightsAhead: number
   /** For a height beyond the next, the highest view whose votes and proposals are accepted. */
   viewMaxOf(height: Height): View
-  /** Whether a notarization is strong, in which case it is forwarded even after a plain one for the same block. */
+  /** Whether a notarization is strong, meaning that its signers reach a higher threshold than a plain quorum. A strong
+   *  notarization is forwarded even after a plain one for the same block. */
   isStrong(certificate: Certificate): boolean
 }
 
@@ -95,13 +96,14 @@ export interface NetworkSets extends KnownSets {
   readonly validatorPeers: ValidatorPeers
   /** Whether a peer is always accepted: a current or recent validator. */
   isRecentMember(peer: PeerId): boolean
-  /** Treats a peer as one of this validator's nodes. The caller has verified its delegation. */
+  /** Treats a peer as one of a validator's nodes. The caller has verified the delegation: the validator's signed
+   *  statement that the peer acts for it. */
   addDelegation(
     peer: PeerId,
     delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs },
     nowMs: TimeMs,
   ): void
-  /** Call when a peer disconnects. It counts as a validator's node again once it reconnects and presents its
+  /** Call when a peer disconnects. The peer counts as a validator's node again once it reconnects and presents its
    *  delegation. */
   noteGone(peer: PeerId): void
 }
@@ -112,10 +114,10 @@ interface ValidatorPeers {
   readonly newest: ReadonlySet<PeerId>
   /** Validators of the next two heights. */
   readonly next: ReadonlySet<PeerId>
-  /** First height of the newest set, while this node knows that set only from a link (protocol §3.8) or a
+  /** First height of the newest set, while this node knows that set only from a peer's proof (protocol §3.8) or a
    *  checkpoint. */
   readonly provenFrom: Height | undefined
-  /** For validators of earlier sets, the time of that set's last block, if this process has seen it. */
+  /** For each validator of an earlier set, the time of that set's last block, if this process has seen the block. */
   readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
 }
 
@@ -129,7 +131,8 @@ export interface PeerPolicy {
   readonly persistentPeers?: readonly string[]
   /** Ids of peers whose addresses are never shared. */
   readonly privatePeerIds?: readonly string[]
-  /** Whether the node takes part in peer exchange; true by default. Otherwise it dials only configured addresses. */
+  /** Whether the node takes part in peer exchange; true by default. If false, the node dials only configured
+   *  addresses. */
   readonly hasPex?: boolean
 }
 
@@ -190,11 +193,13 @@ export interface NetworkSettings {
   /** Per-peer rate limits, in frames/s and bytes/s. Bursts may be two to four times as large. */
   readonly framesPerSecond: number
   readonly bytesPerSecond: number
-  /** Base rate at which all untrusted peers together may submit messages (batch-budget.ts). */
+  /** Base rate at which all untrusted peers (neither validators nor listed) together may submit messages
+   *  (batch-budget.ts). */
   readonly untrustedMessagesPerSecond: number
   /** Share of a validator's main thread for all untrusted peers together (time-budget.ts). */
   readonly untrustedCpuPercent: number
-  /** Larger batches use their own direct streams, or else only gossip. */
+  /** Largest batch that shares the direct stream with votes. A larger batch uses a separate direct stream, or only
+   *  gossip. */
   readonly directBatchBytesMax: number
 }
 

@@ -1,7 +1,8 @@
-// Detects clock skew by comparing the local clock with the timestamps of arriving pool commitments and with the latest
-// block time. Because of network delay, one commitment only gives an upper bound on how far the local clock is ahead;
-// the minimum over several heights is a good estimate. On an overloaded node or link all recent samples are late, so
-// the clock is reported as ahead only if no earlier commitment or heartbeat contradicts that.
+// Detects clock skew by comparing the local clock with the timestamps of arriving pool commitments (signed mempool
+// listings, one per validator and height) and with the latest block time. Because of network delay, one commitment only
+// gives an upper bound on how far the local clock is ahead; the minimum over several heights is a good estimate. On an
+// overloaded node or link, all recent samples are late. So the local clock is reported as ahead only if the older
+// commitments and heartbeats agree.
 import type { WarningView } from '../api/index.ts'
 import type { Height, PoolCommitment, TimeMs, ValidatorIndex } from '../types/index.ts'
 
@@ -10,8 +11,8 @@ const clockMaxMs = 10_000
 /** Samples needed to estimate a validator's clock: a single commitment may have been badly delayed. */
 const samplesMin = 3
 const samplesMax = 8
-/** Maximum drift rate between two clocks, twice what NTP corrects. The bound that an old sample gives loosens at this
- *  rate. */
+/** Maximum drift rate between two clocks, twice what NTP corrects. As a sample ages, its upper bound on the offset
+ *  grows at this rate. */
 const driftMax = 0.001
 
 interface Sample {
@@ -57,7 +58,7 @@ export class ClockWatch {
     this.#noteTime(validator, time)
   }
 
-  /** Returns the offset. */
+  /** Records a validator's timestamp, and returns its offset (`Sample.offsetMs`). */
   #noteTime(validator: ValidatorIndex, time: TimeMs): number {
     const nowMs = this.#clocks.monotonicMs()
     const best = this.#best.get(validator) ?? Number.POSITIVE_INFINITY
@@ -75,15 +76,16 @@ export class ClockWatch {
       .map(([validator, samples]) => {
         const recent = own + Math.min(...samples.map(({ offsetMs }) => offsetMs))
         const atMost = own + (this.#best.get(validator) ?? 0) + driftMax * monotonicMs
-        // An old sample can lower the estimate only to 0. It cannot show that the local clock is behind, because that
-        // validator may have corrected its own clock since.
+        // An old sample can lower the estimate only to 0. It cannot show that the local clock is behind, because the
+        // sample's validator may have corrected its own clock since.
         return Math.min(recent, Math.max(0, Math.ceil(atMost)))
       })
       .sort((a, b) => a - b)
     return ahead[Math.floor((ahead.length - 1) / 2)]
   }
 
-  /** @param blockTime time of the last final block. */
+  /** A warning if the local clock is off; undefined if it is not.
+   *  @param blockTime time of the last final block. */
   problem(blockTime: TimeMs): WarningView | undefined {
     const { aheadMs } = this
     if (aheadMs !== undefined && Math.abs(aheadMs) > clockMaxMs) {

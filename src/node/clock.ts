@@ -13,7 +13,8 @@ export const systemClock: Clock = {
 
 /** Interval between reads of the system uptime, which comes from a file. */
 const pollIntervalMs = 1_000
-/** Smaller differences between the two clocks are rounding errors. */
+/** Shortest suspend that counts. Smaller differences between system uptime and `performance.now` are rounding
+ *  errors. */
 const sleepMinMs = 2_000
 
 /** Returns a monotonic clock in milliseconds that, unlike `performance.now`, includes system suspend.

@@ -1,7 +1,7 @@
 // Announces final blocks to followers (protocol §4). Validators vote over direct streams, so followers cannot infer
-// finality from gossip. The leader sends its block, and every other validator periodically sends a finalization. The
-// latter serves a follower whose only validator rarely leads, and it keeps a leader from withholding the last block
-// before an idle period.
+// finality from gossip. The leader sends its block, and every other validator periodically sends a finalization. These
+// finalizations serve a follower that is connected to a single validator, which rarely leads. They also keep a leader
+// from withholding the last block before an idle period.
 import type { SentFrame } from '../network/index.ts'
 import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Clock } from '../replica/ports.ts'
@@ -23,7 +23,7 @@ const ageMs = 60
 /** Minimum interval between such announcements. */
 const intervalMs = 300
 
-/** Starts announcing final blocks to followers. Returns a function that stops it. */
+/** Starts announcing final blocks to followers. Returns a function that stops the announcements. */
 export function notifyFollowers({ network, replica, votingKey, clock }: AnnouncementOptions): () => void {
   let unannounced: SentFrame | undefined
   let cancel: (() => void) | undefined
@@ -59,7 +59,7 @@ export function notifyFollowers({ network, replica, votingKey, clock }: Announce
   }
 }
 
-/** A block's signature is the signature of its first proposal. */
+/** Rebuilds a block's first proposal. A block's signature is the signature of its first proposal. */
 function proposalOf(block: Block): SentFrame {
   const { id, header, signature } = block
   const { height, view, leader } = header

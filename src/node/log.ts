@@ -29,9 +29,9 @@ export function createLogger({ logLevel, logFormat }: Pick<NodeConfig, 'logLevel
   return pino(options, { write: (line: string) => destination.write(pretty(line)) })
 }
 
-/** Opens a destination that never blocks while the process runs. Otherwise an unread pipe (`diseq start 2>&1 | less`)
- *  would freeze the node, and no signal would stop it. Node has already made the pipe non-blocking
- *  (`process.stderr`). */
+/** Opens a destination that never blocks while the process runs. With blocking writes, an unread pipe (`diseq start
+ *  2>&1 | less`) would freeze the node, and no signal could stop the process. Node.js has already made the pipe
+ *  non-blocking (`process.stderr`). */
 function openOutput(): ReturnType<typeof pino.destination> {
   let waitUntilMs = 0
   const output = pino.destination({

@@ -1,4 +1,5 @@
-// Adapters between the replica and the network: each implements the other's ports.
+// Adapters between the network and the replica (the component that runs consensus and keeps the chain). Each adapter
+// implements the interface that one side needs from the other.
 import type { Network, NetworkHandler, VerifiedFrame } from '../network/index.ts'
 import type { Replica, ValidatorSets } from '../replica/index.ts'
 import type { Log, Transport } from '../replica/ports.ts'
@@ -8,8 +9,8 @@ import type { ClockWatch } from './clock-watch.ts'
 import type { Presence } from './status/presence.ts'
 
 /** Creates the handler for network events.
- *  @param options.replica returns undefined until the replica exists: the network is created before it and started
- *  after it. */
+ *  @param options.replica returns undefined until the replica exists: the network is created before the replica and
+ *  started after it. */
 export function createNetworkHandler(options: {
   readonly sets: Pick<ValidatorSets, 'members'>
   readonly store: ChainStore

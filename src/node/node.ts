@@ -1,4 +1,4 @@
-// Node lifecycle: opens the home and the chain, starts all components and serves the APIs.
+// Node lifecycle: opens the node's home directory and the chain, starts all components and serves the APIs.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ApiServer } from '../api/index.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
@@ -17,7 +17,7 @@ import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
 import { createViews } from './status/node-views.ts'
 
-/** If aborted during startup, the node gets this long to finish starting, so that it can shut down cleanly. */
+/** If startup is aborted, the node gets this long to finish starting, so that it can shut down cleanly. */
 const startGraceMs = 2_000
 
 export interface RunningNode {
@@ -33,7 +33,7 @@ export interface RunningNode {
   stop(): Promise<void>
 }
 
-/** Starts the node in a home. If it throws, nothing is left running.
+/** Starts the node in a home. If this function throws, nothing is left running.
  *  @throws HomeError, StorageError, listen errors, or an `AbortError` if aborted during startup. */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const node = new Node(options)
@@ -117,7 +117,7 @@ class Node implements RunningNode {
     this.#parts.add(watch(addresses.httpAddress))
   }
 
-  /** Starts the replica, the network, follower announcements and history maintenance. */
+  /** Starts the replica (which runs consensus), the network, follower announcements and history maintenance. */
   async #startAll(home: OpenHome, { network, replica, synchrony }: OpenChain): Promise<void> {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts

@@ -12,7 +12,7 @@ interface FileShares {
 /** Reserved for logs, trie pages, the signing record, listening sockets, threads and short-lived files. */
 const ownFiles = 100
 const databaseMax = 1_000
-/** LevelDB accepts no lower value. */
+/** LevelDB's minimum for `maxOpenFiles`. */
 const databaseMin = 74
 const httpMax = 2_000
 const httpMin = 16
@@ -26,7 +26,7 @@ export function sharesOf(limit: number, peers = 0): FileShares {
   return { database, http: Math.min(httpMax, Math.max(httpMin, rest)) }
 }
 
-/** The process's open file limit. Node raises the soft limit to the hard limit at startup. */
+/** The process's open file limit. Node.js raises the soft limit to the hard limit at startup. */
 export function openFileLimit(read: () => string = () => readFileSync('/proc/self/limits', 'utf8')): number {
   let limit: string | number | undefined
   try {

@@ -1,4 +1,4 @@
-// Opens the state in a node's home: the database, the validator sets and the signing keys.
+// Opens the state in a node's home directory: the database, the validator sets and the signing keys.
 import { readGenesisFile } from '../home/genesis.ts'
 import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
@@ -36,7 +36,7 @@ export interface NodeOptions {
 interface NodeContext extends NodeOptions {
   readonly metrics: NodeMetrics
   readonly parts: Parts
-  /** Shuts down after a fatal error, before it can cause harm. */
+  /** Shuts down after a fatal error, before the error can cause harm. */
   readonly fail: (error: unknown) => void
 }
 
@@ -46,7 +46,7 @@ export interface OpenHome extends NodeContext {
   readonly genesis: Genesis
   readonly genesisText: string
   readonly store: ChainStore
-  /** The corrupted database under repair, if any. */
+  /** A corrupted database that was moved aside and is being salvaged, if any. */
   readonly old: OldDatabase | undefined
   readonly peerFile: PeerFile
   readonly namespaces: NamespaceIndex
@@ -94,7 +94,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   }
 }
 
-/** If a remote signer is configured, it holds the keys and the signing record. */
+/** Opens the keys and the signing record (double-sign protection), or connects to the remote signer that holds them. */
 function openRole(
   { home, config, log, metrics, parts }: NodeContext,
   { path, ...known }: Pick<OpenHome, 'localIdentity' | 'store' | 'sets'> & { readonly path: string },

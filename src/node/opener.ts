@@ -1,6 +1,7 @@
-// Answers calls with this validator's key shares (docs/protocol.md, Z4 to Z6). A call is a message in the chain that
-// asks the validators to open a sealed message. The opener persists nothing and never reads the wall clock: a call
-// carries the whole sealed message, and the time of the call's block determines whether the deadline has passed.
+// Helps to decrypt sealed messages, which are encrypted until a deadline (docs/protocol.md, Z4 to Z6). A call is a
+// message in the chain that asks the validators to open a sealed message. The opener answers each call with this
+// validator's key shares. The opener persists nothing and never reads the wall clock: a call carries the whole sealed
+// message, and the time of the call's block determines whether the deadline has passed.
 import { decodeCall, encodeAnswer, encodeMessage, setOfGenesis } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { FinalEvent, Replica } from '../replica/index.ts'
@@ -31,14 +32,16 @@ interface Call {
   readonly blockId: BlockId
 }
 
-/** Blocks further behind the best known height are skipped: their calls were answered long ago, or will be repeated. */
+/** Blocks more than this many heights behind the best known height are skipped: their calls were answered long ago, or
+ *  will be repeated. */
 const behindMax = 64
 const queuedMaxBytes = 16 * 1024 * 1024
-/** Charged for each queued call, so that small ones are bounded too. */
+/** Added to each queued call's size, so that the byte limit also bounds the number of small calls. */
 const entryBytes = 512
 /** Rate limit for all validators combined. */
 const answersPerSecond = 2_000
-/** Calls per request to the opening key. Kept small, because on a remote signer votes queue behind that request. */
+/** Calls per request for key shares (`open`). Kept small, because on a remote signer, votes queue behind that
+ *  request. */
 const callsPerStep = 16
 const retryMs = 1_000
 const warnEveryMs = 60_000
@@ -48,7 +51,7 @@ export class Opener {
   /** One queue per namespace, served round-robin so that a flood in one cannot delay auctions in the others. */
   readonly #queues = new Map<string, Map<MessageId, Call>>()
   #queuedBytes = 0
-  /** By set number. */
+  /** The holders of key shares, by validator set number. */
   #committees = new Map<number, Committee | string>()
   #isWorking = false
   #isStopped = false
@@ -59,7 +62,7 @@ export class Opener {
     this.#options = options
   }
 
-  /** Only enqueues, because consensus waits for this. Signatures are verified later, at a bounded rate. */
+  /** Only enqueues, because consensus waits for this method. Signatures are verified later, at a bounded rate. */
   onFinal({ height, final: { block }, messages }: Pick<FinalEvent, 'height' | 'final' | 'messages'>): void {
     const { replica, votingKey, onFatal } = this.#options
     if (replica.sets.indexOf(votingKey) === undefined || height + behindMax < replica.bestKnownHeight) return
@@ -134,7 +137,7 @@ export class Opener {
     })
   }
 
-  /** Submits to the pool like any other client, retrying while it is full. */
+  /** Submits the answers like any other client, retrying while the mempool is full. */
   async #submit(answers: readonly Message[]): Promise<void> {
     while (answers.length > 0 && !this.#isStopped) {
       const result = await this.#options.replica.submit(answers, { client: 'sealed messages' })
@@ -166,7 +169,7 @@ export class Opener {
     return calls
   }
 
-  /** Drops the oldest calls of the busiest namespaces. Readers will retry. */
+  /** Drops the oldest calls of the busiest namespaces. Clients send unanswered calls again. */
   #trim(): void {
     if (this.#queuedBytes <= queuedMaxBytes) return
     for (const queue of [...this.#queues.values()].sort((a, b) => b.size - a.size))

@@ -1,7 +1,7 @@
 // Starts a node's components in order and stops them in reverse order.
 import type { Log } from '../replica/ports.ts'
 
-/** Shutdown timeout. After it, `stopped` resolves despite a hung component, so the process can exit. */
+/** Shutdown timeout. When it expires, `stopped` resolves despite a hung component, so the process can exit. */
 const stopTimeoutMs = 10_000
 
 type Stop = () => Promise<void> | void
@@ -28,7 +28,7 @@ export class Parts {
     return this.#stopping !== undefined
   }
 
-  /** Registers a running component's stop function. Calls it immediately if shutdown has already finished. */
+  /** Registers a running component's stop function. Calls the function immediately if shutdown has already finished. */
   add(stop: Stop): void {
     if (this.#isEmpty) void this.#stopPart(stop)
     else this.#started.push(stop)

@@ -1,5 +1,5 @@
-// Admission of signed validator statements received over HTTP (`/commit`, `/propose`). They are verified like gossip,
-// then passed to the core and gossiped. A rejection includes the reason.
+// Admission of validators' signed pool commitments, votes and proposals received over HTTP (`/commit`, `/propose`).
+// They are verified like gossip, then passed to consensus and gossiped. A rejection includes the reason.
 import type { SignedKindOfRoute, SignedOutcome, SignedSubmission } from '../api/index.ts'
 import {
   bodyTags,

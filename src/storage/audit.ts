@@ -27,10 +27,10 @@ import { readStoredBatch } from './stored-block.ts'
 
 export interface AuditOptions {
   readonly stored: KeyValueStore
-  /** A `ChainStore` after `saveFinal` of every block of `stored`, or of those below `haltedAt`. */
+  /** The store that results from saving each block of `stored` with `saveFinal`, stopping before `haltedAt`. */
   readonly rebuilt: KeyValueStore
-  /** First height that could not be rebuilt; absent if all could. Data that depends on it or later blocks is not
-   *  compared. */
+  /** First height that could not be rebuilt; absent if all could. Data that depends on blocks at or above this height
+   *  is not compared. */
   readonly haltedAt?: Height
   /** Oldest retained blocks, if the database does not start at genesis. Older data is pending deletion. */
   readonly kept?: KeptFrom
@@ -71,7 +71,7 @@ export async function auditStore(options: AuditOptions): Promise<void> {
 
 class Audit {
   readonly #options: AuditOptions
-  /** Number of the previous entry in the refusal order. */
+  /** Number of the last `refusalOrder` entry visited. These entries list refused messages, numbered consecutively. */
   #lastRefusal: number | undefined
 
   constructor(options: AuditOptions) {
@@ -150,7 +150,7 @@ class Audit {
       case 'blockHeight':
         return heightIn(stored ?? rebuilt ?? key) >= kept.ids
       case 'conviction':
-        // A conviction from before the rebuilt database's base is recorded there with height 0, meaning unknown.
+        // The rebuilt database records height 0, meaning unknown, for a conviction that predates its first block.
         return rebuilt === undefined || stored === undefined || heightIn(rebuilt) > 0
       default:
         return !isEqual(key, metaKeys.firstPart)
@@ -171,7 +171,7 @@ class Audit {
         return heightIn(key.subarray(1)) < haltedAt
       case 'validatorSet':
       case 'setLink':
-        // A set is determined by the block two heights earlier.
+        // A validator set is determined by the block two heights earlier.
         return heightIn(key.subarray(1)) < haltedAt + 2
       case 'batchPosition':
       case 'blockHeight':

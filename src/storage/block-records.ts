@@ -3,7 +3,7 @@
 // `encodeFinalBlock`.
 //
 // A batch is deliberately stored twice, in the mempool and with its block. Referencing the mempool's copy would halve
-// the bytes written but save no CPU time, and the stored chain would depend on more than its blocks.
+// the bytes written, but would save no CPU time and make the stored chain depend on more than its blocks.
 import assert from 'node:assert/strict'
 import {
   type BlockIds,
@@ -36,8 +36,8 @@ export interface SequencedBlock {
   readonly final: FinalBlock
   /** Messages excluded from the sequence (duplicate, expired, invalid), sorted by batch, then message. */
   readonly skipped: readonly SkippedMessage[]
-  /** Whether to store the block's batch and message ids separately. A chain with eras retains them after it prunes the
-   *  block. */
+  /** Whether to store the block's batch and message ids separately. A chain with eras (epochs) retains these ids after
+   *  the block is pruned. */
   readonly keepsIds?: boolean
 }
 
@@ -61,7 +61,7 @@ export function messagesOf({ batches, skipped }: StoredBlock): SequencedMessage[
   return messages
 }
 
-/** Returns the writes for a block and its indexes, and its sequenced ids for the message index. */
+/** Returns the writes that store and index a block, and the ids of its sequenced messages for the message index. */
 export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): {
   readonly operations: readonly WriteOperation[]
   readonly ids: readonly MessageId[]
@@ -167,7 +167,7 @@ function cutFinalBlock(final: FinalBlock): { head: Uint8Array; batches: Uint8Arr
   return { head, batches }
 }
 
-/** Ids of the sequenced messages in order, and their encoded spans. */
+/** Ids of the sequenced messages in order, and their encoded spans (byte ranges within the batches). */
 function sequenceOf(
   batches: readonly Batch[],
   skipped: readonly SkippedMessage[],
@@ -199,8 +199,8 @@ function sequenceOf(
   return { spans: spans.finish(), ids }
 }
 
-/** Encoded size of a message in bytes. Computed because re-encoding would cost more than all other work here;
- *  `sequenceOf` checks the sum against each batch's size. */
+/** Encoded size of a message in bytes. Computed from the fields, because re-encoding would cost more than all other
+ *  work here. `sequenceOf` checks the sum against each batch's size. */
 function messageBytes({ namespace, data, expiresAt, lastHeight }: Message): number {
   const namespaceBytes = namespace === undefined ? 0 : 1 + Buffer.byteLength(namespace)
   const heightsBytes = (expiresAt === undefined ? 0 : 8) + (lastHeight === undefined ? 0 : 8)

@@ -62,14 +62,14 @@ import {
 } from './records.ts'
 import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
 
-/** Both fields are decoded lazily. */
+/** A stored block and its finalization, each decoded lazily. */
 export interface CertifiedBlock {
   readonly block: () => Block
   readonly finalization: () => Finalization
 }
 
 export class ChainReader {
-  /** The trie's pages (src/trie/ports.ts). */
+  /** The stored pages of the Merkle Patricia trie (src/trie/ports.ts). */
   readonly triePages: TriePageSource
   /** The initial validator set, which precedes those of `readSets`. */
   readonly genesisSet: ValidatorSet
@@ -77,7 +77,8 @@ export class ChainReader {
   protected readonly context: FrameContext
   /** Height of the first complete block: 1, unless the node used state sync or prunes old blocks. */
   firstHeight: Height
-  /** Refetches a corrupt block and returns whether it succeeded. If unset, corruption fails the read immediately. */
+  /** Refetches a corrupt block from peers, and returns true on success. If unset, corruption fails the read
+   *  immediately. */
   repair: ((height: Height) => Promise<boolean>) | undefined
   /** Number of `withRepair` calls in flight, by height. Each repairs any corruption that it finds in its block. */
   protected readonly repairedReads = new Map<Height, number>()
@@ -113,7 +114,7 @@ export class ChainReader {
     return this.#kept(height, () => this.readWhole(height))
   }
 
-  /** Runs a read of a block. If it throws `corrupted`, repairs the block and retries. */
+  /** Runs `read` on the block at `height`. If the read throws `corrupted`, repairs the block and retries. */
   async withRepair<T>(height: Height, read: () => Promise<T>): Promise<T> {
     this.repairedReads.set(height, (this.repairedReads.get(height) ?? 0) + 1)
     try {
@@ -147,7 +148,7 @@ export class ChainReader {
   }
 
   /** Rebuilds a block's indexes from the block itself. This base class cannot write, so only `ChainStore` implements
-   *  it.
+   *  the rebuild.
    *  @returns whether the block is intact. */
   protected rebuild(_height: Height): Promise<boolean> {
     return Promise.resolve(false)
@@ -307,8 +308,8 @@ export class ChainReader {
     return span && this.#messageIn(this.#batchAt(height, span.position), span)
   }
 
-  /** Like `messageAt`, for an untrusted position. The enclosing batch is verified, and refetched from peers if corrupt.
-   *  Returns undefined if the message does not exist or was pruned. */
+  /** Like `messageAt`, but verifies the enclosing batch, and refetches it from peers if it is corrupt. The position may
+   *  be untrusted. Returns undefined if the message does not exist or was pruned. */
   async checkedMessageAt({ height, index }: MessagePosition): Promise<Message | undefined> {
     return (await this.checkedMessagesAt(height, [index]))?.messages[0]
   }
@@ -355,7 +356,7 @@ export class ChainReader {
   /** Data of the message that a trie leaf refers to (`LeafDataSource`). */
   readonly dataOf = (reference: LeafReference): Uint8Array | undefined => this.messageAt(reference)?.data
 
-  /** The checkpoint from which a `StoredTrie` resumes; undefined before the first. */
+  /** The checkpoint from which a `StoredTrie` resumes; undefined until one is saved. */
   readTrieCheckpoint(): Uint8Array | undefined {
     const checksummed = this.store.get(metaKeys.trieCheckpoint)
     return checksummed === undefined
@@ -373,12 +374,13 @@ export class ChainReader {
     return found
   }
 
-  /** Validator sets created by change requests, oldest first. */
+  /** All validator sets after the genesis set, oldest first. */
   readSets(): Promise<StoredSet[]> {
     return readSets(this.store)
   }
 
-  /** Proofs of the validator sets that follow final blocks above `after`, up to the limit of one response. */
+  /** Proofs of the validator set changes whose preceding block is final and above `after`. Returns only as many as fit
+   *  in one response. */
   readSetLinks(after: Height): Promise<SetLink[]> {
     return readSetLinks(this.store, after)
   }
@@ -400,8 +402,9 @@ export class ChainReader {
   }
 }
 
-/** Whether a batch's indexed height rules out that it belongs to the block at `height`. A higher indexed height does
- *  not: with eras, a later block may include the batch again, after its messages have expired. */
+/** Whether the batch index shows that a batch does not belong to the block at `height`. A `batchHeight` above `height`
+ *  proves nothing: in a chain with eras (epochs), a later block may include the same batch again once the batch's
+ *  messages have expired. */
 function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height
 }

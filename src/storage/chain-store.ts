@@ -1,6 +1,7 @@
-// A node's database: the chain, trie pages, the mempool and the current height's consensus state. Every save is one
-// atomic, fsynced write. Write-ahead rule: callers send a promise or signature only after the save it depends on has
-// resolved (protocol §3, "On disk before the wire"). Callers also decide what to retain.
+// A node's database: the chain, the pages of the Merkle Patricia trie, the mempool and the current height's consensus
+// state. Every save is one atomic, fsynced write. Write-ahead rule: callers send an acknowledgement or signature only
+// after the data that it depends on is saved (protocol §3, "On disk before the wire"). Callers also decide what to
+// retain.
 import assert from 'node:assert/strict'
 import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import type { NewCheckpoint, TrieWrites } from '../trie/stored-trie.ts'
@@ -48,14 +49,14 @@ import {
 import { defaultRefusalsMax, RefusalLog } from './refused-messages.ts'
 import { putSet } from './set-records.ts'
 
-/** Proofs are available for the latest root and for this many earlier blocks (protocol §5). */
+/** Proofs are available for the state root of the latest block and of this many earlier blocks (protocol §5). */
 export const provableRoots = 64
 
 export interface PoolBatch {
   readonly batch: Batch
   readonly receivedAt: TimeMs
-  /** This node acknowledged the batch with 202, listed it in a pool commitment or voted for a block with it, so it must
-   *  be kept until it is in the chain or can no longer be included. */
+  /** Whether the batch must be kept until it is in the chain or can no longer be included. Set once this node has
+   *  acknowledged the batch with HTTP 202, listed it in a pool commitment, or voted for a block that contains it. */
   readonly pinned: boolean
 }
 
@@ -87,7 +88,8 @@ export interface ChainStoreOptions {
   readonly refusalsMax?: number
   /** Number of entries at which the message index's log is sorted into a run. Only tests set it. */
   readonly partMessages?: number
-  /** Does not migrate an older format. Saves and message lookups by id are then not allowed. */
+  /** Opens the store without migrating an older format. A read-only store allows no saves and no message lookups by
+   *  id. */
   readonly isReadOnly?: boolean
   /** Reports migration progress, from 0 to 100. */
   readonly onMigration?: (percent: number) => void
@@ -99,7 +101,7 @@ export class ChainStore extends ChainReader {
   readonly #evidence: EvidenceLog
   /** Undefined in a read-only store. */
   readonly #messages: MessageIndex | undefined
-  /** Called for a corrupt value that belongs to no single block, so that only a new database can restore it. */
+  /** Called for a corrupt value that belongs to no single block. Only a new database can restore such a value. */
   onLost: ((error: StorageError) => void) | undefined
   #tip: Tip
   #signingNumber: number
@@ -149,7 +151,8 @@ export class ChainStore extends ChainReader {
     return this.#tip
   }
 
-  /** The highest saved signing number, 0 before the first. The signing record must not be behind it. */
+  /** Sequence number of this validator's latest signature known to the database; 0 if there is none. The signing record
+   *  (the separate log of its signatures) must not be behind this number. */
   get signingNumber(): number {
     return this.#signingNumber
   }
@@ -175,10 +178,10 @@ export class ChainStore extends ChainReader {
     this.#evidence.added(evidence)
   }
 
-  /** Stores the signing record's latest number, so that the next start detects a stale copy of the record. This is a
-   *  separate write: if it waited for the next save, a mere process crash could lose it, and a validator with a stale
-   *  record would double-sign. It is not fsynced, which would cost one fsync per signature, so only a power loss before
-   *  the next save can lose it. */
+  /** Stores the signing record's latest number, so that the next start detects a stale copy of the record. The number
+   *  gets its own write. If it waited for the next save, a mere process crash could lose it, and a validator with a
+   *  stale record would double-sign. The write is not fsynced, to avoid one fsync per signature, so a power loss before
+   *  the next save can still lose the number. */
   async noteSigningNumber(number: number): Promise<void> {
     if (number <= this.#signingNumber) return
     this.#signingNumber = number
@@ -221,8 +224,8 @@ export class ChainStore extends ChainReader {
     this.#refusals.added(refusals)
   }
 
-  /** Rewrites the entries of a corrupt block. The caller has verified that it is final. The message index is left
-   *  unchanged and determines which messages the block skips.
+  /** Rewrites the entries of a corrupt block. The caller has verified that the block is final. The message index is
+   *  left unchanged and determines which messages the block skips.
    *  @returns false if the index is corrupt too. */
   async restoreBlock(final: FinalBlock): Promise<boolean> {
     const { height, messageCount } = final.block.header
@@ -235,7 +238,8 @@ export class ChainStore extends ChainReader {
     return true
   }
 
-  /** Works out which messages a block skipped: all those that the message index does not record at that position. */
+  /** Works out which messages a block skipped: those that the message index does not place at the next position in the
+   *  block's sequence. */
   async #skippedIn({ block, batches }: FinalBlock): Promise<SkippedMessage[]> {
     const { height } = block.header
     const skipped: SkippedMessage[] = []
@@ -294,7 +298,7 @@ export class ChainStore extends ChainReader {
     else await this.#writeCheckpoint(writes, checkpoint, checkpointOperations(checkpoint))
   }
 
-  /** Makes the pages durable, then the record that refers to them, and only then deletes older pages. */
+  /** Fsyncs the pages, then the checkpoint that refers to them, and only then deletes older pages. */
   async #writeCheckpoint(
     { pages }: TrieWrites,
     checkpoint: NewCheckpoint,
@@ -314,8 +318,7 @@ export class ChainStore extends ChainReader {
    *  removes all pages and the checkpoint, and returns false. */
   async cutTriePages(range: PageRange): Promise<boolean> {
     if (await this.store.pages.cut(range)) return true
-    // Delete the checkpoint before new pages are written, so that they cannot be mistaken for the pages that it refers
-    // to.
+    // Delete the checkpoint before new pages are written, or they could be mistaken for the checkpoint's own pages.
     await this.store.write([{ type: 'del', key: metaKeys.trieCheckpoint }], { sync: true })
     return false
   }
@@ -332,7 +335,7 @@ export class ChainStore extends ChainReader {
     return pending.sort((a, b) => a.receivedAt - b.receivedAt || (a.batch.id < b.batch.id ? -1 : 1))
   }
 
-  /** Saved frames at or above `height`. */
+  /** Saved consensus frames (votes, proposals and so on) at or above `height`. */
   async loadFrames(height: Height): Promise<HeightFrame[]> {
     const frames: HeightFrame[] = []
     for await (const [key, value] of this.store.iterate(allOf('frame'))) {
@@ -357,7 +360,7 @@ export class ChainStore extends ChainReader {
     return this.#messages
   }
 
-  /** Why a message can never be included, if it was refused recently. Look up its position first. */
+  /** Why a message can never be included, if it was refused recently. Callers must check `messagePositions` first. */
   refusalOf(id: MessageId): Refusal | undefined {
     return this.#refusals.get(id)
   }

@@ -1,7 +1,7 @@
-// A store wrapper that gives every value a checksum. Values that nothing else verifies are checksummed by their
-// writers (checksummed.ts). This wrapper checksums the rest. They are derived from the blocks, but a read does not
-// compare them with the blocks, so a flipped bit would change its result. Formats 5 and 6 lack these checksums and open
-// unchanged: values that predate this release's first write may remain without one.
+// A store wrapper that gives every value a checksum. Some values are already checksummed by the code that writes them
+// (checksummed.ts). This wrapper covers the rest, which are derived from the blocks. Reads do not compare these values
+// with the blocks, so without a checksum a flipped bit would go unnoticed. Database formats 5 and 6 lack the wrapper's
+// checksums, and their values are not rewritten: a value stored before the upgrade may stay without a checksum.
 import { decodeAnySet } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height } from '../types/index.ts'
@@ -20,12 +20,13 @@ import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys, type Namespa
 import type { PageLog } from './pages/page-log.ts'
 import { encodeVersion } from './records.ts'
 
-/** Kinds whose writers add the checksum themselves. */
+/** Key kinds whose writers add the checksum themselves. */
 type SealedKind = 'poolBatch' | 'frame' | 'evidence' | 'refusal' | 'refusalOrder' | 'messageFilter'
 /** Whether a value has the legacy form, without a checksum. */
 type IsOldForm = (value: Uint8Array) => boolean
 
-/** Larger values are hashed first: hardware-accelerated SHA-256 is ten times as fast as the library's CRC. */
+/** Values of at least this many bytes are hashed before the CRC is computed: hardware-accelerated SHA-256 is ten times
+ *  as fast as the library's CRC. */
 const hashedFrom = 1_024
 const checksum: Checksum = (key, value) => checksumOf(key, value.length < hashedFrom ? value : sha256(value))
 
@@ -33,7 +34,7 @@ const hasBytes =
   (size: number, rest = 0): IsOldForm =>
   ({ length }) =>
     length % size === rest
-/** Add each new kind either here or to `SealedKind`. */
+/** How to recognize the legacy form of each key kind. Add each new kind either here or to `SealedKind`. */
 const oldForms: Readonly<Record<Exclude<KeyKind, SealedKind | NamespaceKind>, IsOldForm>> = {
   // Applies only to the keys in `wrappedMeta`, not to meta values that carry their own checksum.
   meta: ({ length }) => length === 8 || length === 32 || length === 40,
@@ -158,7 +159,8 @@ export class CheckedStore implements KeyValueStore {
     }
   }
 
-  /** Older releases refuse the database after this write, because they would mistake the checksums for corruption. */
+  /** Marks the height at which checksums begin, and raises the format version. Older releases, which would mistake the
+   *  checksums for corruption, then refuse the database. */
   *#beginChecksums(): Generator<WriteOperation, void> {
     const tip = this.raw.get(metaKeys.tip)
     const from = tip === undefined ? 0 : heightOfKey(Uint8Array.of(0, ...tip)) + 1

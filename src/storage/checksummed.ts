@@ -1,11 +1,12 @@
-// Checksums for values that nothing else verifies. Without them, corruption of the node's own numbers, times or
-// reasons would go undetected. Chain data can instead be rebuilt from the signed blocks (`diseq check`).
+// Checksums for the node's own values, such as sequence numbers, receive times and refusal reasons. Nothing else would
+// detect their corruption. Chain data can instead be rebuilt from the signed blocks (`diseq check`).
 import { crc32 } from 'node:zlib'
 import { corrupted } from './errors.ts'
 import type { WriteOperation } from './key-value.ts'
 
 export const checksumBytes = 4
-/** Up to this size a loop is faster than the library call, and a block has thousands of small values. */
+/** Up to this size, a plain loop is faster than zlib's `crc32`. This matters because a block has thousands of small
+ *  values. */
 const fewBytes = 128
 
 /** A u32 that depends on every bit of the key and the value. */

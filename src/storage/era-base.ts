@@ -1,6 +1,6 @@
-// Builds the database for state sync (protocol §3.9). Its **base** is the last block before an era. To continue from
-// there a node needs the validator sets so far, the last blocks in full, and one era's worth of ids for deduplication.
-// The tip is written last: a database without it is incomplete.
+// Builds the database for state sync (protocol §3.9). The database starts at a **base**: the last block before an era
+// (epoch) begins. To continue from the base, a node needs the validator sets so far, the last blocks in full, and one
+// era's worth of ids for deduplication. The tip is written last: a database without it is incomplete.
 import { type BlockIds, encodeBlockIds, type FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type {
@@ -27,7 +27,7 @@ import { putLinkProof, putSet } from './set-records.ts'
 export interface ProvenSet {
   readonly from: Height
   readonly set: ValidatorSet
-  /** Undefined for a set derived from the base itself, which the next block proves. */
+  /** The proof. Undefined for a set that the base block itself determines; the block after the base proves that set. */
   readonly link: Omit<SetLink, 'set'> | undefined
 }
 
@@ -84,7 +84,8 @@ export class EraBase {
     await this.#store.write(operations, { sync: false })
   }
 
-  /** Adds the content of a verified block, after its ids. @param isDue as for `skippedOf`. */
+  /** Adds the content of a verified block, after `addIds` has added its ids.
+   *  @param isDue as for `skippedOf`. */
   async addBlock(final: FinalBlock, isDue: (message: Message) => boolean): Promise<void> {
     const { height } = final.block.header
     const ids = readBlockIds(this.#store, height)
@@ -112,7 +113,7 @@ export class EraBase {
     convicted,
   }: {
     readonly base: { readonly height: Height; readonly blockId: BlockId }
-    /** First block whose ids were added; there are no gaps after it. */
+    /** First block whose ids were added. Those of all later blocks must have been added too. */
     readonly firstIds: Height
     /** First block whose content was added. */
     readonly firstWhole: Height
@@ -124,7 +125,7 @@ export class EraBase {
     await this.#indexMessages(firstIds, base.height)
     const operations: WriteOperation[] = sets.flatMap(({ from, set, link }) => [
       ...putSet({ from, set }),
-      // Later sets are proven by complete blocks.
+      // A set that takes effect after `firstWhole` needs no separate proof: the preceding block is stored in full.
       ...(link === undefined || from > firstWhole ? [] : [putLinkProof(from, link)]),
     ])
     operations.push(
@@ -155,8 +156,8 @@ export class EraBase {
 }
 
 /** The messages that a block's sequence skips; undefined if the sequence does not match these batches. Ids in a
- *  sequence are unique, so each refers to the first eligible message with that id.
- *  @param isDue whether a message's last height allows it in a block at this height. */
+ *  sequence are unique, so each id refers to the first eligible message with that id.
+ *  @param isDue whether a message's `lastHeight` (its expiry) allows the message in this block. */
 export function skippedOf(
   { batches }: Pick<FinalBlock, 'batches'>,
   {

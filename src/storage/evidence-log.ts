@@ -1,5 +1,5 @@
-// Stores equivocation evidence by validator and height, bounded per validator because a Byzantine one can produce any
-// amount. An in-memory index tracks known evidence; the content is read only at startup.
+// Stores equivocation evidence by validator and height. The entries per validator are limited, because a Byzantine
+// validator can produce any number. An in-memory index tracks known evidence; the content is read only at startup.
 import { decodeEvidence, encodeEvidence } from '../codec/index.ts'
 import type { Evidence, Height, ValidatorIndex } from '../types/index.ts'
 import { putChecksummed, stripChecksum } from './checksummed.ts'
@@ -47,7 +47,7 @@ export class EvidenceLog {
     })
   }
 
-  /** Operations that save the result of `fresh`. Call `added` when they are on disk. */
+  /** Operations that save the result of `fresh`. Call `added` once the write is on disk. */
   operationsFor(fresh: readonly Evidence[]): WriteOperation[] {
     return fresh.map((one) => putChecksummed(evidenceKey(one.validator, one.height), encodeEvidence(one)))
   }

@@ -1,5 +1,6 @@
-// Persists the forks that a node has detected: each has two finalizations of one height and the operator's choice of
-// block. They are kept in a separate file, because following the other block means replacing the database.
+// Persists the forks that a node has detected. A fork consists of two conflicting finalizations at one height, and the
+// block that the operator chose to follow. Forks are kept in a separate file, because switching to the other branch
+// means replacing the database.
 import { readFile } from 'node:fs/promises'
 import { decodeCertificate, encodeCertificate } from '../codec/index.ts'
 import type { BlockId, Finalization, Height } from '../types/index.ts'
@@ -27,8 +28,8 @@ export class ForkFile {
     this.#path = path
   }
 
-  /** Oldest first; empty if there is no file. @throws StorageError `corrupted` or `read-failed`, in which case the node
-   *  must not continue. */
+  /** The saved forks, oldest first; empty if there is no file. @throws StorageError `corrupted` or `read-failed`, in
+   *  which case the node must not continue. */
   async load(): Promise<readonly Fork[]> {
     let text: string
     try {
@@ -47,7 +48,7 @@ export class ForkFile {
     }
   }
 
-  /** Durable when it resolves. @throws the system error, leaving the old content in place. */
+  /** Replaces the saved forks. Durable when it resolves. @throws the system error, leaving the old content in place. */
   async save(forks: readonly Fork[]): Promise<void> {
     const stored = forks.map(({ finalizations, followed }) => ({
       finalizations: finalizations.map((each) => Buffer.from(encodeCertificate(each)).toString('base64')),

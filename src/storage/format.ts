@@ -35,7 +35,8 @@ export function checkGenesis(store: KeyValueStore, genesis: Genesis): void {
   throw new StorageError('other-genesis', message)
 }
 
-/** Far above any version that a future release will use. A larger number is corruption, which `diseq check` reports. */
+/** Upper bound for a plausible format version, far above any that a future release will use. A number above it is
+ *  corruption, which `diseq check` reports. */
 const laterFormatsMax = 100
 
 /** Throws `StorageError`: `format-too-old` for a version that is no longer supported, `format-too-new` for a newer one.

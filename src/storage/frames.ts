@@ -1,5 +1,6 @@
-// Persists the consensus frames that a node may need to use or resend until their height is final. Their keys are
-// indexed in memory, so that finalizing a height deletes them without scanning tombstones.
+// Persists consensus frames (blocks, pool commitments, proposals, votes and certificates) until their height is final,
+// because the node may need to use or resend them. Their keys are indexed in memory, so that the frames of a final
+// height can be deleted without scanning LevelDB's tombstones.
 import { createHash } from 'node:crypto'
 import { decodeFrame, encodeFrame, type Frame, type FrameContext } from '../codec/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
@@ -84,7 +85,7 @@ export function openFrame(key: Uint8Array, checksummed: Uint8Array, context: Fra
   return frame
 }
 
-/** Keys of all stored frames, by height. Callers bound their number. */
+/** Keys of all stored frames, by height. Callers must limit the number of frames. */
 export class FrameIndex {
   readonly #keys = new Map<Height, Map<string, Uint8Array>>()
 

@@ -1,6 +1,7 @@
-// Restricts a home to one process, because two would sign with the same key. This is LevelDB's own lock on the LOCK
-// file in the database directory. It is an fcntl lock, so it is released when the process exits and never goes stale.
-// Programs that modify other parts of a home, such as the signing record, open the database first to hold the lock.
+// Restricts a home (a node's directory) to one process, because two processes would sign with the same key. The lock is
+// LevelDB's own lock on the LOCK file in the database directory. It is an fcntl lock, so it is released when the
+// process exits and never goes stale. Programs that modify other parts of a home, such as the signing record, open the
+// database first to hold the lock.
 import { StorageError } from './errors.ts'
 
 /** Error code of `classic-level` when this or another process has the directory open. */

@@ -4,7 +4,8 @@ import { ChainStore } from './chain-store.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { metaKeys } from './keys.ts'
 
-/** Copies what no peer can supply into the new database: pending messages, evidence and the last signing number.
+/** Copies what no peer can supply into the new database: pending messages, evidence and the signing number (the
+ *  sequence number of this validator's last signature).
  *  @returns false if the new database is incomplete. */
 export async function carryToJoined({
   old,

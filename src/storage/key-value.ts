@@ -1,5 +1,5 @@
 // The key-value store interface, implemented by `LevelStore` on disk and by other stores in tests and the simulator.
-// The contract suite in test/contract/store.ts specifies all of them.
+// The contract suite in test/contract/store.ts applies to every implementation.
 
 import type { PageLog } from './pages/page-log.ts'
 
@@ -19,17 +19,17 @@ export interface KeyRange {
 
 export type KeyValueEntry = readonly [key: Uint8Array, value: Uint8Array]
 
-/** An ordered byte store. Keys are non-empty and must not start with 0xff 0xff. Neither side may modify keys or values
- *  after passing them. Failures are `StorageError`s. */
+/** An ordered byte store. Keys are non-empty and must not start with 0xff 0xff. Neither the caller nor the store may
+ *  modify a key or value that has been passed between them. Failures are `StorageError`s. */
 export interface KeyValueStore {
-  /** The trie's page log, stored alongside the keys. */
+  /** The log of the Merkle Patricia trie's pages, stored alongside the keys. */
   readonly pages: PageLog
   /** The value, or undefined if absent. Synchronous, because trie traversal reads one node after another. */
   get(key: Uint8Array): Uint8Array | undefined
   /** The values in the order of the keys. */
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   /** Applies the operations atomically and in order (the last one on a key wins). With `sync`, the write survives a
-   *  process crash or power loss once it resolves. The operations are consumed once, before the call returns. */
+   *  process crash or power loss once it resolves. `operations` is iterated once, before the call returns. */
   write(operations: Iterable<WriteOperation>, options: { readonly sync: boolean }): Promise<void>
   /** Iterates in key order over a snapshot taken at the start. A large value that has since been replaced or deleted
    *  may appear in its current state. */

@@ -5,7 +5,7 @@ import type { BatchId, BlockId, Height, MessageId, ValidatorIndex, View } from '
 /** The format that this code writes. Format 8 keeps the message index in sorted runs (message-index/) and large values
  *  in files (value-files.ts). Format 7 added a checksum to every value (checked-store.ts). */
 export const formatVersion = 8
-/** The oldest format that this code reads. Format 6 is format 5 plus the kinds that appear with a chain's first
+/** The oldest format that this code reads. Format 6 is format 5 plus the key kinds that appear with a chain's first
  *  validator set change. */
 export const oldestFormat = 5
 
@@ -22,12 +22,12 @@ export const kinds = {
   blockBatch: 0x11,
   /** height u64 → the encoded header. */
   header: 0x12,
-  /** height u64 → span of each sequenced message: position u16 · start u32 · end u32. */
+  /** height u64 → byte range of each sequenced message in its batch: position u16 · start u32 · end u32. */
   spans: 0x13,
   /** height u64 → each skipped message: batch u16 · message u32. */
   skipped: 0x14,
-  /** height u64 → the block's batch and message ids (`encodeBlockIds`), in a chain with eras. Retained for a while
-   *  after the block is pruned. */
+  /** height u64 → the block's batch and message ids (`encodeBlockIds`), in a chain with eras (epochs). Retained for a
+   *  while after the block is pruned. */
   blockIds: 0x15,
   /** batch id → height u64 · position u16. */
   batchPosition: 0x18,
@@ -36,15 +36,16 @@ export const kinds = {
   // 0x1a was used before format 4.
   /** validator u16 → height u64 of the block that convicted it. */
   conviction: 0x1b,
-  /** Before format 8: part u32 · message id → height u64 · index u32, repeated for each earlier position. */
+  /** Before format 8: part u32 · message id → height u64 · index u32, one pair for each occurrence of the message. A
+   *  part is a section of the old message index. */
   messagePosition: 0x1c,
-  /** Before format 8: part u32 → its Bloom filter, once it is full; checksummed. */
+  /** Before format 8: part u32 → the part's Bloom filter, once the part is full; checksummed. */
   messageFilter: 0x1d,
 
   /** height u64 → the validator set that takes effect there (`ValidatorSet.bytes`); none for the genesis set. */
   validatorSet: 0x1e,
-  /** height u64 of such a set → header and finalization of the preceding block, `bytes` each, once that block is
-   *  pruned. */
+  /** height u64 at which a validator set takes effect → header and finalization of the preceding block, each with a
+   *  length prefix. Stored once that block is pruned. */
   setLink: 0x1f,
 
   // 0x20 to 0x22 were used before format 3.
@@ -64,11 +65,12 @@ export const kinds = {
   refusalOrder: 0x41,
 
   // The namespace index (namespaces/records.ts). All checksummed.
-  /** The heights that it covers. */
+  /** The heights that the namespace index covers. */
   namespaceCoverage: 0x50,
-  /** namespace (UTF-8) → its newest positions. */
+  /** namespace (UTF-8) → the positions of its newest messages. */
   namespaceHead: 0x51,
-  /** length u8 · namespace · height u64 · index u32 → its earlier positions, up to this one. */
+  /** length u8 · namespace · height u64 · index u32 → the positions of the namespace's older messages, up to the
+   *  position in the key. */
   namespaceSegment: 0x52,
 
   /** level u8 · segment u32 · page u32 → a page of the message index (message-index/). */
@@ -97,9 +99,10 @@ export const metaKeys = {
   firstPart: metaKey('first-part'),
   /** The segments of the message index (message-index/manifest.ts); absent while it is empty. */
   indexManifest: metaKey('index-manifest'),
-  /** u64: the highest signing number that anything in the database depends on; checksummed. */
+  /** u64: sequence number of this validator's latest signature that anything in the database depends on;
+   *  checksummed. */
   signingNumber: metaKey('signing-number'),
-  /** The trie's last complete checkpoint (src/trie/checkpoint.ts); absent before the first; checksummed. */
+  /** The trie's last complete checkpoint (src/trie/checkpoint.ts); absent until one is saved; checksummed. */
   trieCheckpoint: metaKey('trie-checkpoint'),
   /** Legacy JSON list of peers' last known addresses, checksummed. Superseded by a file (peers.ts). */
   peers: metaKey('peers'),
@@ -214,7 +217,7 @@ function idKey(kind: number, id: string): Uint8Array {
   return key
 }
 
-/** Uninitialized: the caller must write every byte after the first. */
+/** Allocates a key without initializing it: the caller must write every byte after the first. */
 function newKey(kind: number, sizeBytes: number): Buffer {
   const key = Buffer.allocUnsafe(1 + sizeBytes)
   key[0] = kind

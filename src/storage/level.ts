@@ -1,6 +1,6 @@
 // The on-disk store: LevelDB, with large values in separate files (values/). LevelDB recovers from a crash by itself
-// and drops a torn write. This file detects worse corruption before LevelDB can replace the database with an empty
-// one.
+// and drops a torn write. Worse corruption could make LevelDB replace the database with an empty one, so this file
+// checks for it before opening.
 import { randomInt } from 'node:crypto'
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -21,17 +21,17 @@ const iterationStep = 256
 const syncReadsMax = 24
 
 /** Memtable size, randomized at each start. All validators write the same bytes, so with a fixed size they would all
- *  flush at the same block and delay every quorum: at 1,000 messages/s the slowest took three times as long. About four
- *  times LevelDB's default, so that short-lived entries such as mempool batches go through fewer compactions, which
- *  makes a message 14 % cheaper at full load. Startup replays up to twice this much, because the log is not flushed to
- *  tables on exit. */
+ *  flush at the same block and delay every quorum. At 1,000 messages/s, that made the slowest messages take three times
+ *  as long. The size is about four times LevelDB's default, so short-lived entries such as mempool batches go through
+ *  fewer compactions. This makes a message 14% cheaper at full load. In return, startup replays up to two memtables,
+ *  because the write-ahead log is not flushed to tables on exit. */
 const writeBufferBytes = { min: 10 * 1024 * 1024, max: 20 * 1024 * 1024 } as const
 
 /** LevelDB's default. */
 const defaultMaxOpenFiles = 1_000
 
-/** Returned for a value whose file is missing or truncated. It fails its checksum and is repaired like any other
- *  corruption. */
+/** Returned for a value whose file is missing or truncated. This placeholder fails its checksum and is repaired like
+ *  any other corruption. */
 const lostValue = Uint8Array.of(0)
 
 export class LevelStore implements KeyValueStore {
@@ -46,7 +46,7 @@ export class LevelStore implements KeyValueStore {
   #written: Promise<unknown> = Promise.resolve()
   /** Writes that are waiting for their value files or for earlier writes. */
   #waitingCount = 0
-  /** Resolves when all value file sweeps so far have finished. */
+  /** Resolves when all sweeps (garbage collections of value files) so far have finished. */
   #swept: Promise<void> = Promise.resolve()
   #isClosing = false
 
@@ -66,7 +66,8 @@ export class LevelStore implements KeyValueStore {
     this.#guard = options.guard
   }
 
-  /** Opens the database in `directory`, creating it if necessary, and acquires the home lock (home-lock.ts).
+  /** Opens the database in `directory`, creating it if necessary, and locks it against other processes (the home lock,
+   *  home-lock.ts).
    *  Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
    *  `maxOpenFiles`: maximum open tables. `fileBytesMax`: size of a value file; only tests set it.
    *  @param onFailure called for the first failed write. The store rejects all later writes (write-guard.ts). */
@@ -166,7 +167,8 @@ export class LevelStore implements KeyValueStore {
     })().catch((error: unknown) => {
       throw this.#guard.fail(writeFailure(error))
     })
-    // Discard the settled results. Each would refer to the previous one, keeping those of all writes in memory.
+    // Discard the settled results. Each result refers to the previous one, so keeping them would leak memory with every
+    // write.
     this.#written = Promise.allSettled([earlier, writing]).then(() => undefined)
     await writing
     // A write can succeed before an earlier one's failure is reported, so wait for the earlier ones too. The wait is
@@ -275,8 +277,8 @@ export class LevelStore implements KeyValueStore {
   }
 }
 
-/** Creates the directory. Rejects a database without a valid CURRENT file, because LevelDB would create an empty
- *  database and delete the remaining data. */
+/** Creates the directory. Rejects a database without a valid CURRENT file, because LevelDB would replace such a
+ *  database with an empty one and delete the remaining data. */
 async function prepareDirectory(directory: string): Promise<void> {
   let names: string[]
   let current: string | undefined
@@ -288,7 +290,7 @@ async function prepareDirectory(directory: string): Promise<void> {
     const message = `${directory} cannot be opened: ${reasonOf(error)}`
     throw new StorageError('open-failed', message, { cause: error })
   }
-  // LevelDB creates the first log after CURRENT, so a crash during creation leaves neither.
+  // LevelDB creates the first log after CURRENT, so a crash during creation never leaves a log without CURRENT.
   const hasData = names.some((name) => name.endsWith('.log') || name.endsWith('.ldb'))
   if (current === undefined && hasData) throw damaged(directory, 'its CURRENT file is missing')
   if (current !== undefined && !names.includes(current)) {
@@ -296,8 +298,8 @@ async function prepareDirectory(directory: string): Promise<void> {
   }
 }
 
-/** LevelDB drops unreadable parts of its write-ahead log, and reports that only in its LOG file, which is recreated at
- *  each start. */
+/** Bytes that recovery dropped. LevelDB drops unreadable parts of its write-ahead log, and reports that only in its LOG
+ *  file, which is recreated at each start. */
 async function droppedAtOpen(directory: string): Promise<number> {
   const text = await readFile(join(directory, 'LOG'), 'utf8').catch(() => '')
   return [...text.matchAll(/: dropping (\d+) bytes; /g)].reduce(

@@ -1,6 +1,6 @@
-// Salvages a corrupt database that has been moved aside. Blocks that are still readable need not be fetched from peers,
-// but are verified as in block sync. LevelDB's repair runs first and drops unreadable tables and entries. Data that no
-// peer has, such as pending messages, is carried over.
+// Salvages a corrupt database that has been moved aside. LevelDB's repair runs first and drops unreadable tables and
+// entries. Blocks that are still readable are verified as in block sync, and need not be fetched from peers. Data that
+// no peer has, such as pending messages, is carried over.
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -33,7 +33,7 @@ export class OldDatabase extends ChainReader {
     this.#remove = remove
   }
 
-  /** @param options.remove deletes the store's data once it is closed. */
+  /** @param options.remove deletes the store's data; called after the store is closed. */
   static async of(options: {
     readonly store: KeyValueStore
     readonly genesis: Genesis
@@ -44,8 +44,8 @@ export class OldDatabase extends ChainReader {
     return old
   }
 
-  /** Opens what is left of a database; undefined if it is beyond repair. @throws StorageError for any other cause, such
-   *  as a full disk; the database must not be deleted in that case. */
+  /** Opens what is left of a database; undefined if it is beyond repair. @throws StorageError if opening fails for a
+   *  reason other than corruption, such as a full disk. The database must then not be deleted. */
   static async open(directory: string, genesis: Genesis): Promise<OldDatabase | undefined> {
     let store: LevelStore | undefined
     try {
@@ -72,9 +72,10 @@ export class OldDatabase extends ChainReader {
     return this.#tipHeight
   }
 
-  /** The last known signing number. Returns 1 if the number may have been lost to corruption, because a node without a
-   *  signing record would otherwise look new and sign immediately. Every signature rewrites the number, so if there are
-   *  blocks but no number, the node never signed. */
+  /** The signing number: the sequence number of this validator's last known signature. Every signature rewrites the
+   *  number, so a database with blocks but no number belongs to a node that never signed. Returns 1 if corruption may
+   *  have destroyed the number. With 0, a node that also lacks its signing record would look new and sign
+   *  immediately. */
   get signingNumber(): number {
     try {
       return Math.max(this.#tipHeight > 0 ? 0 : 1, readSigningNumber(this.store))

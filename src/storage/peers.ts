@@ -1,4 +1,4 @@
-// Persists peers' last known addresses as a hint for the next start. They are kept in a separate file in the home,
+// Persists peers' last known addresses as a hint for the next start. They are kept in a file outside the database,
 // because a failed LevelDB write is fatal (write-guard.ts) and losing the peer list is no reason to stop a node.
 import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
@@ -51,7 +51,7 @@ export class PeerFile {
   }
 }
 
-/** The legacy list that format 5 kept in the database; undefined if there is none.
+/** The legacy list that database format 5 kept in the database; undefined if there is none.
  *  @throws StorageError `corrupted`. */
 export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
   const checksummed = store.get(metaKeys.peers)

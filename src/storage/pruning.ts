@@ -1,6 +1,7 @@
-// Prunes old blocks (`history: eras`). What remains equals the data of a node that used state sync (era-base.ts):
-// blocks at or above `KeptFrom.whole` in full, and only the headers and ids of those from `KeptFrom.ids` to `whole - 1`.
-// The first write advances the chain's first height, so after a crash the next run deletes whatever is left.
+// Pruning of old blocks (`history: eras`). Blocks at or above `KeptFrom.whole` stay in full. Blocks from `KeptFrom.ids`
+// to `whole - 1` keep only their headers and their batch and message ids. The result is the same data that state sync
+// produces (era-base.ts). Pruning starts by advancing the chain's first height, so after a crash the next run deletes
+// whatever is left.
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BatchId, BlockId, Height, KeptFrom } from '../types/index.ts'
 import { batchCountOf, openStoredBatch, readBlockIds } from './block-records.ts'
@@ -29,7 +30,7 @@ export function readFirstHeight(store: KeyValueStore): Height {
   return stored === undefined ? 1 : decodeNumber(stored, 'height of the first block')
 }
 
-/** Operations that advance the chain's first height. Once they are written, nothing below it is read. */
+/** Operations that advance the chain's first height. Once they are written, no block below that height is read. */
 export async function operationsToBegin(
   store: KeyValueStore,
   { whole }: Pick<KeptFrom, 'whole'>,
@@ -49,7 +50,7 @@ export async function operationsToBegin(
   return operations
 }
 
-/** Deletes all older data incrementally. @yields after each write. */
+/** Incrementally deletes the data below the `KeptFrom` bounds. @yields after each write. */
 export async function* deleteOlder(
   store: KeyValueStore,
   messages: MessageIndex,
@@ -95,7 +96,7 @@ async function* inPieces(
   await write()
 }
 
-/** Deletes all entries of each block below a height. */
+/** Operations that delete all entries of each block below the height `ids`. */
 async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenerator<WriteOperation[], void> {
   for await (const [key, header] of store.iterate({ ...allOf('header'), lt: heightKey('header', ids) })) {
     const height = heightOfKey(key)
@@ -116,7 +117,7 @@ async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenera
   }
 }
 
-/** Deletes the content of each complete block below a height. */
+/** Operations that reduce each block below the height `whole` to its header and ids. */
 async function* operationsOfContent(
   store: KeyValueStore,
   whole: Height,

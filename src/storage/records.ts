@@ -30,8 +30,8 @@ export interface MessageSpan {
   readonly end: number
 }
 
-/** A message that its block's sequence skips: the batch's index in the block and the message's index in the batch, both
- *  zero-based. */
+/** A message that is in one of a block's batches but was not sequenced, such as a duplicate. Identified by the batch's
+ *  index in the block and the message's index in the batch, both zero-based. */
 export interface SkippedMessage {
   readonly batch: number
   readonly message: number
@@ -41,7 +41,7 @@ export interface SkippedMessage {
 export interface Refusal {
   readonly messageId: MessageId
   readonly state: 'refused' | 'expired'
-  /** Height of the block that decided it. */
+  /** Height of the block at which the message was refused or expired. */
   readonly height: Height
   /** Human-readable; truncated to 256 characters. */
   readonly reason: string
@@ -87,7 +87,8 @@ export function decodeVersion(bytes: Uint8Array): number {
   return read('format version', bytes, (reader) => reader.u32())
 }
 
-/** A message's positions in formats 5 to 7, newest first. With eras a message can occur more than once. */
+/** A message's positions in database formats 5 to 7, newest first. In a chain with eras (epochs), a message can occur
+ *  more than once. */
 export function decodeMessagePositions(bytes: Uint8Array): MessagePosition[] {
   const length = Math.max(1, Math.floor(bytes.length / messagePositionBytes))
   return read('message position', bytes, (reader) =>

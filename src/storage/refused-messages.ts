@@ -1,5 +1,5 @@
-// Bounded log of why messages can never be included in the chain, for `GET /v1/messages/{id}`. The oldest entries are
-// evicted, because anyone can cause refusals.
+// Bounded log of refusals, for `GET /v1/messages/{id}`. A refusal records why a message can never be included in the
+// chain. The oldest entries are evicted, because anyone can cause refusals.
 import type { MessageId } from '../types/index.ts'
 import { putChecksummed, stripChecksum } from './checksummed.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
@@ -13,7 +13,7 @@ import {
   type Refusal,
 } from './records.ts'
 
-/** About 250 bytes each: 5 MB in all. */
+/** Refusals to retain, at about 250 bytes each: 5 MB in all. */
 export const defaultRefusalsMax = 20_000
 
 export class RefusalLog {
@@ -43,7 +43,7 @@ export class RefusalLog {
     return { messageId, state, height, reason }
   }
 
-  /** Operations that add refusals and delete the oldest. Call `added` when they are on disk. */
+  /** Operations that add refusals and delete the oldest. Call `added` once the write is on disk. */
   operationsFor(refusals: readonly Refusal[]): WriteOperation[] {
     // Refusals beyond the limit would be evicted in the same write.
     const kept = refusals.slice(-this.#max)
@@ -70,7 +70,8 @@ export class RefusalLog {
     return Math.max(this.#oldest, this.#next + added - this.#max)
   }
 
-  /** If the message was refused again later, only the entry in the order is deleted. */
+  /** Operations that evict a refusal. If the message was refused again later, only the `refusalOrder` entry is
+   *  deleted. */
   #forget(number: number): WriteOperation[] {
     const id = readRefusalOrder(this.#store, number)
     if (id === undefined) return []

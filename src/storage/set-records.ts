@@ -1,5 +1,5 @@
-// Stores the validator sets created by change requests, keyed by the height at which each takes effect, and the links
-// that prove them to other nodes (protocol §3.8).
+// Stores every validator set after the genesis set, keyed by the height at which it takes effect. Also stores each
+// set's link, which proves the set to other nodes: the header and finalization of the preceding block (protocol §3.8).
 import {
   ByteWriter,
   decodeAll,
@@ -15,7 +15,7 @@ import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, heightKey, heightOfKey } from './keys.ts'
 
-/** A validator set, in effect from this height until the next set. */
+/** A validator set, in effect from the height `from` until the next set. */
 export interface StoredSet {
   readonly from: Height
   readonly set: ValidatorSet
@@ -37,7 +37,8 @@ export async function readSets(store: Pick<KeyValueStore, 'iterate'>): Promise<S
   return sets
 }
 
-/** Proofs of the sets that follow final blocks above `after`, oldest first, up to the limit of one response. */
+/** Links of the sets whose preceding block is final and above `after`, oldest first. Returns only as many as fit in one
+ *  response. */
 export async function readSetLinks(store: KeyValueStore, after: Height): Promise<SetLink[]> {
   const links: SetLink[] = []
   let sizeBytes = 0
@@ -56,8 +57,7 @@ export async function readSetLinks(store: KeyValueStore, after: Height): Promise
   return links
 }
 
-/** Saves the proof of the set that takes effect at this height, so that it survives pruning: the preceding block's
- *  header and finalization. */
+/** Saves the header and finalization that prove the set taking effect at `from`, so that they survive pruning. */
 export function putLinkProof(from: Height, { header, finalization }: Omit<SetLink, 'set'>): WriteOperation {
   const value = new ByteWriter(8 + header.length + finalization.length)
     .bytes(header)

@@ -23,8 +23,8 @@ import { basename, dirname, join, resolve } from 'node:path'
 /** A longer chain of symlinks is treated as a loop, as the operating system does. */
 const linksMax = 40
 
-/** Resolves a symlink to its target, whether or not that exists; other paths are returned unchanged. Operators use
- *  symlinks to put data on another disk, so only the target may be renamed or replaced. */
+/** Resolves a symlink to its target, whether or not the target exists; other paths are returned unchanged. Operators
+ *  use symlinks to put data on another disk, so only the target may be renamed or replaced. */
 export function behindLinks(path: string): string {
   let current = path
   for (let links = 0; links < linksMax; links++) {
@@ -120,8 +120,8 @@ export function replaceFileSync(
   syncDirectorySync(dirname(draft))
 }
 
-/** Creates a directory and its parents. Node reports a read-only disk as a missing directory; this throws the real
- *  error. */
+/** Creates a directory and its parents. Node.js reports a read-only disk as a missing directory, so this function finds
+ *  and throws the real error. */
 export function makeFolderSync(path: string, mode = 0o777): void {
   try {
     mkdirSync(path, { recursive: true, mode })
@@ -164,7 +164,8 @@ function syncDirectorySync(directory: string): void {
   }
 }
 
-/** Sets the error's path to the target file. A full-disk error has no path, and others name the temporary file. */
+/** Sets the error's path to the target file. A full-disk error has no path, and other errors name the temporary
+ *  file. */
 function ofFile(error: unknown, path: string): unknown {
   return error instanceof Error && 'syscall' in error ? Object.assign(error, { path }) : error
 }

@@ -1,5 +1,6 @@
-// Admission control: the one path by which peers' frames reach the node (protocol §4), whether they arrive by gossip, on
-// a direct stream, with a request or in a reply. `#check` is that path, with the cheapest checks first.
+// Admission control: the one path by which peers' frames (batches, votes, proposals and so on) reach the node (protocol
+// §4). Frames arrive by gossip, on a direct stream, with a request or in a reply. `#check` is that path, with the
+// cheapest checks first.
 import { decodeFrame, type Frame, frameKindOf, protocolNumber } from '../../codec/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'
@@ -19,7 +20,8 @@ export type Verdict = 'accept' | 'ignore' | 'reject'
 
 /** Why a frame does not reach the node.
  *  - duplicate: it was accepted before.
- *  - ignore: this node does not need it. If it is part of a bundle, it has been verified.
+ *  - ignore: this node does not need it. If it is part of a bundle (several frames in one gossip message), it has been
+ *  verified.
  *  - unverified: dropped without a penalty before its signatures were verified, so its bundle must not be forwarded.
  *  - reject: it is invalid, and the sender was penalized. */
 type Dropped = 'duplicate' | 'ignore' | 'unverified' | 'reject'
@@ -51,8 +53,8 @@ export class Admission {
     this.#relevance = new Relevance(options)
   }
 
-  /** Admits a gossip message, which is a frame or a bundle of frames. The message is forwarded as a whole, and a peer
-   *  that finds an invalid frame in it penalizes the forwarder. So every frame is verified, and the worst outcome
+  /** Admits a gossip message, which is a frame or a bundle of frames. The message is forwarded as a whole, and the next
+   *  peer would penalize this node for any invalid frame in it. So every frame is verified, and the worst outcome
    *  decides the verdict. */
   admitMessage({
     channel,
@@ -135,8 +137,9 @@ export class Admission {
     if (isMetered(arrival) && !peerScores.allowFrame(from, bytes.length, rateClass)) return this.#drop('rate')
     if (kind !== undefined && !mayCarry(arrival, kind)) return this.#reject(from, 'wrong-channel', kind)
 
-    // 2. Deduplication, at the cost of one hash. A retransmission is exempt, because the node may have seen the frame and
-    // discarded it. Every reply counts as a retransmission. A push counts only if it is a batch or comes from a validator.
+    // 2. Deduplication, at the cost of one hash. A retransmission is exempt, because the node may have seen the frame
+    // and discarded it. Every frame in a reply counts as a retransmission. So does a frame pushed with a request, if
+    // the frame is a batch or comes from a validator.
     const hash = crypto.sha256Hex(bytes)
     const isRetransmission =
       channel === 'reply' || (channel === 'push' && (kind === 'batch' || sets.members.has(from)))
@@ -146,7 +149,7 @@ export class Admission {
     }
 
     // 3. Denial-of-service protection before decoding: charge a batch against the rate limits, and verify the first
-    // signature of a large statement.
+    // signature of a large frame from a validator.
     const exceeded = kind === 'batch' ? this.#batchLimits.check(arrival, hash) : undefined
     if (exceeded !== undefined) return this.#drop(exceeded)
     const unsigned = verifier.faultOfClaim(bytes)
@@ -158,8 +161,8 @@ export class Admission {
     if (!decoded.ok) return this.#reject(from, 'malformed', decoded.reason)
     const frame = decoded.value
 
-    // 5. Relevance: its height and view, and how many versions of the statement were accepted before. An irrelevant frame is
-    // verified only if it is part of a bundle or would prove that this node is behind.
+    // 5. Relevance: the frame's height and view, and how many versions of the same frame were accepted before. An
+    // irrelevant frame is verified only if it is part of a bundle or would prove that this node is behind.
     const window = handler.heightWindow()
     const irrelevance = isRetransmission
       ? outsideOf(window, frame)
@@ -197,7 +200,8 @@ export class Admission {
     return 'unverified'
   }
 
-  /** A frame of a validator set that this node does not know yet may be valid. It is dropped without a penalty. */
+  /** A frame may be valid under a validator set that this node does not know yet. Such a frame is dropped without a
+   *  penalty. */
   #rejectUnlessUnknownSet(
     from: PeerId,
     { rejected, detail }: { rejected: InvalidReason; detail: string },

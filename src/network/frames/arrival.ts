@@ -1,4 +1,4 @@
-// A frame as it arrives from a peer, and what each channel may carry (protocol §4).
+// A frame (a batch, vote, proposal and so on) as it arrives from a peer, and what each channel may carry (protocol §4).
 import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { type FrameKind, type GossipChannel, perTopic, rulesOfTopic } from './topics.ts'
@@ -14,7 +14,7 @@ export interface Arrival {
   readonly kinds?: readonly FrameKind[]
   /** Verify the frame even if this node does not need it. */
   readonly mustVerify?: boolean
-  /** A batch that was queued for the budget, and has now been charged. */
+  /** True for a batch that waited in the rate limiter's queue (batch-budget.ts) and has now been released. */
   readonly isPaid?: boolean
 }
 
@@ -35,8 +35,8 @@ export function frameBytesMax(genesis: Genesis): Record<Arrival['channel'], numb
   return { ...onTopics, direct: maxGossipFrameBytes, push: maxGossipFrameBytes, reply: maxGossipFrameBytes }
 }
 
-/** Copies bytes that are a small view of a large receive buffer. A decoded frame consists of views of its bytes, so
- *  retaining it would pin the whole buffer. */
+/** Copies bytes that are a small view of a large receive buffer. A decoded frame refers to its input bytes, so
+ *  retaining the frame would pin the whole buffer. */
 export function detached(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? new Uint8Array(bytes) : bytes
 }

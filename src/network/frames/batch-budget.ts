@@ -1,15 +1,17 @@
-// Rate limit for batches from untrusted peers (protocol §4). Most of a batch's cost comes after admission, when every
-// validator sequences and stores its messages, so the budget is counted in messages and charged up front. A batch over
-// the budget is queued here, undecoded.
+// Rate limit for batches from untrusted peers: those that are neither validators nor listed by the operator (protocol
+// §4). Most of a batch's cost comes after admission, when every validator sequences and stores the batch's messages. So
+// the limit is a budget of messages, from which a batch's cost is deducted (charged) up front. A batch over the budget
+// is queued here, undecoded.
 //
-// Any load raises everyone's latency. So while validators have clients of their own, the budget is small and grows by
-// what those clients submit: beyond a fixed rate, untrusted peers can at most double the load.
+// Any load raises everyone's latency. So while validators have clients of their own, the budget is small: a fixed rate,
+// plus one message for each message that those clients submit. Beyond the fixed rate, untrusted peers can therefore at
+// most double the load.
 import { authorOf, messageCountOf, peerIdOf } from '../../codec/index.ts'
 import type { Hash, PeerId } from '../../types/index.ts'
 import { type BudgetClock, FairBudget } from '../peers/fair-budget.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'
 
-/** A batch's frame and its hash. */
+/** An encoded batch and the hash of those bytes. */
 export interface HashedBatch {
   readonly bytes: Uint8Array
   readonly hash: Hash
@@ -18,7 +20,8 @@ export interface HashedBatch {
 /** Fixed cost of a batch (signature, gossip, commitment entries), in messages. */
 const batchCost = 10
 const bytesPerMessageCost = 2048
-/** A duplicate batch is decoded and looked up, but not sequenced again. */
+/** Cost of a duplicate batch relative to its first copy. A duplicate is decoded and looked up, but not sequenced
+ *  again. */
 const copyCostFactor = 1 / 16
 const limits = {
   /** One request of the maximum size. */
@@ -36,8 +39,8 @@ const heldMax = 1_024
 const heldBytesMax = 2 * 1024 * 1024
 const rememberedBatches = 20_000
 
-/** A peer has separate accounts for its own and for relayed batches, so that relaying a flood does not delay its
- *  own. */
+/** A peer has separate accounts for its own and for relayed batches, so that a flood that the peer relays does not
+ *  delay the peer's own batches. */
 type Account = `${PeerId} ${'own' | 'relayed'}`
 
 function accountOf(peer: PeerId, { bytes }: HashedBatch): Account {
@@ -65,14 +68,15 @@ export class BatchBudget {
     this.#budget = new FairBudget({ ...limits, perSecond }, clock)
   }
 
-  /** Charges for a batch that may be admitted now. Returns false if the budget does not allow it. */
+  /** Charges for a batch and returns true if the budget allows the batch now. Returns false if it does not. */
   take(from: PeerId, batch: HashedBatch): boolean {
     if (!this.#budget.take(accountOf(from, batch), this.#costOf(batch))) return false
     this.#paid.add(batch.hash)
     return true
   }
 
-  /** Queues a batch and calls `admit` on its turn. Returns false, dropping the batch, if the peer's queue is full. */
+  /** Queues a batch and calls `admit` when the budget allows the batch. Returns false, dropping the batch, if the
+   *  peer's queue is full. */
   hold(peer: PeerId, batch: HashedBatch, admit: () => void): boolean {
     const from = accountOf(peer, batch)
     const { hash, bytes } = batch

@@ -1,5 +1,5 @@
-// Step 3 of admission.ts: limits for batches, applied before decoding. Only batches cost far more than their size
-// suggests, and only they need no validator's signature.
+// Step 3 of admission.ts: limits for batches, applied before decoding. Unlike other data from peers, a batch costs far
+// more than its size suggests, and needs no validator's signature.
 import { authorOf, bytesToHex, messageCountOf, peerIdOf, signatureBytes } from '../../codec/index.ts'
 import { isSmallOrder } from '../../crypto/portable/index.ts'
 import type { Batch, Hash, PeerId } from '../../types/index.ts'
@@ -12,9 +12,10 @@ import { BatchBudget, type HashedBatch } from './batch-budget.ts'
 export interface BatchLimitsOptions extends BudgetClock {
   readonly sets: Pick<NetworkSets, 'members' | 'newest'>
   readonly peerScores: PeerScores
-  /** Whether the operator has listed a peer. Its batches never wait for the budget. */
+  /** Whether the operator has listed a peer in the configuration. A listed peer's batches are never queued by the rate
+   *  limit. */
   readonly isListed?: (peer: PeerId) => boolean
-  /** Budget for batches that no validator created (batch-budget.ts). */
+  /** Budget (rate limit) for batches that no validator created (batch-budget.ts). */
   readonly untrustedMessagesPerSecond: number
 }
 
@@ -33,7 +34,7 @@ export class BatchLimits {
     this.#resubmit = resubmit
   }
 
-  /** Charges for a batch. Returns why it cannot be admitted now; undefined if it can. */
+  /** Counts a batch against the rate limits. Returns why the batch cannot be admitted now; undefined if it can. */
   check(arrival: Arrival, hash: Hash): 'rate' | 'unknown-set' | 'deferred' | undefined {
     const { peerScores, sets, isListed } = this.#options
     const { bytes, from, channel } = arrival
@@ -41,8 +42,8 @@ export class BatchLimits {
     const count = messageCountOf(bytes)
     if (isMetered(arrival) && (!peerScores.allowMessages(from, count) || hasSmallOrderNonce(bytes)))
       return 'rate'
-    // A batch above the known limits is valid only if a later validator set raises them. It is dropped undecoded,
-    // because decoding it could cost ten times as much.
+    // A batch above the known limits is valid only if a later validator set raises them. The batch is dropped
+    // undecoded, because decoding it could cost ten times as much as decoding a batch within the limits.
     const { maxBatchBytes, maxBatchMessages } = sets.newest.set.limits
     if (count > maxBatchMessages || bytes.length > maxBatchBytes + frameOverheadBytes) return 'unknown-set'
 
@@ -83,8 +84,9 @@ export class BatchLimits {
   }
 }
 
-/** No honest signer produces a signature whose R is a point of small order. It may still be valid, and with a crafted key
- *  verifying it takes up to 100 ms. Such a batch is admitted only on request, after a validator has listed it. */
+/** No honest signer produces a signature whose R is a point of small order. Such a signature may still be valid, and
+ *  with a crafted key its verification takes up to 100 ms. The batch is therefore admitted only when this node requests
+ *  it, after a validator has listed it in a pool commitment. */
 function hasSmallOrderNonce(batchFrame: Uint8Array): boolean {
   const signature = batchFrame.subarray(-signatureBytes)
   return isSmallOrder(bytesToHex(signature.subarray(0, 32)))

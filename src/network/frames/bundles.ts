@@ -1,6 +1,7 @@
-// Bundles several frames into one gossip message. A message of any size costs the sender, every receiver and every
-// forwarder about 0.2 ms each (measured), and validators usually have the frames from direct streams already, so
-// gossip buffers frames briefly. Receivers validate each frame separately.
+// Bundles several frames (batches, votes, proposals and so on) into one gossip message. A message of any size costs the
+// sender, every receiver and every forwarder about 0.2 ms each (measured), so gossip buffers frames briefly. The delay
+// is cheap, because validators usually have the frames from direct streams already. Receivers validate each frame
+// separately.
 
 /** Distinct from every frame tag. */
 const bundleTag = 0xff

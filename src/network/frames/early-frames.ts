@@ -1,6 +1,6 @@
-// Buffers validators' frames for heights just beyond the window. A distant node in block sync receives the votes on
-// the next block before it has the previous one. Without them it would have to fetch the next block too, and would
-// never resume voting.
+// Buffers validators' frames (votes, proposals and so on) that arrive just beyond the window of heights that the node
+// accepts. A distant node in block sync receives the votes on the next block before it has the previous block. Without
+// those votes, the node would have to fetch the next block too, and would never resume voting.
 import type { Height, PeerId } from '../../types/index.ts'
 
 /** Heights buffered beyond the window. A node that is further behind fetches more blocks first. */
@@ -8,8 +8,8 @@ const heightsKept = 6
 /** Per-sender limits: enough for what one validator sends and forwards at these heights. */
 const framesOfPeer = 128
 const bytesOfPeer = 512 * 1024
-/** Maximum age of a buffered frame. It must be short, because a validator that lost its signing record assumes that
- *  none of its frames stays in flight for a minute (protocol D8). */
+/** Maximum age of a buffered frame. The limit must be short: a validator that lost the record of its signatures assumes
+ *  that no frame it sent is still in flight a minute later (protocol D8). */
 const keptMs = 10_000
 
 export interface EarlyFrame {
@@ -20,7 +20,7 @@ export interface EarlyFrame {
   readonly cameMs: number
 }
 
-/** Bounded only per sender, so it must be given frames from validators' nodes only. */
+/** The buffer is bounded only per sender, so callers must pass it frames from validators' nodes only. */
 export class EarlyFrames<T extends EarlyFrame> {
   #kept: T[] = []
 
@@ -36,7 +36,7 @@ export class EarlyFrames<T extends EarlyFrame> {
     if (others.length < framesOfPeer && sizeBytes <= bytesOfPeer) this.#kept.push(frame)
   }
 
-  /** Removes and returns the frames that are now within the window, in arrival order. Drops those below it. */
+  /** Removes and returns the frames that are now within the window, in arrival order. Drops frames below the window. */
   take({
     final,
     windowEnd,

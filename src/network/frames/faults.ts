@@ -1,4 +1,5 @@
-// Reasons for rejecting a frame, and helpers that build them for the verifier.
+// Reasons for rejecting a peer's frame (a batch, vote, proposal and so on), and helpers that build them for the
+// verifier.
 import type { Block, Height, Proposal, ValidatorIndex } from '../../types/index.ts'
 
 /** Reasons why a frame is invalid. All but the last hold for every node at any time. */
@@ -14,8 +15,8 @@ export type InvalidReason =
   | 'inconsistent'
   /** Evidence whose two signatures an honest validator could have made. */
   | 'no-offence'
-  /** Possibly valid: this node does not know the validators or limits at its height, yet or any longer. The sender is
-   *  not penalized. */
+  /** Possibly valid: this node does not yet know, or no longer knows, the validators or limits at the frame's height.
+   *  The sender is not penalized. */
   | 'unknown-set'
 
 export interface Fault {
@@ -32,7 +33,7 @@ export function faultOfProposedBlock(
   if (header.height !== proposal.height) return fault('inconsistent', 'a block of another height')
   if (header.view > proposal.view) return fault('inconsistent', 'a block of a later view')
   if (header.view < proposal.view) return undefined
-  // For a fresh block the block's signature is the proposal's.
+  // A block that is first proposed in this view has the same signature as its proposal.
   if (header.leader !== proposal.leader) return fault('inconsistent', 'two leaders of one view')
   const same = Buffer.compare(signature, proposal.signature) === 0
   return same ? undefined : fault('inconsistent', 'two signatures of one proposal')

@@ -1,33 +1,34 @@
-// Limits how many versions of each validator's statement are forwarded at the current heights. A Byzantine validator
-// can sign endlessly, and anyone can recombine a certificate with other signers or a proposal with other certificates.
-// Honest nodes would verify and forward all of it. So only a few versions of each statement are accepted, enough to
-// prove equivocation. Frames dropped here can be requested (protocol §4). This file never judges validity or penalizes
-// a peer, because a forwarder may have seen another version first.
+// Limits how many versions of each statement (a vote, proposal, pool commitment or certificate) are forwarded at the
+// current heights. A Byzantine validator can sign any number of versions. Anyone can also rebuild a certificate with
+// other signers, or a proposal with other certificates. Honest nodes would verify and forward every version. So only a
+// few versions of each statement are accepted, enough to prove equivocation. The node can still request a statement
+// that was dropped here (protocol §4). This file never judges validity or penalizes a peer, because a forwarder may
+// have seen another version first.
 import { type Frame, heightOf } from '../../codec/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { HeightWindow, SynchronousWindow } from '../ports.ts'
 
 export type Uselessness =
-  /** Enough versions of it have already been accepted. */
+  /** Enough versions of the statement have already been accepted. */
   | 'repeated'
-  /** A statement for a view that the core does not process yet. */
+  /** A statement for a view that consensus does not process yet. */
   | 'far-view'
   /** A proposal by a validator that does not lead the view. */
   | 'not-leader'
 
 /** Two conflicting versions are evidence; a third adds nothing. */
 const versionsMax = { 'pool-commitment': 2, vote: 2, proposal: 4, certificate: 1, evidence: 2 } as const
-/** Synchronous model: maximum distinct blocks in one leader's proposals for a view. */
+/** Synchronous fault model: maximum distinct blocks in one leader's proposals for a view. */
 const blocksMax = 2
-/** The core buffers only these views of the next height until it starts (consensus/state.ts). */
+/** Highest view that consensus buffers for a height that has not started yet (consensus/state.ts). */
 const nextHeightViewMax = 1
 
 type LimitedFrame = Exclude<Frame, { kind: 'batch' | 'block' }>
 
 export class Statements {
-  /** Bounded by the window's views × kinds × validators, for two heights. In the synchronous model: for the heights of
-   *  this node's window, plus as many again at the tip of a chain that is far ahead. Certificates are bounded because
-   *  each requires a quorum. */
+  /** Version counts by height and statement. Each height has at most views × kinds × validators entries; certificates
+   *  are bounded because each requires a quorum. Two heights are tracked. The synchronous model instead tracks the
+   *  heights of this node's window and, if the chain is far ahead, the same number of heights at its tip. */
   readonly #byHeight = new Map<Height, Map<string, number>>()
   /** Evidence count per validator, across all heights, because one piece is enough to convict. */
   readonly #evidence = new Map<ValidatorIndex, number>()
@@ -96,8 +97,9 @@ export class Statements {
   }
 }
 
-/** Synchronous model: during block sync a node receives certificates for every height that the others pass through.
- *  Those between its window and the others' current heights add no information. */
+/** Synchronous model: during block sync a node receives certificates for every height that the other nodes pass
+ *  through. Returns true for a height between this node's window and the other nodes' current heights, where
+ *  certificates add no information. */
 function isPassedBy(
   known: Height,
   { height, window: { final, synchronous } }: { readonly height: Height; readonly window: HeightWindow },

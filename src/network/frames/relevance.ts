@@ -1,5 +1,6 @@
-// Step 5 of admission.ts: decides whether a decoded frame is worth verifying. This is the only step that depends on the
-// state of consensus, which it reads from the `HeightWindow`.
+// Step 5 of admission.ts: decides whether a peer's decoded frame (a batch, vote, proposal and so on) is worth
+// verifying. This is the only step that depends on the state of consensus, which it reads from the `HeightWindow`: the
+// heights and views that the node accepts.
 import { type Frame, heightOf, heightsAhead } from '../../codec/index.ts'
 import type { PeerId, Vote } from '../../types/index.ts'
 import type { HeightWindow, NetworkHandler, NetworkSets } from '../ports.ts'
@@ -14,10 +15,12 @@ export interface RelevanceOptions {
   readonly now: () => number
 }
 
-/** old, ahead: outside the height window. surplus: a vote that the core no longer needs. */
+/** old, ahead: outside the height window. surplus: a vote that consensus no longer needs, because its certificate is
+ *  complete. */
 type Irrelevance = 'old' | 'ahead' | 'surplus' | Uselessness
 
-/** A node that is far behind gets all live traffic, so reports of the same height are throttled. */
+/** Minimum interval between `onAhead` calls for the same height. A node that is far behind would otherwise make one for
+ *  every frame of live traffic. */
 const aheadIntervalMs = 1_000
 
 export class Relevance {
@@ -31,8 +34,8 @@ export class Relevance {
     this.#options = options
   }
 
-  /** Returns why the node does not need a frame; undefined if it does. A frame that it may need later is buffered, for
-   *  `takeDue` or `takeConflicting`. */
+  /** Returns why the node does not need a frame; undefined if it does. A frame that the node may need later is
+   *  buffered, for `takeDue` or `takeConflicting`. */
   check(frame: Frame, arrival: Arrival, window: HeightWindow): Irrelevance | undefined {
     const outside = outsideOf(window, frame)
     if (outside === 'ahead') this.#bufferEarly(frame, arrival, window)
@@ -61,7 +64,7 @@ export class Relevance {
     return (heightOf(frame) ?? 0) > height || this.#options.now() - at >= aheadIntervalMs
   }
 
-  /** Call only with a verified frame: a validator's signature proves that its height exists. */
+  /** Call only with a verified frame: a validator's signature proves that the frame's height exists. */
   reportAhead(frame: Frame, from: PeerId): void {
     const height = heightOf(frame) ?? 0
     this.#aheadReported = { height, at: this.#options.now() }
@@ -82,8 +85,8 @@ export class Relevance {
     return spared && { ...spared, channel: 'direct', mustVerify: true }
   }
 
-  /** Buffers a validator's frame for a height beyond the window. The synchronous model needs no buffer, because its
-   *  window is wide enough (protocol V8t). */
+  /** Buffers a validator's frame for a height beyond the window. The synchronous fault model needs no buffer, because
+   *  its window is wide enough (protocol V8t). */
   #bufferEarly(frame: Frame, arrival: Arrival, { final, synchronous }: HeightWindow): void {
     const { sets, now } = this.#options
     if (synchronous !== undefined || !sets.members.has(arrival.from)) return
@@ -91,9 +94,10 @@ export class Relevance {
     this.#early.keep(early, final + heightsAhead)
   }
 
-  /** Buffers a surplus vote instead of verifying it, and returns whether it did. This applies only to a validator's
-   *  first vote of a kind and view, sent by one of its own nodes. A second vote may be evidence, even if the core has
-   *  not counted the first yet. And no other node has a reason to send that validator's vote. */
+  /** Buffers a surplus vote instead of verifying it, and returns true if the vote was buffered. This applies only to a
+   *  validator's first vote of a kind and view, because a second vote may be evidence even if consensus has not counted
+   *  the first yet. The vote must also come from one of that validator's own nodes, because no other node has a reason
+   *  to send it. */
   #spare(spared: SparedVote, window: HeightWindow): boolean {
     const { vote, from } = spared
     if (this.#options.sets.members.get(from) !== vote.validator) return false
@@ -107,8 +111,8 @@ export class Relevance {
 export function outsideOf({ final, synchronous }: HeightWindow, frame: Frame): 'old' | 'ahead' | undefined {
   const height = heightOf(frame)
   if (height === undefined) return undefined
-  // A certificate proves how far ahead the others are, which a validator in the synchronous model has to know (protocol
-  // V8t).
+  // A certificate proves how far ahead the other validators are, which a validator in the synchronous model has to know
+  // (protocol V8t).
   const isProof = synchronous !== undefined && frame.kind === 'certificate'
   if (!isProof && height > final + (synchronous?.heightsAhead ?? heightsAhead)) return 'ahead'
   // Evidence is useful as long as the chain does not have it.

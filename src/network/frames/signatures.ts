@@ -1,12 +1,12 @@
-// Verifies signatures and caches the valid ones, so that a known vote is not verified again inside a certificate, nor a
-// known commitment inside a proposal.
+// Verifies signatures and caches the valid ones, so that none is verified twice. Votes reappear inside certificates,
+// and pool commitments inside proposals.
 import { signatureBytes } from '../../codec/index.ts'
 import { type SigningKind, signingInput } from '../../crypto/domain.ts'
 import type { Hash, PublicKey } from '../../types/index.ts'
 import { type Fault, fault } from './faults.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'
 
-/** Port to the native implementations in the crypto module. */
+/** Interface to the native implementations in the crypto module. */
 export interface VerifierCrypto {
   /** SHA-256. */
   readonly sha256: (bytes: Uint8Array) => Uint8Array
@@ -65,7 +65,7 @@ export class SignatureChecks {
     return this.#verifications
   }
 
-  /** Signatures that `check` would verify; empty if it returns false. */
+  /** Signatures that `check` would verify; empty if `check` returns false. */
   listed(check: () => boolean): readonly UnverifiedSignature[] {
     const wanted: UnverifiedSignature[] = []
     this.#collecting = wanted

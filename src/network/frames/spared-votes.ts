@@ -9,7 +9,7 @@ export interface SparedVote {
   readonly from: PeerId
 }
 
-/** Bounded to one vote per kind and validator in each view that the core tracks at one height. */
+/** Holds the votes of one height: at most one per kind and validator in each view that consensus tracks. */
 export class SparedVotes {
   readonly #votes = new Map<string, SparedVote>()
   #height: Height = 0

@@ -1,5 +1,5 @@
 // The gossip topics (protocol §4). Each topic is one row of the table below, from which subscriptions, queues, size
-// limits and frame routing are derived.
+// limits and the routing of frames (batches, votes, proposals and so on) are derived.
 import {
   commitmentEntryBytes,
   decodingLimits,
@@ -26,7 +26,7 @@ interface Topic {
 const overheadBytes = 128
 const MiB = 1024 * 1024
 
-/** In priority order, which matters on a slow network: without votes and proposals nothing becomes final. */
+/** The topics in priority order, which matters on a slow network: without votes and proposals nothing becomes final. */
 const topics = {
   commitments: {
     carries: ['pool-commitment', 'vote', 'certificate', 'evidence'],
@@ -48,7 +48,8 @@ const topics = {
     queueMaxBytes: 32 * MiB,
     frameMaxBytes: (genesis) => decodingLimits(genesis).limits.maxBatchBytes + overheadBytes,
   },
-  // Only followers subscribe. Validators publish here, once, what they exchanged over direct streams.
+  // Only followers subscribe. Validators publish here one copy of the frames that they exchanged among themselves over
+  // direct streams.
   followers: {
     carries: ['batch', 'proposal', 'certificate'],
     queueMaxBytes: 16 * MiB,

@@ -1,6 +1,7 @@
-// Frame verification: the only file that turns bytes into `Verified<…>` (protocol §4). Given genesis and a height's
-// validators, it checks that a frame is well-formed and that all its signatures are valid. Checks that need the chain
-// are left to the core: the view's leader, the completeness of the justification and the block's content.
+// Verification of frames (the batches, votes, proposals and so on that peers send). This is the only file that turns
+// bytes into `Verified<…>` (protocol §4). Given genesis and a height's validators, it checks that a frame is
+// well-formed and that all its signatures are valid. Checks that need the chain are left to consensus: the view's
+// leader, the block's content, and whether a proposal carries all the certificates that justify it.
 import {
   claimOf,
   commitmentBytesMax,
@@ -87,8 +88,8 @@ const voteKinds: Record<Certificate['kind'], VoteKind> = {
 /** The validator set that a frame is verified against. */
 interface Judges {
   readonly rules: SetRules
-  /** True if this is the set at the frame's height. Otherwise it is the newest known set, and a frame that fails
-   *  against it may still be valid. */
+  /** True if this is the set at the frame's height. If false, this is the newest known set, and a frame that fails
+   *  verification may still be valid. */
   readonly areExact: boolean
 }
 
@@ -129,7 +130,7 @@ export class FrameVerifier {
     return this.verifyFrame(decoded.value)
   }
 
-  /** Like `verify`, for an already decoded frame from the API or this node. */
+  /** Like `verify`, for a frame that is already decoded. */
   verifyFrame(frame: Frame): Verification<VerifiedFrame> {
     const fault = this.#faultOf(frame)
     if (fault !== undefined) return { ok: false, ...fault }
@@ -138,14 +139,14 @@ export class FrameVerifier {
 
   /** Verifies a block from block sync: its own signatures, its finalization by a quorum, and its batches' signatures.
    *  The caller must check that the batches match the block's content.
-   *  @param rules the validator set at its height, overriding `sets`. */
+   *  @param rules the validator set at the block's height, overriding `sets`. */
   verifyFinalBlock(final: FinalBlock, rules?: SetRules): Verification<Verified<FinalBlock>> {
     const fault = this.#faultOfFinalBlock(final, rules && { rules, areExact: true })
     if (fault !== undefined) return { ok: false, ...fault }
     return { ok: true, value: final as Verified<FinalBlock> }
   }
 
-  /** Verifies a certificate against a given validator set, regardless of its height. */
+  /** Verifies a certificate against a given validator set, regardless of the certificate's height. */
   verifyCertificateBy(certificate: Certificate, rules: SetRules): Verification<Verified<Certificate>> {
     const fault = this.#faultOfCertificate(certificate, { rules, areExact: true })
     if (fault !== undefined) return { ok: false, ...fault }
@@ -169,8 +170,8 @@ export class FrameVerifier {
     this.#signatures.trust(() => this.#faultOfCommitment(commitment) === undefined)
   }
 
-  /** Checks a large frame's leading signature before the frame is decoded. Undefined if it is valid or there is
-   *  none. */
+  /** Checks a large frame's leading signature before the frame is decoded. Returns undefined if the signature is valid
+   *  or there is none. */
   faultOfClaim(frame: Uint8Array): Fault | undefined {
     const claim = claimOf(frame)
     if (claim === undefined) return undefined
@@ -277,8 +278,8 @@ export class FrameVerifier {
   }
 
   /** Checks the signatures of the proposer and of the commitments (protocol §3.3), and that the commitments match the
-   *  hash in the header. Otherwise a relay could swap them under the leader's valid signature and displace the real
-   *  block. */
+   *  hash in the header. Without the hash check, a relay could swap the commitments under the leader's valid signature
+   *  and displace the real block. */
   #faultOfBlock(block: Block, judges = this.#judgesOf(block.header.height)): Fault | undefined {
     const { header, id, signature, commitments } = block
     if (header.chainId !== this.#genesis.chainId) return fault('inconsistent', 'a block of another chain')
@@ -301,8 +302,8 @@ export class FrameVerifier {
     return fault('no-offence', 'the two signatures do not contradict')
   }
 
-  /** A key keeps its index forever, even without voting power. An index beyond the newest known set may belong to an
-   *  incoming validator. */
+  /** Verifies the signatures in evidence against the newest known set. A key keeps its index forever, even without
+   *  voting power. An index beyond the newest known set may belong to an incoming validator. */
   #faultOfAccused(
     validator: ValidatorIndex,
     height: Height,

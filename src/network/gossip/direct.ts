@@ -1,6 +1,6 @@
-// Direct streams between validators. A persistent one-way stream to each connected validator delivers frames faster
-// than gossip (0.3 ms versus 7.5 ms, measured). Nodes request any frames that are lost here. Large batches use a
-// separate stream, so that they cannot delay votes (head-of-line blocking).
+// Direct streams between validators. A persistent one-way stream to each connected validator delivers frames (votes,
+// proposals, batches and so on) faster than gossip (0.3 ms versus 7.5 ms, measured). Nodes request any frames that are
+// lost here. Large batches use a separate stream, so that they cannot delay votes (head-of-line blocking).
 import type { Connection, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
@@ -44,7 +44,7 @@ interface Attempt {
 /** What the peer manager needs to keep streams in sync with connections. */
 export type DirectLinks = Pick<DirectStreams, 'ensure' | 'end' | 'forget'>
 
-/** Manages both streams to a peer as one. Only a validator opens the second. */
+/** Manages the main stream and the batch stream to a peer as one. Only a validator opens the batch stream. */
 export function bothStreams(
   direct: DirectLinks,
   batches: DirectLinks,
@@ -74,8 +74,9 @@ export class DirectStreams {
   readonly #streams = new Map<PeerId, Stream>()
   readonly #opening = new Set<PeerId>()
   readonly #attempts = new Map<PeerId, Attempt>()
-  /** Records from this event loop turn, plus earlier ones that may be delayed. They are coalesced into one write,
-   *  because each write costs a muxer frame, an encryption and a system call per peer. */
+  /** Unsent records (encoded frames) by peer: those from this event loop turn, plus earlier ones that may be delayed.
+   *  They are coalesced into one write, because each write costs a muxer frame, an encryption and a system call per
+   *  peer. */
   readonly #unsent = new Map<PeerId, Uint8Array[]>()
   /** Peers whose records are flushed at the end of this turn. */
   readonly #due = new Set<PeerId>()
@@ -138,8 +139,8 @@ export class DirectStreams {
   }
 
   /** Sends a frame to every validator with an open stream, except those whose buffer is full.
-   *  @param withinMs how long it may be delayed to share a packet with the next frame.
-   *  @param isAwaitedBy selects the peers that get it without delay. */
+   *  @param withinMs how long the frame may wait to share a packet with the next one.
+   *  @param isAwaitedBy selects the peers that get the frame without delay. */
   send(bytes: Uint8Array, withinMs = 0, isAwaitedBy?: (peer: PeerId) => boolean): void {
     const { counters } = this.#options
     for (const peer of this.#streams.keys()) {

@@ -1,5 +1,5 @@
-// gossipsub configuration, tuned by measurement: unsigned envelopes (frames carry their own signatures), content-based
-// message ids, and peer scoring that counts only invalid frames.
+// gossipsub configuration, tuned by measurement: unsigned envelopes (the payloads, called frames, carry their own
+// signatures), content-based message ids, and peer scoring that counts only invalid frames.
 import type { GossipsubOpts } from '@libp2p/gossipsub'
 import { gossipChannels, topicOf } from '../frames/topics.ts'
 import { pointsMax } from '../peers/peer-scores.ts'
@@ -13,21 +13,24 @@ export interface GossipScores {
   readonly isThrottled?: (peer: string) => boolean
 }
 
-/** Largest envelope that gossipsub can send. A larger one fails silently at the sender, and a receiver with a lower
- *  limit loses all later gossip from that sender (measured). If that happens anyway, peers.ts reconnects. */
+/** Largest envelope that gossipsub can send. A larger one fails silently at the sender. If a receiver's limit is lower
+ *  than this, an envelope above that limit makes the receiver lose all further gossip from the sender (measured). If
+ *  that happens anyway, peers.ts reconnects. */
 const envelopeMaxBytes = 4 * 1024 * 1024
 /** A peer with a larger backlog is dropped from gossip and redialled. */
 const unsentMaxBytes = 32 * 1024 * 1024
-/** How long ids are kept for deduplication. About 200 bytes each; the peers' rate limits bound their number. */
+/** How long message ids are kept for deduplication. Each takes about 200 bytes, and the per-peer rate limits bound the
+ *  number of ids. */
 const seenMs = 60_000
-/** Multiplied by the square of the number of invalid frames. The tenth disconnects the peer, as in peer-scores.ts. */
+/** Score weight, multiplied by the square of the number of invalid frames. The tenth invalid frame disconnects the
+ *  peer, as in peer-scores.ts. */
 const invalidWeight = -10
 const utf8 = new TextEncoder()
 
 /** Gossip from a peer below this score is ignored. network.ts also closes the connection. */
 export const graylistScore = invalidWeight * pointsMax ** 2
-/** Just below the publish threshold: a throttled peer's gossip is still read, but it is sent none, since sending costs
- *  time too. */
+/** Score of a peer that is over its CPU share, just below the publish threshold. This node still reads the peer's
+ *  gossip but sends it none, since sending costs CPU time too. */
 const throttledScore = graylistScore / 2 - 1
 
 export function gossipOptions({
@@ -55,7 +58,8 @@ export function gossipOptions({
     Dlo: 4,
     Dhi: 12,
     seenTTL: seenMs,
-    // Keeps the response to a request for missed messages within one envelope. Older losses are repaired by requests.
+    // Keeps the response to a request for missed messages within one envelope. The node fetches older missed frames
+    // with its own request protocols.
     mcacheLength: 3,
     mcacheGossip: 2,
     maxInboundDataLength: envelopeMaxBytes,
@@ -92,8 +96,8 @@ export function gossipOptions({
   }
 }
 
-/** The default scoring rewards time in the mesh, which masks later faults, and penalizes idle meshes, which are normal
- *  here (measured). Only the squared count of invalid frames is kept. */
+/** gossipsub's default scoring does not fit (measured). It rewards time in the mesh, which masks a peer's later faults.
+ *  It also penalizes idle meshes, which are normal here. Only the squared count of invalid frames is kept. */
 const topicScore = {
   topicWeight: 1,
   timeInMeshWeight: 0,

@@ -1,6 +1,6 @@
-// Publishes and receives frames over gossipsub, best effort (protocol §4). admission.ts validates frames before
-// gossipsub forwards them. Outgoing frames wait in a bounded queue with backpressure, because gossipsub itself accepts
-// everything and buffers without limit.
+// Publishes and receives frames (batches, votes, proposals and so on) over gossipsub, best effort (protocol §4).
+// admission.ts validates frames before gossipsub forwards them. Outgoing frames wait in a bounded queue with
+// backpressure, because gossipsub itself accepts everything and buffers without limit.
 import { type GossipSub, TopicValidatorResult } from '@libp2p/gossipsub'
 import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../types/index.ts'
@@ -21,8 +21,8 @@ export interface GossipOptions {
 }
 
 /** Delay before forwarding a large message that all peers probably received from its author. Meanwhile peers announce
- *  that they have it (IDONTWANT, gossipsub 1.2) and are skipped. Without the delay, processes that share cores forward
- *  before hearing from each other; such duplicates were two thirds of the bytes sent by four nodes. */
+ *  that they have it (IDONTWANT, gossipsub 1.2) and are skipped. Without the delay, nodes that share CPU cores forward
+ *  before hearing from each other. In a network of four nodes, such duplicates were two thirds of the bytes sent. */
 const forwardDelayMs = 150
 /** Minimum message size for which gossipsub sends IDONTWANT. */
 const largeMessageBytes = 512
@@ -96,7 +96,7 @@ export class Gossip {
   }
 
   /** Queues a frame, or drops it if the queue is full. Never throws.
-   *  @param withinMs how long it may be delayed to share a message with other frames. */
+   *  @param withinMs how long the frame may wait to share a message with other frames. */
   publish(channel: GossipChannel, bytes: Uint8Array, withinMs = 0): void {
     const queue = this.#queues[channel]
     if (queue.sizeBytes + bytes.length > rulesOfTopic(channel).queueMaxBytes) {
@@ -144,7 +144,7 @@ export class Gossip {
     return undefined
   }
 
-  /** Takes the oldest frames that fit in one message. A frame larger than a bundle is sent alone. */
+  /** Takes the oldest frames that fit in one message. A frame larger than `bundleBytesMax` is sent alone. */
   #takeBundle(queue: Uint8Array[]): Uint8Array[] {
     let sizeBytes = 1
     let count = 0
@@ -163,14 +163,14 @@ export class Gossip {
       counters.add('gossip_out')
       counters.add('gossip_bytes_out', bytes.length * recipients.length)
     } catch {
-      // gossipsub is stopping or not started. Gossip is best effort; requests repair losses.
+      // gossipsub is stopping or not started. Gossip is best effort; peers request the frames that they miss.
       counters.add('dropped_gossip_publish')
     }
   }
 
-  /** Median send backlog of the connected validators, or of other peers if there are none. Because it is the median, a
-   *  few slow validators delay no one, and they are eventually disconnected. While a validator is connected, untrusted
-   *  peers that stop reading have no effect. */
+  /** Median send backlog of the connected validators, or of the other peers if no validator is connected. Using the
+   *  median means that a few slow validators delay no one; those validators are eventually disconnected. While a
+   *  validator is connected, untrusted peers that stop reading have no effect. */
   #backlogBytes(): number {
     const { isValidator } = this.#options
     const all = this.#options.connections()
@@ -199,7 +199,8 @@ export function hasGossip(pubsub: GossipSub, connections: readonly Connection[])
   return isKnown && isSending
 }
 
-/** Shutdown does not wait for this delay. Messages not yet forwarded are lost, which gossip tolerates. */
+/** Resolves with `result` after the forwarding delay. Shutdown does not wait for the delay. Messages not yet forwarded
+ *  are lost, which gossip tolerates. */
 function later(result: TopicValidatorResult): Promise<TopicValidatorResult> {
   return new Promise((resolve) => {
     setTimeout(() => resolve(result), forwardDelayMs).unref()

@@ -1,5 +1,5 @@
-// Validator heartbeats (protocol §4). An idle chain has no blocks, so without them a node behind relays could not tell an idle
-// chain from a broken path. Each validator's node gossips its final height, signed with its node key.
+// Validator heartbeats (protocol §4). Each validator's node gossips its final height, signed with its node key. An idle
+// chain produces no blocks, so without heartbeats a node behind relays could not tell an idle chain from a broken path.
 import { type GossipSub, TopicValidatorResult } from '@libp2p/gossipsub'
 import {
   decodeHeartbeat,
@@ -26,12 +26,15 @@ export interface HeartbeatsOptions {
   readonly nowMs: () => TimeMs
 }
 
-/** An older heartbeat may be a replay. Well above the ten seconds of clock skew allowed without an alarm. */
+/** Maximum age of a heartbeat; an older one may be a replay. The limit is well above the ten seconds of clock skew
+ *  allowed without an alarm. */
 const ageMaxMs = 60_000
-/** Maximum heartbeats per validator and interval: two each from its own node and four standby nodes. */
+/** Maximum heartbeats per validator and interval: two from each of five nodes, the validator's own and four
+ *  standbys. */
 const perValidatorMax = 10
 
-/** Grows with the network, so that all validators together send at most 10 heartbeats/s. */
+/** The interval between heartbeats. It grows with the network, so that all validators together send at most 10
+ *  heartbeats/s. */
 export function heartbeatIntervalMs(validatorCount: number): number {
   return Math.max(2_000, 100 * validatorCount)
 }

@@ -1,5 +1,6 @@
-// Routes outgoing frames: decides which go directly to validators and which by gossip, and how long gossip may buffer
-// them. Best effort: frames that do not fit in the queues are dropped and counted.
+// Routes outgoing frames (batches, votes, proposals and so on): decides which go directly to validators and which by
+// gossip, and how long gossip may buffer them. Best effort: frames that do not fit in the queues are dropped and
+// counted.
 import { encodeFrame, type Frame } from '../../codec/index.ts'
 import type { PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
@@ -21,26 +22,31 @@ export interface OutgoingOptions {
   readonly followers: () => readonly PeerId[]
   readonly validatorOf: (peer: PeerId) => ValidatorIndex | undefined
   readonly heightWindow: () => HeightWindow
-  /** Larger batches use `directBatches`. */
+  /** Batches above this size use `directBatches` instead of `direct`. */
   readonly directBatchBytesMax: number
-  /** Synchronous model: every certificate must reach all validators within the delay bound. */
+  /** Whether the fault model is synchronous. In that model, every certificate must reach all validators within the
+   *  delay bound. */
   readonly isSynchronous: boolean
 }
 
 /** Blocks cannot be sent as frames. */
 export type SentFrame = Exclude<Frame, { readonly kind: 'block' }>
 
-/** How long gossip buffers frames. `uncovered`: direct streams do not reach every validator, so some depend on
- *  forwarding. `covered`: only followers depend on gossip. `followers`: on the followers' topic, whose subscribers need
- *  a batch only once its block is final, a few packets later. */
+/** How long gossip buffers frames.
+ *  - `uncovered`: direct streams do not reach every validator, so some validators depend on forwarding.
+ *  - `covered`: direct streams reach every validator, so only followers depend on gossip.
+ *  - `followers`: for the followers' topic. A follower needs a batch only once the batch's block is final, a few
+ *  packets later. */
 const gossipDelayMs = { uncovered: 4, covered: 40, followers: 10 } as const
 
-/** Only the leader needs a pool commitment immediately. Copies for the others wait up to this long to share a packet
- *  with this validator's vote. If no proposal arrives, their view starts that much later. */
+/** Only the leader needs a pool commitment immediately. Copies for the other validators wait up to this long to share a
+ *  packet with this validator's vote. If no proposal arrives, the wait delays the start of the view for those
+ *  validators. */
 const commitmentDelayMs = 50
 
-/** With more non-validator peers than this, the node does not fall back to gossiping every frame. Otherwise one
- *  untrusted peer that does not subscribe as a follower could make a validator gossip every vote to all its peers. */
+/** With more non-validator peers than this, the node does not fall back to gossiping every frame. Without this limit,
+ *  one untrusted peer that does not subscribe as a follower could make a validator gossip every vote to all its
+ *  peers. */
 const fullGossipPeersMax = 4
 
 export class Outgoing {
@@ -58,7 +64,7 @@ export class Outgoing {
     counters.add(`frames_out_${frame.kind}`)
     const followers = this.#options.followers()
     const isLarge = frame.kind === 'batch' && bytes.length > directBatchBytesMax
-    // A large batch goes either directly or by gossip, because sending it twice would cost more than it saves.
+    // A large batch goes either directly or by gossip, never both: the second copy would cost more than it saves.
     const isCovered = this.#isCovered && (!isLarge || this.#canSendLarge(bytes, followers))
     if (isLarge && isCovered) directBatches.send(bytes)
     if (!isLarge && (isSynchronous || isUrgent(frame))) this.#sendDirectly(frame, bytes, withinMs)
@@ -103,7 +109,7 @@ export class Outgoing {
     else direct.send(bytes, commitmentDelayMs, (peer) => validatorOf(peer) === leader)
   }
 
-  /** Known only for the height after the last final one. */
+  /** The leader of view 0 at the commitment's height. Known only for the height after the last final one. */
   #firstLeaderOf({ height }: PoolCommitment): ValidatorIndex | undefined {
     const { final, leaderOf } = this.#options.heightWindow()
     return height === final + 1 ? leaderOf?.(0) : undefined
@@ -115,8 +121,8 @@ export class Outgoing {
   }
 }
 
-/** Whether validators are waiting for the frame. They do not wait for view 0's notarization or finalization: each
- *  builds these from the votes that all of them receive, and gossips them to other nodes. */
+/** Whether validators are waiting for the frame. They do not wait for view 0's notarization or finalization: every
+ *  validator receives the votes, builds both certificates itself, and gossips them to other nodes. */
 function isUrgent(frame: Frame): boolean {
   return (
     frame.kind !== 'certificate' || frame.certificate.view > 0 || frame.certificate.kind === 'nullification'

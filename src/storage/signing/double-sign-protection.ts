@@ -1,5 +1,6 @@
-// Double-sign protection: the rules for what a validator may sign, given its earlier signatures (protocol §6.2). They
-// depend only on the signed bytes, not on the node's state.
+// Double-sign protection: the rules for what a validator may sign, given its earlier signatures (protocol §6.2). Those
+// signatures are logged in the signing record (signing-record.ts). The rules depend only on the signed bytes, not on
+// the node's state.
 import { bodyTags, decodeAll, decodeProposalBody, decodeVoteBody } from '../../codec/index.ts'
 import type { BlockId, FaultModel, Height, SignedKind, View } from '../../types/index.ts'
 
@@ -29,26 +30,28 @@ export interface RecordedSignature {
   readonly signature: Uint8Array
 }
 
-/** Why signing is disabled until an operator intervenes. Either the record was exported, so another home may be signing
- *  with the key, or a signature by the key was seen that this record lacks, so another process is signing with it. */
+/** Why signing is disabled until an operator intervenes.
+ *  - exported: the record was exported, so another node may be signing with the key.
+ *  - used-elsewhere: the node saw a signature by the key that this record lacks, so another process is using the
+ *  key. */
 export type SigningHalt = 'exported' | 'used-elsewhere'
 
-/** Other nodes may hold signatures by the key that this record lacks. Signing is disabled until the gap is closed
- *  (D3). */
+/** A possible gap in the record: other nodes may hold signatures by the key that the record lacks. Signing is disabled
+ *  until a recovery, which asks peers for those signatures, closes the gap (D3). */
 export interface Gap {
   /** Eight random bytes in hex, so that a recovery closes only the gap that it was started for. */
   readonly name: string
-  /** The operator has confirmed that the reachable peers are sufficient. */
+  /** The operator has confirmed that the recovery may rely on the peers that are reachable. */
   readonly isDecided: boolean
-  /** The operator asserts that the key never signed at or above this height (`--from`). Counts as `isDecided` once the
-   *  chain reaches it. */
+  /** The operator asserts that the key never signed at or above this height (`--from`). The gap counts as decided
+   *  (`isDecided`) once the chain reaches this height. */
   readonly unsignedFrom?: Height | undefined
 }
 
 /** The operator's decision about a gap. */
 export type RecoveryDecision = Omit<Gap, 'name'>
 
-/** Whether the operator's decision lets a validator resume at its current height (protocol D9). */
+/** Whether the operator's decision lets a validator resume signing at its current height, `next` (protocol D9). */
 export function isDecidedAt({ isDecided, unsignedFrom }: RecoveryDecision, next: Height): boolean {
   return isDecided || (unsignedFrom !== undefined && unsignedFrom <= next)
 }
@@ -64,7 +67,7 @@ export type RefusalCode =
   | 'second-commitment'
   /** The record has a notarize, finalize or proposal in this view for a different block. */
   | 'second-in-view'
-  /** The record has a finalize at this height for a different block. Synchronous model only (protocol D3s). */
+  /** The record has a finalize at this height for a different block. Synchronous fault model only (protocol D3s). */
   | 'second-finalized'
   | 'finalize-after-nullify'
   | 'nullify-after-finalize'
@@ -103,16 +106,16 @@ export class SigningRefused extends Error {
   }
 }
 
-/** A validator signs at a height only after a quorum has signed the previous one, so a fourth height is never
- *  needed. */
+/** Number of heights whose signatures the record keeps. A validator signs at a height only after a quorum has signed
+ *  the previous one, so a fourth height is never needed. */
 export const heightsKept = 3
 
 /** Signatures of the three highest heights. Mutable; use `clone` to try a change. */
 export class SignedState {
   /** The record is complete from this height up. Nothing is signed below it. */
   #from: Height = 0
-  /** Up to this height, peers may still deliver earlier signatures by the key that the record lacks. Those do not mean
-   *  that another process is using the key. */
+  /** Up to this height, peers may still deliver old signatures that the key made but the record lacks. Such a signature
+   *  does not mean that another process is using the key. */
   #lateTo: Height = 0
   /** Highest signed height. */
   #top: Height = 0
@@ -188,8 +191,8 @@ export class SignedState {
     return { kind: 'refused', code, asked: subject, signed: other.subject }
   }
 
-  /** Whether a signature by this key is missing although the record is complete at its height, which means that it was
-   *  made elsewhere. */
+  /** Whether a signature by this key was made elsewhere: the record is complete at the signature's height, yet lacks
+   *  it. */
   lacks({ kind, bytes }: SigningRequest): boolean {
     const subject = subjectOf({ kind, bytes })
     if (subject === undefined || subject.height < this.first || subject.height <= this.#lateTo) return false
@@ -235,7 +238,7 @@ export class SignedState {
 export function subjectOf({ kind, bytes }: SigningRequest): SigningSubject | undefined {
   switch (kind) {
     case 'pool-commitment': {
-      // The rules ignore the entries: two commitments differ if their bytes do.
+      // The rules do not parse a commitment's list of batches: two commitments differ if their bytes do.
       const head = decodeAll(bytes.subarray(0, 9), (reader) => ({ tag: reader.u8(), height: reader.u64() }))
       return head.ok && head.value.tag === bodyTags[kind] ? { kind, height: head.value.height } : undefined
     }
@@ -250,7 +253,7 @@ export function subjectOf({ kind, bytes }: SigningRequest): SigningSubject | und
   }
 }
 
-/** At most one signature is allowed per key returned here. */
+/** Map key of a signature. The rules allow at most one signature per map key. */
 function keyOf(subject: SigningSubject, kind = subject.kind): string {
   return `${subject.height}/${'view' in subject ? subject.view : ''}/${kind}`
 }

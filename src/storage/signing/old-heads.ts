@@ -1,5 +1,5 @@
-// Converts the headers of signing records older than version 3. Those kept one height's votes, two pool commitments,
-// and high-water marks for what they had pruned.
+// Converts the header of a signing record (the log of a validator's signatures) from a version before 3. Such a record
+// kept one height's votes and two pool commitments. High-water marks stood in for the signatures that it had pruned.
 import type { Height } from '../../types/index.ts'
 import type { Gap, RecordedSignature, SigningHalt } from './double-sign-protection.ts'
 
@@ -19,7 +19,7 @@ export interface OldHead {
 const commitmentsKept = 2
 
 /** Converts a legacy header to the current fields.
- *  @param kept the signatures that were written with it. */
+ *  @param kept the signatures that were written with the header. */
 export function marksOfOld(
   head: OldHead,
   kept: readonly RecordedSignature[],
@@ -29,7 +29,7 @@ export function marksOfOld(
     kept.filter(({ subject }) => isWanted(subject.kind)).map(({ subject }) => subject.height)
   const votes = heightsOf((kind) => kind !== 'pool-commitment')
   const commitments = heightsOf((kind) => kind === 'pool-commitment')
-  // A high-water mark with no signature at its height came from another record, so signing starts above it.
+  // A high-water mark with no signature at its height came from another record, so signing starts above the mark.
   const votesFrom = votes.includes(voteHeight) ? voteHeight : voteHeight + 1
   const commitmentsFrom = !commitments.includes(commitmentHeight)
     ? commitmentHeight + 1

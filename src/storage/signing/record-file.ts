@@ -1,8 +1,10 @@
-// The signing record's file on disk. Slower and simpler than the database: a line counts once it is fsynced.
+// The file of the signing record, which logs a validator's signatures, one per line. It is slower and simpler than the
+// database: a line counts once it is fsynced.
 //
-// The home lock is in the database directory (home-lock.ts). If an operator moves that directory while a node is
-// running, a second node can start with the same keys. So this file detects other writers itself: a signature counts
-// only if the file grew by exactly its line. If two processes append concurrently, at most one passes that check.
+// The lock that keeps a second node out is in the database directory (home-lock.ts). If an operator moves that
+// directory while a node is running, a second node can start with the same keys. So `NodeRecordFile` detects other
+// writers itself: a signature counts only if the file grew by exactly the appended bytes. If two processes append
+// concurrently, at most one passes that check.
 import { constants, statSync, writeFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
@@ -13,7 +15,7 @@ import { replaceFile, syncDirectory } from '../whole-file.ts'
 export interface RecordFile {
   /** The whole content; undefined if there is no file. */
   read(): Promise<Uint8Array | undefined>
-  /** Appends bytes. Durable when it resolves. A crash may leave any prefix of them. */
+  /** Appends bytes. Durable when it resolves. A crash may leave any prefix of the bytes. */
   append(bytes: Uint8Array): Promise<void>
   /** Atomically replaces the content, creating the file if necessary. Durable when it resolves. A crash leaves either
    *  the old or the new content. */

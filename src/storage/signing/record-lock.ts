@@ -1,6 +1,7 @@
-// Gives one process exclusive use of a signing record: a node with local keys, a remote signer, or a command that
-// modifies the record. The home lock cannot do this, because a node and its home's signer run at the same time. Like
-// the home lock (home-lock.ts) it is a LevelDB lock, here of an empty database in its own directory.
+// Gives one process exclusive use of a signing record, the log that protects a validator from double-signing. That
+// process is a node with local keys, a remote signer, or a command that modifies the record. The lock on the node's
+// home directory (home-lock.ts) is not enough, because a node and its signer may use one home at the same time. Both
+// are LevelDB locks; the record's lock is that of an empty database in a separate directory.
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Level } from 'level'
@@ -11,8 +12,8 @@ import type { SigningRecord } from './signing-record.ts'
 /** Acquires a signing record's lock and resolves with a function that releases it.
  *  @param path the record's path. @throws StorageError `home-locked` while another process holds it; `open-failed`. */
 export async function lockRecord(path: string): Promise<() => Promise<void>> {
-  // The directory may be on a disk that is not mounted. LevelDB would create it, and a record behind a symlink would
-  // then appear lost, or a new one would be started under the mount point.
+  // The directory may be on a disk that is not mounted. LevelDB would create the directory. A record behind a symlink
+  // would then appear lost, or a new record would be started under the mount point.
   if (!existsSync(dirname(path)))
     throw new StorageError(
       'open-failed',

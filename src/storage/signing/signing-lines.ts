@@ -1,7 +1,7 @@
-// Text format of the signing record, for its file and for export. The file has a header line and one line per
-// signature: a JSON object, a space, a checksum. The first `kept` signatures were written atomically with the header.
-// Later ones were appended, with consecutive numbers. So a crash can only truncate the appended lines, possibly in
-// mid-line.
+// Text format of the signing record (the log of a validator's signatures), for its file and for export. The file has a
+// header line and one line per signature: a JSON object, a space, a checksum. The header's `kept` field says how many
+// signatures were written atomically with the header. The rest were appended, with consecutive numbers. So a crash can
+// only truncate the appended lines, possibly in mid-line.
 import { createHash } from 'node:crypto'
 import type { FaultModel, Hash, Height, PublicKey, SignedKind } from '../../types/index.ts'
 import { StorageError } from '../errors.ts'
@@ -53,7 +53,7 @@ interface EntryFields {
 }
 
 const recordName = 'diseq-signing-record'
-/** Older releases reject this version, because they would not honor `gap` and the heights in between. */
+/** Older releases must reject this version, because they would not honor its restrictions on signing, such as `gap`. */
 const recordVersion = 3
 const halts: readonly unknown[] = ['exported', 'used-elsewhere'] satisfies SigningHalt[]
 const checksumDigits = 16
@@ -72,7 +72,8 @@ export function encodeEntries(entries: readonly RecordedSignature[]): Uint8Array
   return Buffer.from(entries.map(entryLine).join(''))
 }
 
-/** Decodes a file. The trailing `tornBytes` belong to an append that never became durable, so none of it was sent.
+/** Decodes a file. The trailing `tornBytes` belong to an append that never became durable, so none of the signatures in
+ *  them was sent.
  *  Throws `StorageError`: `record-corrupted`, `record-of-another`, `format-too-new`. */
 export function decodeRecord(
   owner: RecordOwner,
@@ -166,7 +167,8 @@ function contentOf(
   return { state, number: head.number, gap, halted }
 }
 
-/** A line that violates the record's own rules cannot have been written by it. */
+/** Adds a line's signature. A line that violates the double-sign rules was not written by this code, so it is
+ *  corrupt. */
 function addChecked(state: SignedState, entry: RecordedSignature, line: number): void {
   const { kind } = entry.subject
   const verdict = state.classify({ kind, bytes: entry.bytes })

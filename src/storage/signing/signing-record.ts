@@ -2,9 +2,14 @@
 // double-sign protection despite crashes, restored backups or bugs. Every signature by the voting key is made here,
 // after the rules are checked and before anything can be sent.
 //
-// Order of a step (protocol §3, "On disk before the wire"): save the data that the signature depends on
-// (`ChainStore.saveStep`: a commitment's batches, a vote's block), call `signAll`, store the number that it returns
-// (`ChainStore.noteSigningNumber`), send.
+// The order of writes (protocol §3, "On disk before the wire"):
+// 1. Save the data that the signature depends on (`ChainStore.saveStep`: a commitment's batches, a vote's block).
+// 2. Call `signAll`.
+// 3. Store the sequence number that it returns (`ChainStore.noteSigningNumber`).
+// 4. Send the signature.
+//
+// The record has a **gap** while other nodes may hold signatures by the key that the record lacks. Signing is then
+// disabled until a **recovery** has asked peers for those signatures and closed the gap.
 import { randomBytes } from 'node:crypto'
 import type { Height, SignedKind, SignedPayload } from '../../types/index.ts'
 import type { RecordFile } from './record-file.ts'
@@ -46,13 +51,14 @@ export interface RecoveryEnd {
   readonly from: Height
   /** Signatures by the key that peers hold for `from` and the next height. Absent if none can exist. */
   readonly held?: readonly SignedPayload[]
-  /** Statements that the key is known to have signed, but whose signatures only the lost record had. They are
-   *  re-signed. */
+  /** Statements to sign again: the key is known to have signed them, but the signatures were lost with the old
+   *  record. */
   readonly again?: readonly SigningRequest[]
 }
 
-/** Opening a gap advances the numbering to the next multiple of this, above any number that a database knows. Otherwise
- *  a node that returns later would mistake the new record for a stale copy. Enough for twenty years of signatures. */
+/** Opening a gap advances the sequence number to the next multiple of this constant, above any number that a database
+ *  has stored. Without the jump, a node that was offline would return and mistake the new record for a stale copy. The
+ *  range is enough for twenty years of signatures. */
 const numbersOfARecord = 2 ** 36
 
 /** Signatures since the record was created or last opened a gap. */
@@ -83,7 +89,7 @@ export class SigningRecord {
     this.#halted = content.halted
   }
 
-  /** Reads the record and discards a torn append. If there is none, starts an empty one, which is written with the
+  /** Reads the record and discards a torn append. If there is no record, starts an empty one, which is written with the
    *  first signature. Call `checkAgainstDatabase` before signing anything. Throws `StorageError`: `record-corrupted`,
    *  `record-of-another`, `format-too-new`, `read-failed`, `write-failed`. */
   static async open(options: SigningRecordOptions): Promise<SigningRecord> {
@@ -155,8 +161,8 @@ export class SigningRecord {
     return this.#content.gap === undefined && this.#content.state.lacks(signed)
   }
 
-  /** Whether evidence against this key at this height means that another process is using the key. A single record
-   *  never double-signs, so this holds even at heights that it has pruned. */
+  /** Whether equivocation evidence against this key at this height means that another process is using the key. A
+   *  single record never double-signs, so the answer can be true even at heights that the record has pruned. */
   answersFor(height: Height): boolean {
     const { from, lateTo } = this.#content.state
     return this.#content.gap === undefined && height >= from && height > lateTo
@@ -174,8 +180,8 @@ export class SigningRecord {
     return this.#inTurn(() => this.#replace({ ...this.#content, halted: reason }))
   }
 
-  /** Call when an operator confirms that no other process still uses this key, and that this record may lack
-   *  signatures.
+  /** Opens a gap. Call when an operator confirms that no other process still uses this key, and that this record may
+   *  lack signatures.
    *  @param databaseNumber the database's signing number, if any. */
   startRecovery(databaseNumber = 0, decision = undecided): Promise<void> {
     return this.#inTurn(async () => {
@@ -187,14 +193,15 @@ export class SigningRecord {
   }
 
   /** Call with the signing number of each database that is used with this record. If a gap is open, the record's number
-   *  is raised above the database's. That database may not have been available when the operator opened the gap, and
-   *  would otherwise make the record look stale and require a second confirmation. */
+   *  is raised above the database's. That database may have been unavailable when the operator opened the gap. Its
+   *  higher number would make the record look stale, and the operator would have to confirm again. */
   async coverInRecovery(databaseNumber: number): Promise<void> {
     const { gap, number } = this.#content
     if (gap !== undefined && databaseNumber > number) await this.startRecovery(databaseNumber, gap)
   }
 
-  /** Resumes signing. Durable when it resolves. Returns false and changes nothing if the gap does not match. */
+  /** Closes the gap and resumes signing. Durable when it resolves. Returns false and changes nothing if `name` is not
+   *  the open gap's name, or if the record is halted. */
   finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<boolean> {
     return this.#inTurn(async () => {
       const { gap, halted } = this.#content
@@ -219,7 +226,7 @@ export class SigningRecord {
   }
 
   /** Discards the pool commitment with this signature, because no node has its batches. A replacement can then be
-   *  signed, and is kept if another node of the validator repeats the call. */
+   *  signed. If another node of the same validator repeats the call, the replacement is kept. */
   discardCommitment(signature: Uint8Array): Promise<void> {
     return this.#inTurn(async () => {
       const { subject } = this.entries().find((each) => Buffer.compare(each.signature, signature) === 0) ?? {}
