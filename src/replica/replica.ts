@@ -115,7 +115,7 @@ export class Replica {
     return this.#parts.evidence.evidence
   }
 
-  /** This node's final height, or the final height that validators credibly claim if that is higher. */
+  /** The highest height that this node knows to be final, from its own chain or from its peers. */
   get bestKnownHeight(): Height {
     return Math.max(this.#parts.heights.knownFinal, this.head.state.height)
   }
@@ -144,8 +144,8 @@ export class Replica {
     return this.#parts.lost?.isHeldBack === true
   }
 
-  /** The height at which another validator will resume signing after losing its signing record; undefined if that
-   *  validator is not waiting (protocol D7). */
+  /** If another validator has lost its signing record and paused signing, the height at which it will resume
+   *  (protocol D7). */
   firstHeightOf(validator: ValidatorIndex): Height | undefined {
     return this.#parts.awaited.firstHeightOf(validator)
   }
@@ -290,8 +290,7 @@ export class Replica {
   }
 
   /** Handles a verified batch. The pool's quotas do not apply to a batch that a proposed block needs.
-   *  @param from.validator the sender, if it is a validator that listed the batch in its pool commitment and sent it on
-   *  request; otherwise null. */
+   *  @param from.validator set only if this node requested the batch from a validator whose pool commitment lists it. */
   #onBatch(batch: Batch, { peerId, validator }: ConnectedPeer): void {
     const { batches, fetcher, work, admission } = this.#parts
     const unlisted: Origin =

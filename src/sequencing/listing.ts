@@ -114,8 +114,8 @@ function withAncestors(pool: readonly Candidate[], ids: ReadonlySet<BatchId>): C
 }
 
 /** The batches that every possible block at a height includes. A batch qualifies if, in every quorum, the validators
- *  that list it hold more power than may be faulty. No batch qualifies if a block could be full. Without this function,
- *  nearly every batch would be listed at two heights under load.
+ *  that list it hold more power than may be faulty. No batch qualifies if a block could be full. These batches
+ *  can be left out of the next height's commitment. Otherwise a busy validator would list nearly every batch twice.
  *  @param commitments the commitments that this node has for the height, at most one per validator.
  *  @param sizeOf the batch's size in the block, in bytes; undefined if unknown. */
 export function certainBatches({

@@ -48,7 +48,7 @@ export class Failover<Node extends object> {
     this.#first ??= oldest
   }
 
-  /** Resolves when the request may proceed: immediately for the active node, or if the result is already known.
+  /** Resolves when the request may proceed. Only an undecided request from a standby node has to wait.
    *  @param isOpen whether the request is undecided: the signing record has neither signed nor refused it.
    *  @returns false if the node disconnected while waiting. Its request is then not signed, because the other nodes may
    *  lack the data that the signature would refer to. */

@@ -17,8 +17,8 @@ export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
   readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'sets' | 'stopSync'>
   /** True on a node that prunes (`history: eras`). Such a node uses state sync even if a peer may have all blocks. */
   readonly isWanted: boolean
-  /** The damaged database, if this node is repairing one. If its blocks start at an era rather than at genesis, the new
-   *  database must also be built by state sync. */
+  /** The damaged database, if this node is repairing one. If that database lacks the blocks of earlier eras, its
+   *  replacement must be built by state sync. */
   readonly old?: OldDatabase | undefined
   /** Interval for polling the peers' height. Only the simulator sets it. */
   readonly pollIntervalMs?: number

@@ -1,6 +1,6 @@
-// Doppelganger detection: notices when another process signs with this validator's key. It looks for the key's
-// signatures in every frame (protocol message) and block that arrives, including those inside certificates, a block's
-// pool commitments, and evidence.
+// Doppelganger detection, a part of double-sign protection: notices when another process signs with this validator's
+// key. It looks for the key's signatures in every frame (protocol message) and block that arrives, including those
+// inside certificates, a block's pool commitments, and evidence.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'
 import { type Gap, type RecoveryEnd, type HeightFrame, heightsKept, subjectOf } from '../../storage/index.ts'
@@ -70,8 +70,8 @@ export class CollectedSignatures {
   #top: Height = 0
   readonly #signed = new Map<string, { readonly height: Height; readonly payload: SignedPayload }>()
 
-  /** Collects the signatures and returns true if the record has a gap. During a gap, the signatures do not indicate
-   *  another process. */
+  /** If the record has a gap, collects the signatures and returns true. They may then be this node's own lost
+   *  signatures, so they do not indicate another process. */
   collect(gap: Gap | undefined, signed: readonly SignedPayload[]): boolean {
     if (gap === undefined) return false
     if (gap.name !== this.#gap) {
@@ -83,9 +83,10 @@ export class CollectedSignatures {
     return true
   }
 
-  /** Returns the signatures collected for this gap, plus those in the local database. A leader saves its block before
-   *  signing it, so the saved copy has no signature. If that block was notarized, no other block can replace it, so its
-   *  proposal is returned in `again`, to be signed again.
+  /** Returns what the signing record needs to recover from a gap.
+   *  - `held`: the signatures that were collected, plus those in the local database.
+   *  - `again`: this validator's notarized proposals whose signatures were lost, because a leader saves its block before
+   *    signing it. No other block can replace a notarized one, so the validator must repeat those signatures.
    *  @param saved the current height's frames from the database. */
   of(
     gap: string,
