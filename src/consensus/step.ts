@@ -24,7 +24,7 @@ type Rule = (state: CoreState, outputs: Output[]) => boolean
 
 /** In protocol order. When a rule fires, evaluation restarts from the top. */
 const rules: readonly Rule[] = [
-  commitEarly, // K3: an absent validator commits early to rejoin
+  commitEarly, // K3: a validator that was absent sends its pool commitment early, to show that it is back
   commitPool, // K1, K3: one pool commitment per height, once triggered
   propose, // P1, P2, P3: the leader re-proposes a notarized block, or builds a new one
   notarize, // V1, P4, P5: the first proposal of the view, if justified and valid

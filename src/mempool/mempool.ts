@@ -172,7 +172,7 @@ export class Mempool {
    *  @param receivedAt when this node first received the batch. If necessary, the pool raises this time above the
    *  receive times of the batch's predecessors.
    *  @param deadMessages the batch's messages that are in the chain or invalid in their reserved namespace; the pool
-   *  detects expiry itself. A final message that is missing here would never leave the pool.
+   *  detects expiry itself. The caller must list every final message, or that message would never leave the pool.
    *  @param isPinned whether this node has promised to keep the batch: true for a batch acknowledged with 202, also
    *  after a restart. */
   add({
@@ -297,7 +297,7 @@ export class Mempool {
     const lost = new Map<Entry, number>()
     const counted = new Set<MessageId>()
     const die = (id: MessageId) => {
-      // Nearly every message dies with the only batch that has it.
+      // Fast path: most messages are in only one batch, which is already leaving.
       const only = this.#live.onlyHolderOf(id)
       if (only !== undefined && leaving.has(only.batch.id)) return
       if (!this.#live.has(id) || counted.has(id)) return

@@ -9,7 +9,7 @@ import { type Candidate, type Listed, queuesOf } from './inclusion-queues.ts'
 
 /** Fraction of a block that the fair queues (inclusion-queues.ts) fill under overload. The rest is headroom. Validators
  *  choose slightly different batches, which together can overfill a block, and a full block drops its newest batches
- *  first. Without headroom, a new batch could therefore not overtake a backlog. */
+ *  first. Without headroom, a quiet namespace's new batch would keep being dropped in favor of a busy one's backlog. */
 const queuedPart = 3 / 4
 /** How far a listed time may run ahead of the clock. Each batch is listed at least 1 ms after its predecessor, so
  *  without a bound a long chain of predecessors could skew block times. */
@@ -113,9 +113,9 @@ function withAncestors(pool: readonly Candidate[], ids: ReadonlySet<BatchId>): C
   return pool.filter(({ batch }) => needed.has(batch.id))
 }
 
-/** The batches that every possible block at a height includes. A batch qualifies if, in every quorum, the validators
- *  that list it hold more power than may be faulty. No batch qualifies if a block could be full. These batches
- *  can be left out of the next height's commitment. Otherwise a busy validator would list nearly every batch twice.
+/** The batches that every possible block at a height includes. They can be left out of the next height's commitment,
+ *  which saves a busy validator from listing nearly every batch twice. A batch qualifies if, in every quorum, the
+ *  validators that list it hold more power than may be faulty. If a block could be full, no batch qualifies.
  *  @param commitments the commitments that this node has for the height, at most one per validator.
  *  @param sizeOf the batch's size in the block, in bytes; undefined if unknown. */
 export function certainBatches({

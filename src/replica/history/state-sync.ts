@@ -79,7 +79,7 @@ export class StateSync {
     return isWanted && isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
   }
 
-  /** The last height before the era at which the damaged database starts. Undefined if there is no such database, if it
+  /** The height just before the damaged database's first era. Undefined if there is no such database, if the database
    *  starts at genesis, or if this node has already reached that height. */
   get #oldBase(): Height | undefined {
     const { old, replica } = this.#options

@@ -112,7 +112,7 @@ export const heightsKept = 3
 
 /** Signatures of the three highest heights. Mutable; use `clone` to try a change. */
 export class SignedState {
-  /** The record is complete from this height up. Nothing is signed below it. */
+  /** The record is complete from this height up. Signing below this height is refused. */
   #from: Height = 0
   /** Up to this height, peers may still deliver old signatures that the key made but the record lacks. Such a signature
    *  does not mean that another process is using the key. */
