@@ -3,8 +3,8 @@
 //
 // A batch's author is the node that signed it. For FIFO order, a batch may end in a trailer that names its
 // predecessors: earlier batches of the same author that must be sequenced first (O1). A batch stays while it has a live
-// message, one that the next block could include. It also stays while one of its predecessors is in the pool, because
-// removing it would break the chain of predecessors.
+// message, one that the next block could include. It also stays while one of its predecessors is in the pool: in
+// A → B → C, removing B would let C overtake A.
 //
 // Quotas apply only on admission (`Shares`), and nothing is evicted. So a pinned batch, one that this node acknowledged
 // to a client with HTTP 202, survives a full pool.
@@ -68,8 +68,8 @@ interface PooledBatch {
   readonly isPinned: boolean
   /** The batch's predecessors that are still in the pool. All were received before the batch. */
   readonly after: readonly BatchId[]
-  /** Whether this node created the batch and must not publish it yet, because its trailer omits a pending
-   *  predecessor. */
+  /** Whether this node created the batch and must not publish it yet, because the batch must follow a pending one
+   *  and had no room for a trailer that says so. */
   readonly isWithheld: boolean
 }
 

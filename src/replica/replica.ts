@@ -155,7 +155,7 @@ export class Replica {
     return this.#parts.heights.statusOf(peer)
   }
 
-  /** Views and leaders of the current height that the core accepts. */
+  /** The views of the current height for which the core accepts messages, and their leaders. */
   heightWindow(): HeightWindow {
     return { ...windowOf(this.core, this.head.state.height), ...synchronousWindowOf(this.core) }
   }
@@ -311,11 +311,11 @@ export class Replica {
     driver.stop().catch(this.#options.onFatal)
   }
 
-  /** Restarts the current height from the signing record. */
+  /** Restarts the current height from the signing record, after signing was enabled or disabled. */
   async #beginAgain(): Promise<void> {
     const { height } = this.head.state
     const { restored } = await loadHeight(this.#options, height + 1)
-    // If a block was appended meanwhile, the next height has already started with the current permission to sign.
+    // If a block was appended meanwhile, a new height has started since the change and needs no restart.
     if (height !== this.head.state.height) return
     this.#parts.commitments.beginAgain()
     this.#parts.driver.beginAgain(this.#sendable(restored))

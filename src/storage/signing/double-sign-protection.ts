@@ -106,8 +106,8 @@ export class SigningRefused extends Error {
   }
 }
 
-/** Number of heights whose signatures the record keeps. A validator signs at a height only after a quorum has signed
- *  the previous one, so a fourth height is never needed. */
+/** Number of heights whose signatures the record keeps: the previous height, the current one, and the next one, whose
+ *  pool commitment is signed early. */
 export const heightsKept = 3
 
 /** Signatures of the three highest heights. Mutable; use `clone` to try a change. */
