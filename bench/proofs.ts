@@ -1,5 +1,5 @@
 // Measures the size of proofs and the CPU time of their verification, with 4, 21 and 100 validators of equal
-// power. Prints a Markdown table for docs/proofs.md. Run: `node bench/proofs.ts`.
+// power. Prints a Markdown table for docs/performance.md. Run: `node bench/proofs.ts`.
 import { sha256, verifySignature } from '../src/crypto/native/index.ts'
 import { type Trust, trustGenesis, verifyProof } from '../src/proofs/index.ts'
 import { thresholdsOf } from '../src/quorum/index.ts'
