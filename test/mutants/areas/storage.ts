@@ -28,7 +28,7 @@ export default [
   {
     name: 'reference-before-its-value',
     patch: { file: 'storage/level.ts', from: 'await Promise.all([earlier, appended])', to: 'await earlier' },
-    killedBy: 'survive a loss of power at every step',
+    killedBy: 'are synced before the database is given a reference to them',
   },
   {
     name: 'value-file-unsynced',

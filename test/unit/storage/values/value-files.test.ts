@@ -12,6 +12,7 @@ import {
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
+import { Level } from 'level'
 import { checkDatabase } from '../../../../src/check/check.ts'
 import { ChainStore, LevelStore, OldDatabase, type StorageError } from '../../../../src/storage/index.ts'
 import { allOf, blockBatchKey, heightKey, indexPageKey, kinds } from '../../../../src/storage/keys.ts'
@@ -129,6 +130,19 @@ describe('values in files', () => {
       await sweep()
     }
     assert.deepEqual(seen, [1, 2, 5])
+  })
+
+  it('are synced before the database is given a reference to them', async (t) => {
+    const { store } = await aStore(t)
+    const batch = t.mock.method(Level.prototype, 'batch')
+    const batchesAtSync = Promise.withResolvers<number>()
+    await intercept(t, 'datasync', async (_, proceed) => {
+      await proceed()
+      batchesAtSync.resolve(batch.mock.callCount())
+    })
+    await store.write([put(1)], synced)
+    assert.equal(await batchesAtSync.promise, 0)
+    assert.equal(batch.mock.callCount(), 1)
   })
 
   it('survive a loss of power at every step if their write had resolved, and are never torn', async (t) => {
