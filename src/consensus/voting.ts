@@ -72,8 +72,8 @@ export function signFinalize(
 }
 
 /** V3, V4: votes to nullify the current view if the view timed out without a notarization, if the leader gave up, or if
- *  at least one honest validator has voted to nullify. A validator never does so after voting to finalize in that
- *  view. */
+ *  so many validators have voted to nullify that one of them must be honest. A validator never votes to nullify a view
+ *  after voting to finalize in it. */
 export function nullify(state: CoreState, outputs: Output[]): boolean {
   const view = state.views.get(state.view)
   return view !== undefined && isGivenUp(state, view) && signNullify(state, view, outputs)

@@ -68,8 +68,8 @@ interface PooledBatch {
   readonly isPinned: boolean
   /** The batch's predecessors that are still in the pool. All were received before the batch. */
   readonly after: readonly BatchId[]
-  /** Whether this node created the batch and must not publish it yet, because the batch must follow a pending one
-   *  and had no room for a trailer that says so. */
+  /** True for this node's own batch if the batch had no room for a trailer. It is not published until its predecessors
+   *  have left the pool. */
   readonly isWithheld: boolean
 }
 

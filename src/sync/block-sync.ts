@@ -302,8 +302,8 @@ export class BlockSync {
 
   /** Whether the range may receive another block before the waiting ones are applied. Always true if nothing can be
    *  applied until that block arrives.
-   *  @param part the fraction of `waitingMaxBytes` to use as the limit. Less than 1 for a new download, which may have
-   *  to be cut off. */
+   *  @param part the fraction of `waitingMaxBytes` to use as the limit. A range that is not next in line starts only
+   *  below a lower limit, so that a full buffer is less likely to cut its download off. */
   #hasRoomFor(range: Range, part = 1): boolean {
     if (range === this.#ranges[0] && range.waiting.length === 0) return true
     return this.#waitingBytes < waitingMaxBytes * part
