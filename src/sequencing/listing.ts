@@ -31,8 +31,8 @@ export interface Listing extends Pick<PoolCommitment, 'time' | 'entries'> {
 
 /** Returns the content of a commitment, or undefined if the commitment must wait for the previous block to become
  *  final.
- *  @param leaving batches that leave the pool if the previous block becomes final. Such a batch is omitted unless one
- *  of its successors is listed, in which case it must be listed too, because that block may still be abandoned.
+ *  @param leaving batches that leave the pool if the previous block becomes final. They are normally omitted. But the
+ *  previous block may still be abandoned, so a batch stays listed if any of its successors is listed.
  *  @param certain batches that any block at the previous height includes (`certainBatches`). These need not be listed
  *  again. */
 export function listBatches({

@@ -61,7 +61,7 @@ export type RefusalCode =
   | 'malformed'
   /** The record may lack signatures that other nodes hold (`Gap`). */
   | 'gap'
-  /** The record may not contain all signatures at this height. */
+  /** The record might be incomplete at this height. */
   | 'forgotten'
   /** The record has a different pool commitment at this height. */
   | 'second-commitment'
