@@ -28,7 +28,7 @@ const rules: readonly Rule[] = [
   commitPool, // K1, K3: one pool commitment per height, once triggered
   propose, // P1, P2, P3: the leader re-proposes a notarized block, or builds a new one
   notarize, // V1, P4, P5: the first proposal of the view, if justified and valid
-  finalize, // V2: on N(v,B), unless nullify(v) was sent
+  finalize, // V2: once a block is notarized, unless this validator voted to nullify that view
   nullify, // V3, V4: when the view yields no block; never after finalize
   armTimers, // V9
 ]

@@ -33,8 +33,8 @@ export interface Listing extends Pick<PoolCommitment, 'time' | 'entries'> {
  *  final.
  *  @param leaving batches that leave the pool if the previous block becomes final. They are normally omitted. But the
  *  previous block may still be abandoned, so a batch stays listed if any of its successors is listed.
- *  @param certain batches that any block at the previous height includes (`certainBatches`). These need not be listed
- *  again. */
+ *  @param certain batches that every possible block at the previous height includes (`certainBatches`). These need not
+ *  be listed again. */
 export function listBatches({
   leaving = new Set(),
   certain = () => new Set(),

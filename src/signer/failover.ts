@@ -5,8 +5,8 @@
 // the active node stays silent, the standby becomes active.
 
 /** Failover timeout: how long a standby's request waits for an active node that is connected but silent. The timeout is
- *  longer than a height's first view, so that a standby does not abandon views that a busy active node is about to
- *  finish. */
+ *  longer than a height's first view, so that a standby cannot take over and vote to nullify a view that a slow active
+ *  node is about to finish. */
 export const failoverDelayMs = 3_000
 
 export class Failover<Node extends object> {

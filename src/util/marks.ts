@@ -1,7 +1,7 @@
 // Coverage marks for rare branches. The simulator counts the hits on each, and a long search fails if it never reaches
 // one. Nodes register no listener, so a mark costs them one comparison.
 
-/** Each mark describes the event that just occurred. */
+/** Each mark describes the event that just occurred. Do not reword them: they are keys in `diseq simulate --json`. */
 export const marks = [
   'a leader proposed a block of an earlier view again',
   'a validator gave up a view in which it had notarized',

@@ -15,7 +15,8 @@ export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
   readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'sets' | 'stopSync'>
-  /** True on a node that prunes (`history: eras`). Such a node uses state sync even if a peer may have all blocks. */
+  /** True on a node that prunes (`history: eras`). When far behind, such a node uses state sync even if it could
+   *  replay every block from an archive peer. */
   readonly isWanted: boolean
   /** The damaged database, if this node is repairing one. If that database lacks the blocks of earlier eras, its
    *  replacement must be built by state sync. */

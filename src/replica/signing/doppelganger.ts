@@ -70,8 +70,8 @@ export class CollectedSignatures {
   #top: Height = 0
   readonly #signed = new Map<string, { readonly height: Height; readonly payload: SignedPayload }>()
 
-  /** If the record has a gap, collects the signatures and returns true. They may then be this node's own lost
-   *  signatures, so they do not indicate another process. */
+  /** If the record has a gap, collects the signatures and returns true. During a gap, an unknown signature may be one that
+   *  this node made and lost, so it does not indicate another process. */
   collect(gap: Gap | undefined, signed: readonly SignedPayload[]): boolean {
     if (gap === undefined) return false
     if (gap.name !== this.#gap) {
@@ -85,8 +85,8 @@ export class CollectedSignatures {
 
   /** Returns what the signing record needs to recover from a gap.
    *  - `held`: the signatures that were collected, plus those in the local database.
-   *  - `again`: this validator's notarized proposals whose signatures were lost, because a leader saves its block before
-   *    signing it. No other block can replace a notarized one, so the validator must repeat those signatures.
+   *  - `again`: this validator's notarized proposals that are stored without a signature (a leader saves its block
+   *    before signing it). No other block can replace a notarized one, so the validator must sign these again.
    *  @param saved the current height's frames from the database. */
   of(
     gap: string,
