@@ -19,8 +19,9 @@ const checks = [
 ]
 
 const quickFolders = ['unit', 'protocol', 'simulation', 'e2e']
-// The mutants are one long job, so they start first.
 const fullFolders = ['mutants', 'full']
+/** These take minutes each. They start first, so that no core is idle at the end of a run. */
+const longJobs = /^test\/(mutants\/|full\/(procedures\/|manual\.))/
 /** By the name of the npm script. */
 const tiers = {
   unit: { folders: ['unit', 'protocol'], isQuick: true },
@@ -80,5 +81,7 @@ function filesIn(folders) {
   const isIn = (names, file) => names.includes(file.split('/')[1])
   const stray = all.find((file) => !isIn([...tiers['test:long'].folders, 'compat'], file))
   if (stray !== undefined) throw new Error(`${stray} is in no tier's folder, so it would never run`)
-  return folders.flatMap((folder) => all.filter((file) => isIn([folder], file)))
+  return folders
+    .flatMap((folder) => all.filter((file) => isIn([folder], file)))
+    .sort((a, b) => longJobs.test(b) - longJobs.test(a))
 }
