@@ -150,6 +150,7 @@ export class Checks {
   onJoined(node: number, height: Height): void {
     const time = this.agreement.blocks[height - 1]?.block.header.time
     if (time !== undefined) this.promises.waiveMessagesOf(node, time)
+    this.#order.onJoined(node)
   }
 
   onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {

@@ -27,6 +27,8 @@ export class OrderCheck {
    *  the chain. */
   readonly #overtaken = new Map<MessageId, { by: MessageId; height: Height; node: number; lane: Lane }>()
   readonly #lostLanes = new Set<Lane>()
+  /** Messages that were pending on a node when it joined by state sync. The node may have dropped them (E6). */
+  readonly #droppable = new Set<MessageId>()
   #time = 0
   #checkedCount = 0
 
@@ -67,6 +69,11 @@ export class OrderCheck {
     this.#lanes.delete(node)
   }
 
+  onJoined(node: number): void {
+    for (const lane of this.#lanes.get(node)?.values() ?? [])
+      for (const id of lane.keys()) this.#droppable.add(id)
+  }
+
   onBlock({ height, messageIds }: FinalEvent, { hasByzantine }: { readonly hasByzantine: boolean }): void {
     for (const id of messageIds) {
       const copies = this.#copies.get(id) ?? []
@@ -86,8 +93,9 @@ export class OrderCheck {
 
   #checkNotOvertaken(id: MessageId, { height, isResent }: { height: Height; isResent: boolean }): void {
     const overtaken = this.#overtaken.get(id)
-    // A message that was lost with a database may come back late through another request.
-    if (overtaken === undefined || (isResent && this.#lostLanes.has(overtaken.lane))) return
+    if (overtaken === undefined) return
+    // A message that was lost with a database, or dropped by state sync, may come back late through another request.
+    if (isResent && (this.#lostLanes.has(overtaken.lane) || this.#droppable.has(id))) return
     this.#context.report(
       'message order',
       `node ${overtaken.node} acknowledged ${id.slice(0, 8)} (block ${height}) before ${overtaken.by.slice(0, 8)} (block ${overtaken.height}), which precedes it in the chain`,

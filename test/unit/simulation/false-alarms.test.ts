@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JustificationCheck } from '../../../src/simulation/checks/justification.ts'
+import { OrderCheck } from '../../../src/simulation/checks/order.ts'
 import { Settling } from '../../../src/simulation/settling.ts'
 import { Scheduler } from '../../../src/simulation/world/scheduler.ts'
 import { aBlock, aCertificate, aVote } from '../../support/consensus.ts'
@@ -68,4 +69,21 @@ test('a distant node of a moving chain may stay five blocks behind, if it keeps 
   const blocksMs = Array.from({ length: 600 }, (_, at) => 100 * at)
   assert.deepEqual(await blocksBehind(blocksMs, 500, 100), [0, 0])
   assert.notDeepEqual(await blocksBehind(blocksMs, 10_000, 100), [0, 0])
+})
+
+test('a message that state sync may have dropped can come late, but only if a client resends it', () => {
+  const reportsAfter = ({ hasJoined, isResent }: { hasJoined: boolean; isResent: boolean }) => {
+    const reports: string[] = []
+    const check = new OrderCheck({ report: (name) => reports.push(name) })
+    const send = (node: number, id: string) => check.onRequest({ node, messages: [{ id, message: {} }] })()
+    send(0, 'first')
+    if (hasJoined) check.onJoined(0)
+    send(0, 'second')
+    if (isResent) send(1, 'first')
+    check.onBlock({ height: 1, messageIds: ['second', 'first'] }, { hasByzantine: false })
+    return reports
+  }
+  assert.deepEqual(reportsAfter({ hasJoined: true, isResent: true }), [])
+  assert.deepEqual(reportsAfter({ hasJoined: true, isResent: false }), ['message order'])
+  assert.deepEqual(reportsAfter({ hasJoined: false, isResent: true }), ['message order'])
 })
