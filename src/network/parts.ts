@@ -253,6 +253,7 @@ export async function createRunning(
       admission.forget(peer)
       sets.noteGone(peer)
     },
+    expireDelegations: () => sets.expireDelegations(wallClock()),
     access,
     hasPex,
     bootstrap: [...persistentPeers, ...bootstrap],

@@ -101,8 +101,9 @@ export interface NetworkSets extends KnownSets {
   addDelegation(
     peer: PeerId,
     delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs },
-    nowMs: TimeMs,
   ): void
+  /** Drops the delegations that have expired by `nowMs`. Call it periodically. */
+  expireDelegations(nowMs: TimeMs): void
   /** Call when a peer disconnects. The peer counts as a validator's node again once it reconnects and presents its
    *  delegation. */
   noteGone(peer: PeerId): void

@@ -183,19 +183,24 @@ export class ValidatorSets {
   }
 
   /** Registers a peer as a validator's node, once its delegation is verified. If the validator has too many
-   *  delegations, evicts the oldest. Also drops all delegations that have expired by `nowMs`. */
+   *  delegations, evicts the oldest. */
   addDelegation(
     peer: PeerId,
     delegation: { readonly validator: ValidatorIndex; readonly until: TimeMs },
-    nowMs: TimeMs,
   ): void {
     this.#delegations.delete(peer)
     const others = [...this.#delegations].filter(([, { validator }]) => validator === delegation.validator)
     const [oldest] = others
     if (others.length >= delegationsMax && oldest !== undefined) this.#delegations.delete(oldest[0])
-    for (const [each, { until }] of this.#delegations) if (until <= nowMs) this.#delegations.delete(each)
     this.#delegations.set(peer, delegation)
     this.#notePeers()
+  }
+
+  /** Drops the delegations that have expired by `nowMs`. */
+  expireDelegations(nowMs: TimeMs): void {
+    const { size } = this.#delegations
+    for (const [peer, { until }] of this.#delegations) if (until <= nowMs) this.#delegations.delete(peer)
+    if (this.#delegations.size < size) this.#notePeers()
   }
 
   /** Stops counting a delegated peer as a member, but still accepts its connections. Without this call, a standby that

@@ -174,7 +174,7 @@ export class SimulatedProcess {
     const { checkpoint, forks } = machine.history
     const sets = await ValidatorSets.of(genesis, store, checkpoint, machine.knownProtocol)
     for (const { peer, validator } of common.delegations)
-      sets.addDelegation(peer, { validator, until: Number.MAX_SAFE_INTEGER }, machine.nowMs())
+      sets.addDelegation(peer, { validator, until: Number.MAX_SAFE_INTEGER })
     const verifier = createVerifier({ genesis, sets, schemes, good })
     const old = await machine.history.openDamaged(store, genesis)
     const signing = await this.#openSigning(store, sets, log)

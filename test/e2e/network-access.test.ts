@@ -6,6 +6,7 @@ import { describe, type TestContext, test } from 'node:test'
 import { peerIdOf } from '../../src/codec/index.ts'
 import { createSigner, publicKeyOf } from '../../src/crypto/native/index.ts'
 import { loadConfig } from '../../src/home/config.ts'
+import { ValidatorSets } from '../../src/replica/validator-sets.ts'
 import type { PeerId } from '../../src/types/index.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { defer } from '../support/scope.ts'
@@ -80,6 +81,18 @@ describe('peer selection', { concurrency: true }, () => {
     newest.delete(idOf(2))
     await waitFor('its own dial is refused', () => anna.network.permissions()?.refused[0]?.peer === idOf(2))
     assert.deepEqual(anna.network.peers(), [])
+  })
+
+  test('a connected peer stops counting as a validator when its delegation expires', async (t) => {
+    const sets = new ValidatorSets(chain.genesis)
+    const anna = await start(t, 0, { sets })
+    await start(t, 2, { bootstrap: addressesOf(anna) })
+    await untilPeers(anna, [2])
+    const validatorOfPeer = () => anna.network.peers()[0]?.validator
+    sets.addDelegation(idOf(2), { validator: 1, until: Date.now() + 500 })
+    assert.equal(validatorOfPeer(), 1)
+    await waitFor('the delegation expires', () => validatorOfPeer() === undefined)
+    await untilPeers(anna, [2])
   })
 
   test('a validator behind a sentry gets gossip through it, and nobody learns its address', async (t) => {

@@ -14,6 +14,7 @@ export function fixedSets(genesis: Genesis): NetworkSets {
     validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
     isRecentMember: (peer) => members.has(peer),
     addDelegation: () => undefined,
+    expireDelegations: () => undefined,
     noteGone: () => undefined,
   }
 }

@@ -26,6 +26,6 @@ export function acceptDelegation(
   const bytes = encodeDelegationBody({ peer, until })
   const message = signingInput({ kind: 'validator-node', genesisHash: genesis.hash, bytes })
   if (!verifySignature({ publicKey, message, signature })) return false
-  sets.addDelegation(peer, { validator, until }, nowMs)
+  sets.addDelegation(peer, { validator, until })
   return true
 }

@@ -29,6 +29,7 @@ export interface PeersOptions extends DiallerOptions {
   readonly protocols: () => Protocols
   readonly scoreOf: (peer: PeerId) => number
   readonly onGone: (peer: PeerId) => void
+  readonly expireDelegations: () => void
   readonly settings: NetworkSettings
   readonly handler: NetworkHandler
 }
@@ -265,7 +266,8 @@ export class Peers {
 
   #tick(): void {
     this.#ticks += 1
-    const { gossip, isValidator, self } = this.#options
+    const { gossip, isValidator, self, expireDelegations } = this.#options
+    expireDelegations()
     gossip.follow(!isValidator(self))
     this.#dialler.tick(new Set(this.#sessions.keys()))
     const isHealthTick = this.#ticks % healthEveryTicks === 0

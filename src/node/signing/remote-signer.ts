@@ -78,7 +78,7 @@ export async function reachSigner(options: {
           renew,
           sets.indexOf(votingKey) === undefined ? membershipPollMs : delegationEveryMs,
         )
-        present().catch((error: unknown) => log.debug({ error }, 'could not obtain a voucher'))
+        present().catch((error: unknown) => log.debug({ error }, 'could not obtain a delegation'))
       }
       renew()
       return () => clearTimeout(timer)

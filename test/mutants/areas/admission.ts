@@ -12,6 +12,15 @@ export default [
     killedBy: 'a batch with a small-order nonce is not verified',
   },
   {
+    name: 'expired-delegation-trusted',
+    patch: {
+      file: 'replica/validator-sets.ts',
+      from: 'if (this.#delegations.size < size) this.#notePeers()',
+      to: '',
+    },
+    killedBy: 'a delegation expires at its time',
+  },
+  {
     name: 'unbounded-push',
     patch: {
       file: 'codec/requests.ts',

@@ -6,57 +6,54 @@ import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { ChainBuilder } from '../../support/chain-builder.ts'
 
-const now = 1_000
-const later = now + 1e6
+const later = 1e6
 const peer = (name: string) => name as PeerId
 
-test('a delegated peer counts as a node of its validator, within limits of number and time', async () => {
+test('a delegated peer counts as a node of its validator, up to four per validator', async () => {
   const { genesis } = await ChainBuilder.create()
   const sets = new ValidatorSets(genesis)
   let changes = 0
   sets.onChange(() => changes++)
-  for (const name of ['a', 'b', 'c', 'd', 'e'])
-    sets.addDelegation(peer(name), { validator: 1, until: later }, now)
-  sets.addDelegation(peer('f'), { validator: 9, until: later }, now)
+  for (const name of ['a', 'b', 'c', 'd', 'e']) sets.addDelegation(peer(name), { validator: 1, until: later })
+  sets.addDelegation(peer('f'), { validator: 9, until: later })
   assert.deepEqual(
     [...'abcdef'].map((name) => sets.members.get(peer(name))),
     [undefined, 1, 1, 1, 1, undefined],
   )
   assert.deepEqual([sets.isRecentMember(peer('b')), sets.isRecentMember(peer('a'))], [true, false])
   assert.ok(changes > 0)
-  // A validator's own node key says more than any voucher.
+  // The node key in the validator set takes precedence over a delegation.
   const own = genesis.validators[0]?.peerId ?? assert.fail()
-  sets.addDelegation(own, { validator: 1, until: later }, now)
+  sets.addDelegation(own, { validator: 1, until: later })
   assert.equal(sets.members.get(own), 0)
-  sets.addDelegation(peer('b'), { validator: 1, until: 5 }, now)
-  sets.addDelegation(peer('c'), { validator: 1, until: later }, now)
-  assert.equal(sets.members.get(peer('b')), undefined)
 })
 
 test('a delegated peer that disconnected is not a member until it returns, and is accepted then', async () => {
   const { genesis } = await ChainBuilder.create()
   const sets = new ValidatorSets(genesis)
-  sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
+  sets.addDelegation(peer('a'), { validator: 1, until: later })
   sets.noteGone(peer('a'))
   assert.deepEqual([sets.members.has(peer('a')), sets.isRecentMember(peer('a'))], [false, true])
-  sets.addDelegation(peer('a'), { validator: 1, until: later }, now)
+  sets.addDelegation(peer('a'), { validator: 1, until: later })
   assert.equal(sets.members.get(peer('a')), 1)
   const own = genesis.validators[0]?.peerId ?? assert.fail()
   sets.noteGone(own)
   assert.equal(sets.members.get(own), 0, 'the node that genesis names is always missed')
 })
 
-test("delegations expire by the caller's clock, however far it is from the system's", async () => {
+test('a delegation expires at its time, also while its peer is offline', async () => {
   const { genesis } = await ChainBuilder.create()
-  for (const start of [0, 1e14]) {
-    const sets = new ValidatorSets(genesis)
-    const isMemberAt = (nowMs: number) => {
-      sets.addDelegation(peer('other'), { validator: 2, until: nowMs + 1 }, nowMs)
-      return sets.members.has(peer('a'))
-    }
-    sets.addDelegation(peer('a'), { validator: 1, until: start + 100 }, start)
-    assert.deepEqual([isMemberAt(start + 99), isMemberAt(start + 100)], [true, false])
+  const sets = new ValidatorSets(genesis)
+  for (const name of ['a', 'gone']) sets.addDelegation(peer(name), { validator: 1, until: 100 })
+  sets.addDelegation(peer('b'), { validator: 1, until: later })
+  sets.noteGone(peer('gone'))
+  const trustedAt = (nowMs: number) => {
+    sets.expireDelegations(nowMs)
+    return ['a', 'b', 'gone'].filter((name) => sets.isRecentMember(peer(name)))
   }
+  assert.deepEqual(trustedAt(99), ['a', 'b', 'gone'])
+  assert.deepEqual(trustedAt(100), ['b'])
+  assert.deepEqual([sets.members.get(peer('a')), sets.members.get(peer('b'))], [undefined, 1])
 })
 
 test('several nodes of one validator have one say about heights, the highest of theirs', async () => {
@@ -65,7 +62,7 @@ test('several nodes of one validator have one say about heights, the highest of 
   const heights = new PeerHeights(sets)
   const notify = (from: PeerId, finalHeight: number) =>
     heights.note(from, { finalHeight, holding: { height: finalHeight + 1 } })
-  for (const name of ['a', 'b', 'c']) sets.addDelegation(peer(name), { validator: 1, until: later }, now)
+  for (const name of ['a', 'b', 'c']) sets.addDelegation(peer(name), { validator: 1, until: later })
   for (const [at, name] of ['a', 'b', 'c'].entries()) notify(peer(name), 10 + at)
   assert.equal(heights.knownFinal, 0)
   notify(genesis.validators[2]?.peerId ?? assert.fail(), 11)

@@ -41,7 +41,7 @@ test('every list allows a peer and makes it trusted; a delegation allows nobody'
   ]
   for (const list of lists) {
     const { sets, access, allowed } = aNode(list)
-    sets.addDelegation(outsider, { validator: 0, until: Number.MAX_SAFE_INTEGER }, 0)
+    sets.addDelegation(outsider, { validator: 0, until: Number.MAX_SAFE_INTEGER })
     assert.deepEqual(allowed(), [a, b, c])
     assert.deepEqual([access.isTrusted(c), access.isTrusted(d)], [true, false])
   }

@@ -15,7 +15,7 @@ function present({ validator = 0, until = nowMs + day, signedUntil = until }) {
   const added: unknown[] = []
   const sets = {
     newest: { set: { validators: [{ votingKey: publicKeyOf(seed) }] } } as never,
-    addDelegation: (...call: [PeerId, object, number]) => void added.push(call),
+    addDelegation: (...call: [PeerId, object]) => void added.push(call),
   }
   const bytes = encodeDelegationBody({ peer, until: signedUntil })
   const signature = createSigner(seed).sign(
@@ -25,10 +25,10 @@ function present({ validator = 0, until = nowMs + day, signedUntil = until }) {
   return { isHonest: acceptDelegation(options, peer, { validator, until, signature }), added }
 }
 
-test('a valid delegation is registered with the time of the injected clock', () => {
+test('a valid delegation is registered', () => {
   assert.deepEqual(present({}), {
     isHonest: true,
-    added: [[peer, { validator: 0, until: nowMs + day }, nowMs]],
+    added: [[peer, { validator: 0, until: nowMs + day }]],
   })
 })
 
