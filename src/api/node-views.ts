@@ -13,7 +13,7 @@ import type {
 export const signingCodes = [
   /** Signing normally. */
   'signing',
-  /** Signing, but no longer chosen as leader: the chain holds evidence that it double-signed. */
+  /** Signing, but last in the leader order: the chain holds evidence that it double-signed. */
   'convicted',
   /** The node is a follower. */
   'follows',

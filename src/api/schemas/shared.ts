@@ -250,7 +250,7 @@ const signing = objectOf(
       type: 'string',
       enum: signingCodes,
       description:
-        'signing; convicted: signing, but no longer chosen as leader, because the chain holds evidence ' +
+        'signing; convicted: signing, but last in the leader order, because the chain holds evidence ' +
         'that it double-signed; follows: not a validator; catching-up; record-missing, record-older: ' +
         'its signing record is missing or stale; used-elsewhere: another process is signing with its ' +
         'key; awaits-others: asking peers for its previous signatures; awaits-height: signs from a ' +

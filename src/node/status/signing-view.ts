@@ -51,7 +51,7 @@ const standsBy: SigningView = {
 const leadsNoMore: SigningView = {
   isSigning: true,
   code: 'convicted',
-  reason: 'signing, but no longer chosen as leader: the chain holds evidence that it double-signed',
+  reason: 'signing, but last in the leader order: the chain holds evidence that it double-signed',
 }
 
 /** This node's own signing status. */

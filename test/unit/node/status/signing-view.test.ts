@@ -54,7 +54,7 @@ function note(
 test('a node says whether its validator signs, else why not', () => {
   const cases: [SigningSources, boolean, string, RegExp][] = [
     [sources(), true, 'signing', /^signing$/],
-    [sources({ convicted: [2] }), true, 'convicted', /^signing, but no longer chosen as leader/],
+    [sources({ convicted: [2] }), true, 'convicted', /^signing, but last in the leader order/],
     [
       sources({ signing: { ...inOrder, signerState: 'stands-by' } }),
       true,
