@@ -278,12 +278,15 @@ test('a peer that tells its status by asking is not asked for it', async (t) => 
   const now = performance.now.bind(performance)
   let skippedMs = 0
   t.mock.method(performance, 'now', () => now() + skippedMs)
+  const heightOf = (peer: TestNode, at: TestNode) => at.handler.statuses.get(peer.network.peerId)?.finalHeight
   for (let final = 1; final <= 10; final++) {
     talker.handler.final = final
+    quiet.handler.final = final
     skippedMs += 20_000
+    // A reply that arrived after the next skip would postpone the next request by 15 real seconds.
     await waitFor(
-      'the status arrives',
-      () => quiet.handler.statuses.get(talker.network.peerId)?.finalHeight === final,
+      'the status and its reply arrive',
+      () => heightOf(talker, quiet) === final && heightOf(quiet, talker) === final,
     )
   }
   assert.equal(asked(), before)

@@ -70,7 +70,9 @@ test('goes on where it was, with another node, and tells of no block twice', asy
 
 test('comes back to its place in a namespace that was quiet, and decodes its messages', async () => {
   const { client, asked } = aClient({ 'http://a': ['id: 90\n\n', block(95)] })
-  const { value } = await client.stream({ from: 1, namespace: 'a b' }).next()
+  const stream = client.stream({ from: 1, namespace: 'a b' })
+  const { value } = await stream.next()
+  await stream.return(undefined)
   assert.deepEqual(value?.messages[0]?.data, Uint8Array.of(1, 2))
   assert.equal(asked[1], 'http://a/v1/stream?from=91&namespace=a+b')
 })
