@@ -18,8 +18,15 @@ interface Search {
   readonly run: (seed: number) => Promise<string | undefined>
 }
 
+/** A vacuous run, such as one whose nodes were all down whenever a client sent something, finds nothing. */
 function simulated(scenarioFor: (seed: number) => Scenario): Search {
-  return { seedsMax: 1_500, run: async (seed) => (await run(scenarioFor(seed))).violation?.text }
+  return {
+    seedsMax: 1_500,
+    run: async (seed) => {
+      const { violation } = await run(scenarioFor(seed))
+      return violation?.check === 'vacuous' ? undefined : violation?.text
+    },
+  }
 }
 
 /** The time to settle is short, so that a mutant which halts the chain shows sooner. */
