@@ -179,7 +179,7 @@ export class Replica {
     this.#savedFrames = await store.loadFrames(height + 1)
     const { restored, listed } = heightFrom(this.#options, height + 1, this.#savedFrames)
     await restorePool({ ...this.#parts, store, pooled, commitments: listed })
-    this.#parts.renewal.renewIfDue()
+    for (const id of this.#parts.renewal.renewIfDue()) this.#parts.pendingWrites.forget(id)
     evidence.restore(await store.loadEvidence())
     log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'loaded the chain')
     if (synchrony?.fork !== undefined || this.sets.isOutdated) return this.#halt()
@@ -347,7 +347,11 @@ export class Replica {
     fetcher.settle(event.height, batchIds)
     missing.settle(event.height)
     if (this.sets.isOutdated) this.#halt()
-    else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
+    else
+      driver.onFinal(
+        [...event.removedBatches, ...event.deletedBatches],
+        this.#signedEarlier(event.height + 1),
+      )
     awaited.poll()
     links.onHeight()
     this.attesting.lists.onFinal()

@@ -35,7 +35,11 @@ export interface FinalEvent {
   readonly messageIds: readonly MessageId[]
   readonly expired: readonly MessageId[]
   readonly refused: readonly { readonly id: MessageId; readonly reason: string }[]
+  /** Batches that left the pool. */
   readonly removedBatches: readonly BatchId[]
+  /** Batches deleted from the pool on disk, including the block's own. The pool may still hold one, if a batch that
+   *  arrived during the write has made it useful again. */
+  readonly deletedBatches: ReadonlySet<BatchId>
 }
 
 export class ChainHead {
@@ -48,6 +52,7 @@ export class ChainHead {
   readonly #trie: StateTrie
   readonly #checkpoint: Checkpoint | undefined
   #state: ChainState
+  #deleting: ReadonlySet<BatchId> = new Set()
 
   constructor(options: {
     store: ChainStore
@@ -107,6 +112,11 @@ export class ChainHead {
     return { powers, thresholds, ...(self === undefined ? {} : { self }) }
   }
 
+  /** Whether the block that is being written deletes this batch from the pool on disk. */
+  isDeleting(id: BatchId): boolean {
+    return this.#deleting.has(id)
+  }
+
   /** Appends an executed block at the next height in one atomic, fsynced write (protocol V7). Calls must not overlap.
    *  @throws OtherHistory if the block conflicts with the checkpoint. */
   async append(final: FinalBlock, executed: Executed): Promise<FinalEvent> {
@@ -137,7 +147,8 @@ export class ChainHead {
       nextHeight: height + 1,
       invalid: refused.map(({ id }) => id),
     }
-    const useless = this.#uselessWith(settlement, height)
+    const deletedBatches = new Set([...content.batchIds, ...this.#uselessWith(settlement, height)])
+    this.#deleting = deletedBatches
     const expired = [
       ...new Set([...expiredIn(executed, this.#state.set), ...this.#mempool.expiredWith(settlement)]),
     ]
@@ -146,7 +157,7 @@ export class ChainHead {
       skipped: content.skipped,
       keepsIds: this.#state.set.eraBlocks > 0,
       trie,
-      removedPoolBatches: [...new Set([...content.batchIds, ...useless])],
+      removedPoolBatches: [...deletedBatches],
       convicted,
       ...(changed === current ? {} : { changedSet: changed }),
       refusals: [
@@ -159,7 +170,8 @@ export class ChainHead {
         })),
       ],
     })
-    const settled = this.#mempool.settle(settlement)
+    this.#deleting = new Set()
+    const { removed: removedBatches } = this.#mempool.settle(settlement)
     this.#batches.settle(height)
     this.#state = advance(this.#state, {
       block: final.block,
@@ -172,7 +184,7 @@ export class ChainHead {
     this.#sets.advance(height, changed, this.#state.time)
     if (changed.eraBlocks !== current.eraBlocks) this.#mempool.redate()
     const { messages } = content
-    return { height, final, messages, messageIds, expired, refused, removedBatches: settled.removed }
+    return { height, final, messages, messageIds, expired, refused, removedBatches, deletedBatches }
   }
 
   async #appendToTrie({ state, content }: Executed): Promise<TrieWrites> {

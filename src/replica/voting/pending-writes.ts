@@ -80,17 +80,18 @@ export class PendingWrites {
   }
 
   /** Call when a block has been appended.
-   *  @param goneBatches the block's batches, and the other batches that left the pool when the block was appended. */
+   *  @param goneBatches the batches that left the pool or were deleted from disk when the block was appended. */
   onFinal(height: Height, goneBatches: Iterable<BatchId>): void {
-    for (const id of goneBatches) this.#forget(id)
+    for (const id of goneBatches) this.forget(id)
     // The remaining unpooled batches belong to blocks that were not finalized. If another block needs such a batch, the
     // batch is written again.
-    for (const id of this.#unpooled) if (!this.#options.mempool.held().has(id)) this.#forget(id)
+    for (const id of this.#unpooled) if (!this.#options.mempool.held().has(id)) this.forget(id)
     this.#unpooled.clear()
     this.#frames = this.#frames.filter((frame) => heightOf(frame) > height)
   }
 
-  #forget(id: BatchId): void {
+  /** Call when a batch has been deleted from disk. It is written again if it is needed later. */
+  forget(id: BatchId): void {
     this.#stored.delete(id)
     this.#batches.delete(id)
   }

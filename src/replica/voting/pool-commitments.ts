@@ -87,6 +87,8 @@ export class PoolCommitments {
       now: clock.nowMs(),
     })
     if (listing === undefined || (listing.entries.length === 0 && !evenIfEmpty)) return undefined
+    // Such a batch would not stay on disk (D1). The core asks again once the block is appended.
+    if (listing.batches.some(({ batch }) => head.isDeleting(batch.id))) return undefined
     for (const { batch, receivedAt } of listing.batches) {
       pendingWrites.addBatch(batch, receivedAt)
       batches.list(height, [batch])

@@ -34,6 +34,11 @@ export default [
     killedBy: 'gives the same signature for the same bytes',
   })),
   {
+    name: 'batch-listed-while-deleted',
+    patch: { file: 'replica/blocks/chain-head.ts', from: 'this.#deleting = deletedBatches', to: '' },
+    killedBy: 'a batch that returns to the pool while a block deletes it',
+  },
+  {
     name: 'proposal-lost-after-notarize',
     patch: {
       file: 'replica/voting/pending-writes.ts',

@@ -11,9 +11,11 @@ import { ChainHead } from '../../../../src/replica/blocks/chain-head.ts'
 import { BlockExecution } from '../../../../src/replica/blocks/execution.ts'
 import { openTrie } from '../../../../src/replica/blocks/open-trie.ts'
 import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
+import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
+import { PoolCommitments } from '../../../../src/replica/voting/pool-commitments.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { type CheckpointRule, executionsMax } from '../../../../src/trie/index.ts'
-import type { Batch, BlockId, Height } from '../../../../src/types/index.ts'
+import type { Batch, BatchId, BlockId, Height } from '../../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
@@ -75,6 +77,7 @@ async function aFollowerOf(
     batchOf: (id) => batches.get(id),
   })
   const appended: Height[] = []
+  const deleted: BatchId[] = []
   const work = new BlockWork({
     head,
     execution,
@@ -85,11 +88,56 @@ async function aFollowerOf(
     log,
     selfAt: () => 0,
     timers: { firstViewMs: 0 },
-    onFinal: ({ height }) => appended.push(height),
+    onFinal: ({ height, deletedBatches }) => {
+      appended.push(height)
+      deleted.push(...deletedBatches)
+    },
     onFatal: (error) => assert.fail(String(error)),
   })
-  return { work, head, appended, store, trie }
+  return { work, head, appended, deleted, store, trie, mempool, batches }
 }
+
+test('a batch that returns to the pool while a block deletes it is listed only after it is written again', async (t) => {
+  const chain = await ChainBuilder.create()
+  await chain.addBlock({ messages: [aMessage('final')] })
+  const { work, head, deleted, store, mempool, batches } = await aFollowerOf(chain)
+  const shared = { store, mempool, batches, head, clock: { nowMs: () => 1 } }
+  const pendingWrites = new PendingWrites(shared)
+  const commitments = new PoolCommitments({
+    ...shared,
+    pendingWrites,
+    core: { blocks: new Map(), commitments: new Map(), context: { height: 1 } },
+    sets: fixedSets(chain.genesis),
+    heights: { knownFinal: 0 },
+    // The commitment is made in advance, for a block that does not become final.
+    work: { executed: () => ({ header: { height: 1 }, content: { batchIds: [], messages: [] } }) },
+  })
+  const listed = (assuming?: string) =>
+    commitments.make({ height: 2, assuming, evenIfEmpty: true })?.entries.map(({ batchId }) => batchId)
+  const batch = chain.batch([aMessage('listed, and then dropped from the pool')])
+  batches.list(1, [batch])
+  pendingWrites.addBatch(batch, 1)
+  await pendingWrites.save()
+
+  const saveFinal = store.saveFinal.bind(store)
+  const listedDuringWrite: unknown[] = []
+  t.mock.method(store, 'saveFinal', (step) => {
+    mempool.add({ batch, receivedAt: 1, from: { kind: 'local' }, isPinned: false })
+    listedDuringWrite.push(listed('another block'))
+    return saveFinal(step)
+  })
+  await work.applySynced(await chain.readFinal(1))
+  assert.deepEqual(listedDuringWrite, [undefined])
+  assert.deepEqual(await store.loadPool(), [])
+
+  pendingWrites.onFinal(1, deleted)
+  assert.deepEqual(listed(), [batch.id])
+  await pendingWrites.save()
+  assert.deepEqual(
+    (await store.loadPool()).map((each) => each.batch.id),
+    [batch.id],
+  )
+})
 
 test('a check that block sync overtakes ends without a word, though the pages of its trie are gone', async () => {
   const chain = await ChainBuilder.create()

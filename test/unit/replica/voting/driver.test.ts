@@ -68,7 +68,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
   const { mempool = new Mempool({ maxBytes: 1e7, maxBatches: 100, reservedAuthors: [], nextHeight: 1 }) } =
     options
   const clock = { nowMs: () => 0, elapsedMs: () => 0, schedule: () => () => {} }
-  const head = { state, context } as unknown as ChainHead
+  const head = { state, context, isDeleting: () => false } as unknown as ChainHead
   const core = createState(voters)
   const inputs = new InputQueue()
   const pace = {
