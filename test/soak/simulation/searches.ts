@@ -19,19 +19,24 @@ interface Search {
 }
 
 /** A vacuous run, such as one whose nodes were all down whenever a client sent something, finds nothing. */
+async function violationIn(scenario: Scenario): Promise<string | undefined> {
+  const { violation } = await run(scenario)
+  return violation?.check === 'vacuous' ? undefined : violation?.text
+}
+
 function simulated(scenarioFor: (seed: number) => Scenario): Search {
+  return { seedsMax: 1_500, run: (seed) => violationIn(scenarioFor(seed)) }
+}
+
+/** A run with little time to settle comes first, to save time. A congested network may need longer, so the full run decides. */
+function among(faults: GenerateOptions['faults'], more: Partial<GenerateOptions> = {}): Search {
   return {
     seedsMax: 1_500,
     run: async (seed) => {
-      const { violation } = await run(scenarioFor(seed))
-      return violation?.check === 'vacuous' ? undefined : violation?.text
+      const scenario = generateScenario({ seed, faults, ...more })
+      return (await violationIn({ ...scenario, settleMs: 60_000 })) && violationIn(scenario)
     },
   }
-}
-
-/** The time to settle is short, so that a mutant which halts the chain shows sooner. */
-function among(faults: GenerateOptions['faults'], more: Partial<GenerateOptions> = {}): Search {
-  return simulated((seed) => ({ ...generateScenario({ seed, faults, ...more }), settleMs: 60_000 }))
 }
 
 function seam(name: CombinedScenarioName): Search {
