@@ -124,17 +124,20 @@ export class EraJoin {
 
   /** Fetches all validator set changes since genesis. Asks every peer, because a lagging one knows only the earlier
    *  changes and a Byzantine one may withhold some. */
-  #learnSets(): Promise<void> {
-    const { transport } = this.#options
-    return this.#source.askAll('links to the validator sets', async (peer) => {
+  async #learnSets(): Promise<void> {
+    const { transport, genesis, checkpoint } = this.#options
+    await this.#source.askAll('links to the validator sets', async (peer) => {
+      if (!this.#reachesCheckpoint) this.#sets = [{ from: 1, set: setOfGenesis(genesis) }]
       for (let after = -1; this.#newest.from - 1 > after; ) {
         after = this.#newest.from - 1
         const { links } = await transport.ask(peer, 'sets', after)
         for (const link of links) this.#takeLink(link)
-        this.#requireTrustedSet()
+        if (!this.#reachesCheckpoint && this.#newest.from >= (checkpoint?.from ?? 1))
+          throw new WrongAnswer('they lead past the validators of the checkpoint')
       }
       return true
     })
+    if (!this.#reachesCheckpoint) throw new SourceEnded("no peer has links to the checkpoint's validators")
   }
 
   #takeLink(link: Parameters<typeof readLink>[0]): void {
@@ -150,14 +153,11 @@ export class EraJoin {
     this.#sets.push({ from: read.from, set: read.set, link: { header, finalization } })
   }
 
-  /** Guards against a long-range attack: former validators could sign set changes that lead away from the checkpoint's
-   *  validators. */
-  #requireTrustedSet(): void {
-    const { checkpoint, genesis } = this.#options
-    if (checkpoint === undefined || this.#newest.from < checkpoint.from) return
-    if (this.#setAt(checkpoint.height + 1).hash === checkpoint.set.hash) return
-    this.#sets = [{ from: 1, set: setOfGenesis(genesis) }]
-    throw new WrongAnswer('they lead past the validators of the checkpoint')
+  /** Guards against a long-range attack: former validators could sign a history that leads away from the checkpoint's
+   *  validators, or never gets to them. Links are worthless until this is true. */
+  get #reachesCheckpoint(): boolean {
+    const { checkpoint } = this.#options
+    return checkpoint === undefined || this.#setAt(checkpoint.height + 1).hash === checkpoint.set.hash
   }
 
   /** Fetches the last block before the era, finalized by the validators of its height. */

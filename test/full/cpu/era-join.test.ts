@@ -15,7 +15,7 @@ import {
 import { keptFrom } from '../../../src/sequencing/index.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
 import { heightKey } from '../../../src/storage/keys.ts'
-import type { PeerId } from '../../../src/types/index.ts'
+import type { Checkpoint, PeerId } from '../../../src/types/index.ts'
 import { askBy } from '../../support/ask-by.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { aFollower } from '../../support/follower.ts'
@@ -47,7 +47,11 @@ async function aChain(height: number, store = new MemoryStore()): Promise<ChainB
 type RepliesTo = Record<'sets' | 'ids' | 'blocks', (peer: PeerId, request: never) => never>
 
 /** Joins from the chain's store. @param bend changes what the peer sends. */
-async function joined(chain: ChainBuilder, bend: (all: RepliesTo) => object = () => ({})) {
+async function joined(
+  chain: ChainBuilder,
+  bend: (all: RepliesTo) => object = () => ({}),
+  checkpoint?: Checkpoint,
+) {
   const { genesis } = chain
   const faults: string[] = []
   const transport = withDisk(chain.store, { onFault: (fault) => faults.push(fault) })
@@ -71,6 +75,7 @@ async function joined(chain: ChainBuilder, bend: (all: RepliesTo) => object = ()
     },
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     roundsMax: 2,
+    checkpoint,
   })
   const disk = new MemoryStore()
   const base = await join.run(disk).catch((error: unknown) => {
@@ -177,6 +182,37 @@ test('nothing that a peer makes up is taken', async () => {
     )
   }
   assert.equal((await joined(chain)).base, firstEra - 1)
+})
+
+test('a history whose validator sets stop short of the checkpoint is rejected, and does not hide the real one', async () => {
+  const create = () => ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
+  const growTo = async (chain: ChainBuilder, height: number) => {
+    while (chain.state.height < height) await chain.addBlock({ messages: [] })
+  }
+  const real = await create()
+  await growTo(real, 5)
+  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
+  await growTo(real, 10)
+  const checkpoint = { height: 10, blockId: real.state.blockId, from: 8, set: real.state.nextSet }
+  // State sync fetches no block as old as the checkpoint.
+  await growTo(real, 2 * eraBlocks)
+
+  for (const hasChange of [false, true]) {
+    const forged = await create()
+    await forged.addBlock({ messages: [] })
+    await forged.addBlock({ messages: hasChange ? [powerChange(forged, [1, 2, 1, 1])] : [] })
+    await growTo(forged, 2 * eraBlocks)
+    assert.equal((await joined(forged)).base, 2 * eraBlocks)
+    assert.equal((await joined(forged, undefined, checkpoint)).base, undefined)
+
+    const forger = withDisk(forged.store, { onFault: assert.fail })
+    const withForger = (all: RepliesTo) => ({
+      peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
+      sets: (peer, after) => (peer === 'forger' ? forger.ask(peer, 'sets', after) : all.sets(peer, after)),
+    })
+    const { base, faults } = await joined(real, withForger, checkpoint)
+    assert.deepEqual([base, faults], [2 * eraBlocks, []])
+  }
 })
 
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {

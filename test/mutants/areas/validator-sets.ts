@@ -63,6 +63,15 @@ export default [
     killedBy: 'not by a validator without power at that height',
   },
   {
+    name: 'state-sync-short-of-checkpoint',
+    patch: {
+      file: 'replica/sync/era-join.ts',
+      from: 'if (!this.#reachesCheckpoint) throw new SourceEnded',
+      to: 'if (false) throw new SourceEnded',
+    },
+    killedBy: 'a history whose validator sets stop short of the checkpoint',
+  },
+  {
     name: 'set-of-a-notarized-block',
     patch: [
       {
