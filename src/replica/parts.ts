@@ -91,7 +91,19 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const mempool = openPool({ sets, settings, nextHeight: state.height + 1 })
   const orphans = new Orphans(mempool)
   const batches = new HeldBatches(mempool, orphans)
-  const head = new ChainHead({ genesis, store, sets, checkpoint, mempool, batches, selfAt, state, trie })
+  const pendingWrites = new PendingWrites({ store, mempool, clock })
+  const head = new ChainHead({
+    genesis,
+    store,
+    sets,
+    checkpoint,
+    mempool,
+    batches,
+    selfAt,
+    state,
+    trie,
+    onDeleted: (id) => pendingWrites.forget(id),
+  })
   const verifySigned = createSignedVerifier(genesis, schemes)
   const attesting = new Attesting({
     genesis,
@@ -115,6 +127,7 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
     mempool,
     orphans,
     batches,
+    pendingWrites,
     head,
     blockPace: new BlockPace(),
     core: createState(head.context().voters, deltaMs),
@@ -125,9 +138,8 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
 /** First stage: this node batches a client's message, adds the batch to the pool and persists it. */
 function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const { genesis, settings, store, keys, transport, clock, log, fewestEraBlocks, onFatal } = options
-  const { core, inputs, mempool, orphans, batches, head, blockPace, verifySigned } = common
+  const { core, inputs, mempool, orphans, batches, pendingWrites, head, blockPace, verifySigned } = common
   const validation = { genesis, head, store, clock, verifySigned, fewestEraBlocks }
-  const pendingWrites = new PendingWrites({ store, mempool, clock })
   const poolWork = new PoolWork({ mempool, inputs })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
@@ -148,7 +160,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     backlogMaxMs: settings.backlogMaxMs,
   })
   const evidence = new EvidenceReports({ genesis, store, head, submissions, transport, log, onFatal })
-  return { pendingWrites, poolWork, admission, own, renewal, submissions, evidence }
+  return { poolWork, admission, own, renewal, submissions, evidence }
 }
 
 /** Second stage: nodes fetch batches that gossip lost, and build a block from the batches that validators list. */

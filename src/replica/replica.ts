@@ -347,11 +347,7 @@ export class Replica {
     fetcher.settle(event.height, batchIds)
     missing.settle(event.height)
     if (this.sets.isOutdated) this.#halt()
-    else
-      driver.onFinal(
-        [...event.removedBatches, ...event.deletedBatches],
-        this.#signedEarlier(event.height + 1),
-      )
+    else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
     awaited.poll()
     links.onHeight()
     this.attesting.lists.onFinal()

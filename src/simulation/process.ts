@@ -264,16 +264,7 @@ export class SimulatedProcess {
       if (final === undefined) return
       const messages = messagesOf(final)
       const messageIds = messages.map(({ id }) => id)
-      events.onFinal({
-        height,
-        final,
-        messages,
-        messageIds,
-        expired: [],
-        refused: [],
-        removedBatches: [],
-        deletedBatches: new Set(),
-      })
+      events.onFinal({ height, final, messages, messageIds, expired: [], refused: [], removedBatches: [] })
     }
   }
 

@@ -35,17 +35,14 @@ export interface FinalEvent {
   readonly messageIds: readonly MessageId[]
   readonly expired: readonly MessageId[]
   readonly refused: readonly { readonly id: MessageId; readonly reason: string }[]
-  /** Batches that left the pool. */
   readonly removedBatches: readonly BatchId[]
-  /** Batches deleted from the pool on disk, including the block's own. The pool may still hold one, if a batch that
-   *  arrived during the write has made it useful again. */
-  readonly deletedBatches: ReadonlySet<BatchId>
 }
 
 export class ChainHead {
   readonly #store: ChainStore
   readonly #mempool: Mempool
   readonly #batches: HeldBatches
+  readonly #onDeleted: ((id: BatchId) => void) | undefined
   readonly #sets: Pick<ValidatorSets, 'advance'>
   readonly #faultModel: FaultModel
   readonly #selfAt: (height: Height) => ValidatorIndex | undefined
@@ -59,6 +56,9 @@ export class ChainHead {
     mempool: Mempool
     /** Absent if the node signs nothing. */
     batches?: HeldBatches
+    /** Called for each batch that a block has deleted from the pool on disk. The pool may still hold the batch, if
+     *  another that arrived during the write has made it useful again. */
+    onDeleted?: (id: BatchId) => void
     /** Notified of each new validator set, synchronously with the update of `state`. */
     sets: Pick<ValidatorSets, 'advance'>
     genesis: Pick<Genesis, 'faultModel'>
@@ -74,6 +74,7 @@ export class ChainHead {
     this.#store = options.store
     this.#mempool = options.mempool
     this.#batches = options.batches ?? new HeldBatches(options.mempool)
+    this.#onDeleted = options.onDeleted
     this.#sets = options.sets
     this.#faultModel = options.genesis.faultModel
     this.#selfAt = options.selfAt ?? (() => undefined)
@@ -147,8 +148,7 @@ export class ChainHead {
       nextHeight: height + 1,
       invalid: refused.map(({ id }) => id),
     }
-    const deletedBatches = new Set([...content.batchIds, ...this.#uselessWith(settlement, height)])
-    this.#deleting = deletedBatches
+    this.#deleting = new Set([...content.batchIds, ...this.#uselessWith(settlement, height)])
     const expired = [
       ...new Set([...expiredIn(executed, this.#state.set), ...this.#mempool.expiredWith(settlement)]),
     ]
@@ -157,7 +157,7 @@ export class ChainHead {
       skipped: content.skipped,
       keepsIds: this.#state.set.eraBlocks > 0,
       trie,
-      removedPoolBatches: [...deletedBatches],
+      removedPoolBatches: [...this.#deleting],
       convicted,
       ...(changed === current ? {} : { changedSet: changed }),
       refusals: [
@@ -170,8 +170,9 @@ export class ChainHead {
         })),
       ],
     })
+    for (const id of this.#deleting) this.#onDeleted?.(id)
     this.#deleting = new Set()
-    const { removed: removedBatches } = this.#mempool.settle(settlement)
+    const settled = this.#mempool.settle(settlement)
     this.#batches.settle(height)
     this.#state = advance(this.#state, {
       block: final.block,
@@ -184,7 +185,7 @@ export class ChainHead {
     this.#sets.advance(height, changed, this.#state.time)
     if (changed.eraBlocks !== current.eraBlocks) this.#mempool.redate()
     const { messages } = content
-    return { height, final, messages, messageIds, expired, refused, removedBatches, deletedBatches }
+    return { height, final, messages, messageIds, expired, refused, removedBatches: settled.removed }
   }
 
   async #appendToTrie({ state, content }: Executed): Promise<TrieWrites> {

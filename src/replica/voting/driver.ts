@@ -58,7 +58,7 @@ export class Driver {
   }
 
   /** Call when a block has been appended. The next height starts before any queued input.
-   *  @param goneBatches the batches that left the pool or were deleted from disk when the block was appended.
+   *  @param goneBatches the block's batches, and the other batches that left the pool when the block was appended.
    *  @param restored signatures that this validator has already made for the next height, and that the core does not
    *  know of. */
   onFinal(goneBatches: Iterable<BatchId>, restored?: RestoredHeight): void {

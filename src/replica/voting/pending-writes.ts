@@ -80,7 +80,7 @@ export class PendingWrites {
   }
 
   /** Call when a block has been appended.
-   *  @param goneBatches the batches that left the pool or were deleted from disk when the block was appended. */
+   *  @param goneBatches the block's batches, and the other batches that left the pool when the block was appended. */
   onFinal(height: Height, goneBatches: Iterable<BatchId>): void {
     for (const id of goneBatches) this.forget(id)
     // The remaining unpooled batches belong to blocks that were not finalized. If another block needs such a batch, the

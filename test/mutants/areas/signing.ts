@@ -35,7 +35,11 @@ export default [
   })),
   {
     name: 'batch-listed-while-deleted',
-    patch: { file: 'replica/blocks/chain-head.ts', from: 'this.#deleting = deletedBatches', to: '' },
+    patch: {
+      file: 'replica/blocks/chain-head.ts',
+      from: 'return this.#deleting.has(id)',
+      to: 'return false',
+    },
     killedBy: 'a batch that returns to the pool while a block deletes it',
   },
   {

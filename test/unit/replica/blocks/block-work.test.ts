@@ -15,7 +15,7 @@ import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
 import { PoolCommitments } from '../../../../src/replica/voting/pool-commitments.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { type CheckpointRule, executionsMax } from '../../../../src/trie/index.ts'
-import type { Batch, BatchId, BlockId, Height } from '../../../../src/types/index.ts'
+import type { Batch, BlockId, Height } from '../../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
@@ -61,7 +61,9 @@ async function aFollowerOf(
   const mempool = new Mempool({ maxBytes: 1e7, maxBatches: 100, reservedAuthors: [], nextHeight: 1 })
   const trie = openTrie({ store, rule })
   const batches = new HeldBatches({ get: (id) => held.find((batch) => batch.id === id) })
+  const pendingWrites = new PendingWrites({ store, mempool })
   const head = new ChainHead({
+    onDeleted: (id) => pendingWrites.forget(id),
     store,
     mempool,
     batches,
@@ -77,7 +79,6 @@ async function aFollowerOf(
     batchOf: (id) => batches.get(id),
   })
   const appended: Height[] = []
-  const deleted: BatchId[] = []
   const work = new BlockWork({
     head,
     execution,
@@ -88,24 +89,22 @@ async function aFollowerOf(
     log,
     selfAt: () => 0,
     timers: { firstViewMs: 0 },
-    onFinal: ({ height, deletedBatches }) => {
-      appended.push(height)
-      deleted.push(...deletedBatches)
-    },
+    onFinal: ({ height }) => appended.push(height),
     onFatal: (error) => assert.fail(String(error)),
   })
-  return { work, head, appended, deleted, store, trie, mempool, batches }
+  return { work, head, appended, store, trie, mempool, batches, pendingWrites }
 }
 
 test('a batch that returns to the pool while a block deletes it is listed only after it is written again', async (t) => {
   const chain = await ChainBuilder.create()
   await chain.addBlock({ messages: [aMessage('final')] })
-  const { work, head, deleted, store, mempool, batches } = await aFollowerOf(chain)
-  const shared = { store, mempool, batches, head, clock: { nowMs: () => 1 } }
-  const pendingWrites = new PendingWrites(shared)
+  const { work, head, store, mempool, batches, pendingWrites } = await aFollowerOf(chain)
   const commitments = new PoolCommitments({
-    ...shared,
+    mempool,
+    batches,
+    head,
     pendingWrites,
+    clock: { nowMs: () => 1 },
     core: { blocks: new Map(), commitments: new Map(), context: { height: 1 } },
     sets: fixedSets(chain.genesis),
     heights: { knownFinal: 0 },
@@ -130,7 +129,6 @@ test('a batch that returns to the pool while a block deletes it is listed only a
   assert.deepEqual(listedDuringWrite, [undefined])
   assert.deepEqual(await store.loadPool(), [])
 
-  pendingWrites.onFinal(1, deleted)
   assert.deepEqual(listed(), [batch.id])
   await pendingWrites.save()
   assert.deepEqual(
