@@ -51,7 +51,7 @@ export class BatchFetcher {
    *  height leaves time for only one request. Without this record, that request would always go to the same peer, which
    *  may be Byzantine or a standby. */
   readonly #failedMs = new Map<PeerId, number>()
-  #nextRound: { readonly atMs: number; readonly cancel: () => void } | undefined
+  #cancelRound: (() => void) | undefined
   #isStopped = false
   #settledHeight: Height = 0
 
@@ -107,23 +107,17 @@ export class BatchFetcher {
 
   stop(): void {
     this.#isStopped = true
-    this.#nextRound?.cancel()
+    this.#cancelRound?.()
     this.#wants.clear()
   }
 
-  /** Ensures that a round starts within `delayMs`. */
   #scheduleRound(delayMs: number): void {
-    if (this.#isStopped || this.#wants.size === 0) return
-    const { clock } = this.#options
-    const atMs = clock.elapsedMs() + delayMs
-    if (this.#nextRound !== undefined && this.#nextRound.atMs <= atMs) return
-    this.#nextRound?.cancel()
-    const cancel = clock.schedule(delayMs, () => {
-      this.#nextRound = undefined
+    if (this.#isStopped || this.#cancelRound !== undefined || this.#wants.size === 0) return
+    this.#cancelRound = this.#options.clock.schedule(delayMs, () => {
+      this.#cancelRound = undefined
       this.#round()
       this.#scheduleRound(roundMs)
     })
-    this.#nextRound = { atMs, cancel }
   }
 
   #round(): void {

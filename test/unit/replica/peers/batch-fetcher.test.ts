@@ -11,7 +11,7 @@ const batch = (id: string) => ({ id }) as Batch
 
 function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, requestMs = 1_000 } = {}) {
   let passedMs = 0
-  const timers = new Set<{ delayMs: number; action: () => void }>()
+  const due: (() => void)[] = []
   const requests: { peer: PeerId; wanted: readonly BatchId[]; reply: (batches: readonly Batch[]) => void }[] =
     []
   const taken: string[] = []
@@ -30,10 +30,9 @@ function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, reque
     },
     clock: {
       elapsedMs: () => passedMs + requestMs * requests.length,
-      schedule: (delayMs, action) => {
-        const timer = { delayMs, action }
-        timers.add(timer)
-        return () => timers.delete(timer)
+      schedule: (_delayMs, action) => {
+        due.push(action)
+        return () => undefined
       },
     },
     log,
@@ -41,15 +40,12 @@ function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, reque
     onBatch: ({ id }) => taken.push(id),
   })
   const runDue = () => {
-    const due = [...timers]
-    timers.clear()
-    for (const { action } of due) action()
+    for (const action of due.splice(0)) action()
   }
   const pass = (ms: number) => {
     passedMs += ms
   }
-  const delays = () => [...timers].map(({ delayMs }) => delayMs)
-  return { fetcher, requests, taken, runDue, pass, delays }
+  return { fetcher, requests, taken, runDue, pass }
 }
 
 test('a batch that is listed anew is asked for although each height was over before the patience with it', async () => {
@@ -131,19 +127,6 @@ test('nothing is taken after the end', async () => {
   requests[0]?.reply([batch('a')])
   await turn()
   assert.deepEqual(taken, [])
-})
-
-test('a batch that a block waits for is requested at once, even if a later round is scheduled', () => {
-  for (const id of ['a', 'b']) {
-    const { fetcher, requests, runDue, delays } = aFetcher()
-    fetcher.want('a', { height: 7, holders: [2], isUrgent: false })
-    assert.deepEqual(delays(), [50])
-    fetcher.want(id, { height: 7, holders: [2], isUrgent: true })
-    fetcher.want('c', { height: 7, holders: [2], isUrgent: false })
-    assert.deepEqual(delays(), [0])
-    runDue()
-    assert.deepEqual(requests[0]?.wanted, [id])
-  }
 })
 
 test('a batch that a block waits for is asked of the next peer after 125 ms, or a tenth of the bound on delays', () => {
