@@ -1,5 +1,6 @@
 // 300 followers that all know one bootstrap address. The validator is a real node. The others are stand-ins in this
 // process: real networks without a chain, which relay gossip but cannot repair a lost frame.
+// Their one thread needs most of a core. With much less, their requests time out and they reconnect without end.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
