@@ -18,6 +18,15 @@ export interface Sodium {
 /** Undefined if libsodium cannot be loaded. */
 export const sodium = loadSodium()
 
+/** Logs a warning if libsodium cannot be loaded. */
+export function warnWithoutSodium(log: { warn(fields: object, text: string): void }): void {
+  if (sodium !== undefined) return
+  log.warn(
+    {},
+    'cannot load libsodium, which on Linux needs glibc 2.33 or newer; signatures and X25519 use OpenSSL, and the VRF runs in JavaScript, which is slower and may not take constant time',
+  )
+}
+
 /** Returns undefined if the package has no binary for this platform. Callers then fall back to slower code. */
 function loadSodium(): Sodium | undefined {
   try {

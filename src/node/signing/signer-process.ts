@@ -11,6 +11,7 @@ import {
   publicKeyOf,
   signingInput,
   verifySignature,
+  warnWithoutSodium,
 } from '../../crypto/native/index.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
 import { HomeError, homePaths } from '../../home/home.ts'
@@ -168,6 +169,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       const port = typeof address === 'object' && address !== null ? address.port : listen.port
       addresses.push(formatSignerAddress({ host: listen.host, port, key: identity.publicKey }))
     }
+    warnWithoutSodium(log)
     log.info(
       { votingKey, signatures: signatureCount(record.number), addresses },
       'signer ready for node connections',

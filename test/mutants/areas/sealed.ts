@@ -90,4 +90,16 @@ export default [
     patch: { file: 'sealed/reader.ts', from: ' && opensAt - time <= windowMs', to: '' },
     killedBy: 'rounds follow each other',
   },
+  {
+    name: 'x25519-in-javascript',
+    patch: [
+      { file: 'crypto/native/x25519.ts', from: 'return x25519BySsl(', to: 'return portable.scalarMult(' },
+      {
+        file: 'crypto/native/x25519.ts',
+        from: 'import { sodium }',
+        to: "import { x25519 as portable } from '@noble/curves/ed25519.js'\nimport { sodium }",
+      },
+    ],
+    killedBy: 'X25519 uses OpenSSL if libsodium does not load',
+  },
 ] satisfies Mutant[]
