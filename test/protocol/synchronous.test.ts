@@ -6,8 +6,10 @@ import { describe, test } from 'node:test'
 import { step } from '../../src/consensus/index.ts'
 import { thresholdsOf } from '../../src/quorum/index.ts'
 import {
+  aBlock,
   aCertificate,
   aPoolCommitment,
+  aProposal,
   aVote,
   only,
   proposalsIn,
@@ -86,6 +88,36 @@ describe('V2s', () => {
       core.startsHeight(2)
       assert.deepEqual(votes(core), expected, `${waitedMs} ms`)
     }
+  })
+
+  test('counts from the arrival of a certificate, even if buffered votes before it complete the same one', () => {
+    for (const [voters, signers] of [
+      [plain, strong],
+      [strong, plain],
+      [strong, strong],
+    ])
+      for (const [waitedMs, expected] of [
+        [1_999, ['finalize 0 A']],
+        [2_000, []],
+      ]) {
+        const core = new SynchronousCore()
+        for (const validator of voters) core.gets({ kind: 'vote', vote: aVote({ height: 2, validator }) })
+        core.getsCertificate({ height: 2, signers })
+        core.at(waitedMs)
+        core.startsHeight(2)
+        assert.deepEqual(votes(core), expected, `${voters} and ${signers}, ${waitedMs} ms`)
+      }
+  })
+
+  test('counts from the start of the height for a notarization that only buffered votes complete', () => {
+    const core = new SynchronousCore()
+    for (const validator of plain) core.gets({ kind: 'vote', vote: aVote({ height: 2, validator }) })
+    core.at(5_000)
+    assert.equal(only(core.startsHeight(2), 'forward-certificate').length, 1)
+    core.at(6_999, { kind: 'woken' })
+    assert.deepEqual(votes(core), [])
+    core.at(7_000)
+    assert.deepEqual(votes(core), ['finalize 0 A'])
   })
 
   test('finalizes one block of a height', () => {
@@ -351,6 +383,36 @@ describe('A1', () => {
     core.at(2_500)
     core.getsCertificate({ signers: strong, view: 1 })
     assert.deepEqual(votes(core), ['notarize 0 A', 'finalize 1 A'])
+  })
+
+  test('finalizes nothing that was buffered until then, even if votes before it complete a notarization', () => {
+    const block = aBlock({ height: 2 })
+    for (const input of [
+      { kind: 'proposal', proposal: aProposal({ block }) },
+      { kind: 'certificate', certificate: aCertificate({ height: 2, signers: strong }) },
+    ])
+      for (const [arrivedMs, expected] of [
+        [2_000, []],
+        [2_001, ['finalize 0 A']],
+      ]) {
+        const core = new SynchronousCore({ isPresent: false })
+        core.gets({ kind: 'back' })
+        for (const validator of strong) core.gets({ kind: 'vote', vote: aVote({ height: 2, validator }) })
+        core.at(arrivedMs, input)
+        core.at(2_500)
+        core.startsHeight(2)
+        assert.deepEqual(votes(core), expected, `${input.kind} at ${arrivedMs} ms`)
+      }
+  })
+
+  test('a validator that starts its height over is away, because it has lost the times of arrival', () => {
+    const core = new SynchronousCore()
+    core.getsCertificate({ signers: plain })
+    core.at(1_900)
+    assert.deepEqual(only(core.startsHeight(1), 'away'), [{ kind: 'away', reason: 'height-restarted' }])
+    core.at(3_000)
+    core.getsCertificate({ signers: strong })
+    assert.deepEqual(votes(core), [])
   })
 
   test('a timer that ends more than D/4 late shows a pause', () => {

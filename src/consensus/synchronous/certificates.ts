@@ -23,7 +23,7 @@ import {
 import type { Input, Voters } from '../input.ts'
 import type { Output } from '../output.ts'
 import { type SynchronousCore, type SynchronousViewState, viewOf } from '../state.ts'
-import type { Synchrony } from './state.ts'
+import { earliest, type Synchrony } from './state.ts'
 
 /** Counts a vote, which may complete a certificate or make a notarization strong (V8s). */
 export function noteVote(state: SynchronousCore, vote: Verified<Vote>, outputs: Output[]): void {
@@ -34,9 +34,8 @@ export function noteVote(state: SynchronousCore, vote: Verified<Vote>, outputs: 
     (view) => contradictedIn(view, vote) ?? otherFinalize(state, vote),
   )
   if (!isCounted) return
-  const { synchrony } = state
-  // Even if this vote was buffered, a certificate that it completes counts as arriving now and is therefore forwarded.
-  synchrony.arrivedMs = synchrony.nowMs
+  // Votes are not forwarded. So even if this one was buffered, a certificate that it completes arrives only now.
+  state.synchrony.arrivedMs = state.synchrony.nowMs
   const certificate = certificateOf(state, vote) ?? heldFor(viewOf(state, vote.view), vote)
   if (certificate !== undefined) noteCertificate(state, certificate, outputs)
 }
@@ -50,20 +49,27 @@ export function noteCertificate(
   if (!noteSigners(state, certificate)) return
   const view = viewOf(state, certificate.view)
   const { synchrony } = state
+  const { synchronous } = view
+  synchronous.heardMs = earliest(synchronous.heardMs, synchrony)
   switch (certificate.kind) {
     case 'nullification':
       if (view.nullification !== undefined) return
       view.nullification = certificate
-      view.synchronous.heardMs ??= synchrony.arrivedMs
       announce(synchrony, certificate, outputs)
       enterView(state, certificate.view + 1)
       return
     case 'notarization': {
+      synchronous.firstMs = earliest(synchronous.firstMs, synchrony)
       const joined = joinNotarization(state, view, certificate)
       if (joined === undefined) return
       if (view.notarization === undefined || view.notarization.blockId === joined.blockId)
         view.notarization = joined
-      announce(synchrony, joined, outputs)
+      // Even if the certificate was buffered and forwarded, the merged one is new.
+      announce(
+        joined === certificate ? synchrony : { ...synchrony, arrivedMs: synchrony.nowMs },
+        joined,
+        outputs,
+      )
       followNotarization(state, certificate, outputs)
       return
     }
@@ -131,15 +137,9 @@ function joinNotarization(
   if (held?.strongMs !== undefined) return undefined
   const votes = [...notarizes.values()].filter(({ blockId }) => blockId === certificate.blockId)
   const joined = joinedWith(certificate, [...(held?.certificate.signatures ?? []), ...votes])
-  const { arrivedMs, nowMs } = synchrony
-  synchronous.firstMs ??= arrivedMs
-  synchronous.heardMs ??= arrivedMs
-  const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs }
+  const known = { certificate: joined, notedMs: held?.notedMs ?? synchrony.nowMs }
   const isJoinedStrong = isStrongBy(context.voters, joined)
-  // The notarization became strong only through this merge, so the strong version has not been forwarded. Counting it
-  // as arriving now makes `announce` forward it.
-  if (isJoinedStrong && !isStrongBy(context.voters, certificate)) synchrony.arrivedMs = nowMs
-  const strong = isJoinedStrong ? { strongMs: synchrony.arrivedMs } : {}
+  const strong = isJoinedStrong ? { strongMs: synchrony.nowMs } : {}
   synchronous.notarizations.set(certificate.blockId, { ...known, ...strong })
   notarized.add(certificate.blockId)
   return held === undefined || isJoinedStrong ? joined : undefined

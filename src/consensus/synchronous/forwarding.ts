@@ -9,7 +9,7 @@ import { keepProposal } from '../proposals.ts'
 import { type SynchronousCore, viewOf, viewsAhead, viewsBehind } from '../state.ts'
 import { equalBytes } from '../../util/bytes.ts'
 import { noteCertificate } from './certificates.ts'
-import type { Synchrony, SynchronousView } from './state.ts'
+import { earliest, type Synchrony, type SynchronousView } from './state.ts'
 
 /** Two proposals in one view prove that the leader equivocated and that its block may not be unique. */
 const proposalsMax = 2
@@ -66,13 +66,14 @@ function noteCommitmentTime(
 
 /** Records a block proposed by the view's leader, and forwards the proposal if it is one of the first two. */
 function noteProposed(
-  { arrivedMs, nowMs }: Synchrony,
+  synchrony: Synchrony,
   { synchronous, proposal }: { readonly synchronous: SynchronousView; readonly proposal: Proposal },
   outputs: Output[],
 ): void {
+  const { arrivedMs, nowMs } = synchrony
+  synchronous.heardMs = earliest(synchronous.heardMs, synchrony)
   if (synchronous.proposed.has(proposal.blockId) || synchronous.proposed.size === proposalsMax) return
   synchronous.proposed.set(proposal.blockId, { proposal: alone(proposal), arrivedMs })
-  synchronous.heardMs ??= arrivedMs
   if (arrivedMs === nowMs) outputs.push(passedOn(proposal))
 }
 

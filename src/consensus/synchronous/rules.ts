@@ -160,10 +160,10 @@ function highestBelow(state: SynchronousCore): Notarization | undefined {
  *  @param byMs ignores anything that arrived after this time. */
 function rankAt(
   view: View,
-  { arrivedMs, strongMs }: HeldNotarization,
+  { notedMs, strongMs }: HeldNotarization,
   byMs = Number.POSITIVE_INFINITY,
 ): number {
-  if (arrivedMs > byMs) return 0
+  if (notedMs > byMs) return 0
   return 2 * view + (strongMs !== undefined && strongMs <= byMs ? 2 : 1)
 }
 

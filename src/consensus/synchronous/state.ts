@@ -6,10 +6,11 @@ import type { Input } from '../input.ts'
 /** V8t: nothing is signed for height h until D after height h − `heightsBehind` started. */
 export const heightsBehind = 32
 
-/** A notarization with its arrival times. */
+/** A notarization, with the times that decide whether it counts for a lock (V1s). For a buffered one they are the start
+ *  of the height, which precedes every lock. */
 export interface HeldNotarization {
   readonly certificate: Notarization
-  readonly arrivedMs: number
+  readonly notedMs: number
   /** When the notarization became strong: signed by so much power that any two such groups share an honest
    *  validator. */
   readonly strongMs?: number
@@ -68,6 +69,12 @@ export interface Synchrony {
   certifiedTo: Height
   /** Messages for heights up to this one may have been dropped, because this node was far behind. */
   missedTo: Height
+}
+
+/** The earlier of a known time and the current input's arrival. Inputs are not processed in order of arrival: when a
+ *  height starts, restored certificates and those that buffered votes complete can precede buffered ones. */
+export function earliest(knownMs: number | undefined, { arrivedMs }: Synchrony): number {
+  return Math.min(knownMs ?? arrivedMs, arrivedMs)
 }
 
 export function createSynchrony(deltaMs: number): Synchrony {

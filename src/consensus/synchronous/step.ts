@@ -89,6 +89,8 @@ function startHeight(
   outputs: Output[],
 ): void {
   const { synchrony } = state
+  // A height that starts over loses its arrival times and proposals, as it does in a crash.
+  const isRestart = context.height === state.context.height
   resetHeightTimes(state)
   beginHeight(state, context, outputs)
   // Skip the other models' grace period for late commitments: rule P1s has its own waits.
@@ -99,9 +101,9 @@ function startHeight(
     for (const vote of restored.votes) noteVote(state, vote, outputs)
     resume(state, outputs)
   }
-  if (context.height <= synchrony.missedTo) {
+  if (isRestart || context.height <= synchrony.missedTo) {
     goOffline(synchrony)
-    outputs.push({ kind: 'away', reason: 'far-behind' })
+    outputs.push({ kind: 'away', reason: isRestart ? 'height-restarted' : 'far-behind' })
   }
   for (const { input, arrivedMs } of takeKept(synchrony, context.height)) {
     synchrony.arrivedMs = arrivedMs

@@ -2,17 +2,19 @@
 // validator draws conclusions from silence, so one that has not been listening must not vote until it has asked the
 // others. A watchdog tick detects pauses of the process or machine. The clocks are also checked before each vote,
 // because after a pause a process's timers fire before its sockets are read.
+import type { Output } from '../../consensus/index.ts'
 import type { Clock, Log } from '../ports.ts'
 import type { InputQueue } from '../voting/input-queue.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
+
+/** One of the core's timers fired late, it learned of many heights at once, or it started its height over. */
+export type CoreAwayReason = Extract<Output, { kind: 'away' }>['reason']
 
 export type AwayReason =
   | 'started'
   /** A tick was late by the monotonic or the wall clock. */
   | 'paused'
-  /** Reported by the core: one of its timers fired late, or it learned of many heights at once. */
-  | 'late-timer'
-  | 'far-behind'
+  | CoreAwayReason
   /** Less than a quorum has been reachable for D. */
   | 'cut-off'
 
@@ -36,6 +38,8 @@ const texts: Record<Exclude<AwayReason, 'started'>, string> = {
   'late-timer': 'a timer fired late; checking with the other validators before voting again',
   'far-behind':
     'this node learned of many blocks at once; checking with the other validators before voting again',
+  'height-restarted':
+    'signing was enabled or disabled; checking with the other validators before voting again',
   'cut-off': 'too few validators are reachable; voting is paused',
 }
 
@@ -90,7 +94,7 @@ export class Away {
   }
 
   /** Call when the core considers itself offline. */
-  onAway(reason: 'late-timer' | 'far-behind'): void {
+  onAway(reason: CoreAwayReason): void {
     this.#leave(reason)
   }
 

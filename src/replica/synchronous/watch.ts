@@ -14,7 +14,7 @@ import type { PeerHeights } from '../peers/peer-heights.ts'
 import type { Log } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
-import { Away, type AwayOptions } from './away.ts'
+import { Away, type AwayOptions, type CoreAwayReason } from './away.ts'
 import { ForkSearch, type ForkSearchOptions } from './fork-search.ts'
 import { type ForkStore, Forks, type ForksOptions } from './forks.ts'
 
@@ -115,7 +115,7 @@ export class Synchrony {
   }
 
   /** A1: the core signs no votes until it gets `back`. */
-  onAway(reason: 'late-timer' | 'far-behind'): void {
+  onAway(reason: CoreAwayReason): void {
     this.#away?.onAway(reason)
   }
 

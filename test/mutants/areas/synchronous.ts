@@ -173,13 +173,13 @@ export default [
     patch: [
       {
         file: certificates,
-        from: 'announce(synchrony, joined, outputs)',
-        to: 'const { length } = outputs\n        announce(synchrony, joined, outputs)\n        if ((view.synchronous.notarizations.get(joined.blockId) as { plain?: true }).plain) outputs.length = length + 1',
+        from: 'followNotarization(state, certificate, outputs)',
+        to: 'if (isHeld) outputs.pop()\n      followNotarization(state, certificate, outputs)',
       },
       {
         file: certificates,
-        from: 'const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs }',
-        to: 'const known = { certificate: joined, arrivedMs: held?.arrivedMs ?? arrivedMs, ...(held === undefined ? {} : { plain: true }) }',
+        from: 'const joined = joinNotarization(',
+        to: 'const isHeld = view.notarized.has(certificate.blockId)\n      const joined = joinNotarization(',
       },
       severalBlocks,
     ],
@@ -298,5 +298,28 @@ export default [
       severalBlocks,
     ],
     killedBy: 'finalizes nothing when 2D are over',
+  },
+  {
+    name: 'first-notarization-processed',
+    patch: {
+      file: certificates,
+      from: 'synchronous.firstMs = earliest(synchronous.firstMs, synchrony)',
+      to: 'synchronous.firstMs ??= synchrony.arrivedMs',
+    },
+    killedBy: 'counts from the arrival of a certificate',
+  },
+  ...[certificates, 'consensus/synchronous/forwarding.ts'].map((file) => ({
+    name: `first-${file === certificates ? 'certificate' : 'proposal'}-processed`,
+    patch: {
+      file,
+      from: 'synchronous.heardMs = earliest(synchronous.heardMs, synchrony)',
+      to: 'synchronous.heardMs ??= synchrony.arrivedMs',
+    },
+    killedBy: 'finalizes nothing that was buffered until then',
+  })),
+  {
+    name: 'restarted-height-not-away',
+    patch: { file: 'consensus/synchronous/step.ts', from: 'if (isRestart || ', to: 'if (' },
+    killedBy: 'a validator that starts its height over is away',
   },
 ] satisfies Mutant[]
