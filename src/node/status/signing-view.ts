@@ -2,8 +2,7 @@
 // validators' status is inferred from recent blocks.
 import type { SigningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
-import { isQuorum, powerOf } from '../../quorum/index.ts'
-import { type AnySigning, needsAll, type Replica } from '../../replica/index.ts'
+import { type AnySigning, areQuorum, needsAll, othersOf, type Replica } from '../../replica/index.ts'
 import { isDecidedAt } from '../../storage/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
@@ -97,13 +96,13 @@ export function ownSigning(sources: SigningSources): SigningView {
  *  may never get there: an earlier release set that height even if this validator was needed for a quorum, and other
  *  validators can fail or leave in the meantime. */
 function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
-  const { powers, thresholds } = replica.sets.newest
-  const running = [...powers.keys()].filter(
-    (each) => each !== self && !isAway(presence, each) && replica.firstHeightOf(each) === undefined,
+  const rules = [replica.sets.next, replica.sets.newest]
+  const running = othersOf(rules, self).filter(
+    (each) => !isAway(presence, each) && replica.firstHeightOf(each) === undefined,
   )
-  if (isQuorum(thresholds, powerOf(powers, running)))
+  if (areQuorum(rules, running))
     return 'a quorum of the other validators must be online to produce the earlier blocks'
-  const remedy = remedyOf(signing, needsAll({ powers, thresholds }, self) ? '' : ' --now')
+  const remedy = remedyOf(signing, needsAll(rules, self) ? '' : ' --now')
   return `too few other validators are online and signing to produce the earlier blocks; if that will not change and no other process is using this key, ${remedy}`
 }
 
@@ -121,7 +120,7 @@ function finalByRecord(
   const hasChosen = signing
     .earlier(voted)
     .some(({ subject: { kind } }) => kind === 'notarize' || kind === 'finalize')
-  return hasChosen && isQuorum(sets.newest.thresholds, sets.newest.powers[validator] ?? 0) ? voted : voted - 1
+  return hasChosen && areQuorum([sets.next, sets.newest], [validator]) ? voted : voted - 1
 }
 
 /** Why an incoming validator could not sign from its first height, which may be only three above its latest block

@@ -1,9 +1,19 @@
 // Decides when, and from which height, a validator with a gap in its signing record may sign again (protocol D7 to D9).
 // The record is the file of the validator's latest signatures. It has a gap if it may lack some of them, for example
 // because the file was lost. The gap stays open until the recovery ends. Pure functions.
-import type { NetworkRules } from '../../codec/index.ts'
+import { type NetworkRules, rulesOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
-import type { Height, ValidatorIndex } from '../../types/index.ts'
+import type { Genesis, Height, ValidatorIndex, ValidatorSet } from '../../types/index.ts'
+
+/** Voting powers and thresholds of the next two heights. If they differ, every condition must hold under both. */
+export type NextRules = readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
+
+export function nextRulesOf(
+  { faultModel }: Pick<Genesis, 'faultModel'>,
+  { set, nextSet }: { readonly set: ValidatorSet; readonly nextSet: ValidatorSet },
+): NextRules {
+  return [set, nextSet].map((each) => rulesOf({ ...each, faultModel }))
+}
 
 /** Another validator's latest reply, obtained after this validator detected its gap. */
 export interface PeerReport {
@@ -19,8 +29,7 @@ export interface PeerReport {
 }
 
 export interface RecoverySituation {
-  /** Voting powers and thresholds of the next two heights. If they differ, every condition must hold under both. */
-  readonly rules: readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
+  readonly rules: NextRules
   readonly self: ValidatorIndex
   readonly reports: ReadonlyMap<ValidatorIndex, PeerReport>
   /** Validators to which this node is connected. */
@@ -69,10 +78,7 @@ export function hasAsked(situation: RecoverySituation): boolean {
   const answered = [...reports]
     .filter(([, { final, reportedFrom = 0 }]) => final <= next && reportedFrom <= next)
     .map(([validator]) => validator)
-  const isQuorumWith = (validators: readonly ValidatorIndex[]) =>
-    rules.every(({ powers, thresholds }) =>
-      isQuorum(thresholds, powerOf(powers, new Set([...validators, self]))),
-    )
+  const isQuorumWith = (validators: readonly ValidatorIndex[]) => areQuorum(rules, [...validators, self])
   if (isQuorumWith(answered)) return true
   const others = [...reached].filter((each) => each !== self)
   const areAllReached = (others.length > 0 || hasRelay) && others.every((each) => answered.includes(each))
@@ -84,23 +90,18 @@ export function hasAsked(situation: RecoverySituation): boolean {
 export function decideRecovery(situation: RecoverySituation): RecoveryEnd | undefined {
   const { rules, self, reports, reached, next, sinceMs, nowMs, isDecided, above } = situation
   const recovery = [...reports].filter(([, { isWitness, final }]) => isWitness && final < next)
-  const isQuorumOfAll = rules.every(({ powers, thresholds }) =>
-    isQuorum(thresholds, powerOf(powers, namesOf(recovery))),
-  )
-  if (isQuorumOfAll) return { from: next + above, isSure: true }
-  const others = new Set(rules.flatMap(({ powers }) => othersOf(powers, self)))
-  const quietEndMs = sinceMs + (others.size === 0 ? quietAloneMs : quietMs)
+  if (areQuorum(rules, namesOf(recovery))) return { from: next + above, isSure: true }
+  const others = othersOf(rules, self)
+  const quietEndMs = sinceMs + (others.length === 0 ? quietAloneMs : quietMs)
   if (nowMs < quietEndMs) return undefined
   const hasAnswered = (validator: ValidatorIndex) => {
     const answer = reports.get(validator)
     return answer?.isComplete === true && answer.askedMs >= quietEndMs
   }
-  const isNeeded = rules.every((each) => needsAll(each, self))
-  const areWitnesses = [...others].every((each) => hasAnswered(each) && reports.get(each)?.isWitness)
+  const isNeeded = needsAll(rules, self)
+  const areWitnesses = others.every((each) => hasAnswered(each) && reports.get(each)?.isWitness)
   const isEnough =
-    isDecided &&
-    !isUninformed(situation) &&
-    [...others].every((each) => !reached.has(each) || hasAnswered(each))
+    isDecided && !isUninformed(situation) && others.every((each) => !reached.has(each) || hasAnswered(each))
   return (isNeeded && areWitnesses) || isEnough ? { from: next, isSure: false } : undefined
 }
 
@@ -113,36 +114,38 @@ export function needsDecision(situation: RecoverySituation): boolean {
   if (isDecided || isUninformed(situation)) return false
   const isLost = (validator: ValidatorIndex) =>
     nowMs - sinceMs > 2 * quietMs && reports.get(validator)?.isWitness !== true
-  return !rules.every((each) => {
-    const others = othersOf(each.powers, self)
-    const able = others.filter((other) => !isLost(other))
-    const isAble = isQuorum(each.thresholds, powerOf(each.powers, able))
-    return isAble || (needsAll(each, self) && able.length === others.length)
-  })
+  const others = othersOf(rules, self)
+  const able = others.filter((other) => !isLost(other))
+  return !areQuorum(rules, able) && !(needsAll(rules, self) && able.length === others.length)
 }
 
 /** Whether peers may still have blocks that this node lacks, which makes an operator's decision premature. If this
  *  validator is a quorum by itself, every block that arrives is one that it signed earlier, so it waits until blocks
  *  stop arriving. Any other validator must first reach another validator or a relay. */
 function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: RecoverySituation): boolean {
-  const isAlone = rules.every(({ powers, thresholds }) => isQuorum(thresholds, powers[self] ?? 0))
-  if (isAlone) return grewMs !== undefined && nowMs - grewMs < quietAloneMs
-  return hasRelay !== true && [...reached].every((each) => each === self)
+  const isGrowing = grewMs !== undefined && nowMs - grewMs < quietAloneMs
+  const isCutOff = hasRelay !== true && [...reached].every((each) => each === self)
+  return rules.some((each) => (areQuorum([each], [self]) ? isGrowing : isCutOff))
 }
 
 /** Whether every block needs every validator (f = 0), and this validator is not the only one. With f > 0, a block may
  *  be finalized without some validators, and the validators that voted for the block may since have lost it. */
-export function needsAll(
-  { powers, thresholds }: RecoverySituation['rules'][number],
-  self: ValidatorIndex,
-): boolean {
-  const others = powerOf(powers, othersOf(powers, self))
-  const isAlone = isQuorum(thresholds, powers[self] ?? 0)
-  return thresholds.faultyMax === 0 && !isAlone && !isQuorum(thresholds, others)
+export function needsAll(rules: NextRules, self: ValidatorIndex): boolean {
+  return rules.every(({ powers, thresholds }) => {
+    const power = powers[self] ?? 0
+    return thresholds.faultyMax === 0 && power > 0 && power < thresholds.powerTotal
+  })
 }
 
-function othersOf(powers: readonly number[], self: ValidatorIndex): ValidatorIndex[] {
-  return [...powers.keys()].filter((each) => each !== self && (powers[each] ?? 0) > 0)
+/** Whether these validators are a quorum of both sets. */
+export function areQuorum(rules: NextRules, validators: readonly ValidatorIndex[]): boolean {
+  return rules.every(({ powers, thresholds }) => isQuorum(thresholds, powerOf(powers, new Set(validators))))
+}
+
+/** The other validators that have power in either set. */
+export function othersOf(rules: NextRules, self: ValidatorIndex): ValidatorIndex[] {
+  const all = rules.flatMap(({ powers }) => [...powers.keys()].filter((each) => (powers[each] ?? 0) > 0))
+  return [...new Set(all)].filter((each) => each !== self)
 }
 
 function namesOf(reports: readonly (readonly [ValidatorIndex, PeerReport])[]): ValidatorIndex[] {

@@ -1,12 +1,12 @@
 // The signing gate (protocol D6): decides whether this validator may sign, and which height it reports to peers. The
 // signing record is the file of the validator's latest signatures; it has a gap if some of them may be missing.
 
-import { rulesOf } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Gap, RecordedSignature, SigningHalt } from '../../storage/index.ts'
 import type { FaultModel, Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { SignerStateCode } from '../ports.ts'
+import { nextRulesOf } from './recovery-decision.ts'
 
 export interface SigningGateOptions {
   readonly genesis: { readonly faultModel: FaultModel }
@@ -44,7 +44,7 @@ export class SigningGate {
    *  height that it is waiting for. Any other node reports 0. */
   reportedHeight(
     { context }: CoreState,
-    { state }: { readonly state: Pick<ChainHead['state'], 'height' | 'set'> },
+    { state }: { readonly state: Pick<ChainHead['state'], 'height' | 'set' | 'nextSet'> },
   ) {
     const { genesis, signing } = this.#options
     const next = state.height + 1
@@ -54,12 +54,14 @@ export class SigningGate {
     if (signing.firstHeight > next) return signing.firstHeight
     // If this validator lost its database, it may be far below the heights at which it voted. The recovering validator
     // may have signed at those heights too, and a low report would hide that.
-    const { thresholds } = rulesOf({ ...state.set, faultModel: genesis.faultModel })
     const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
     const isBelowVotes = votes.some(({ subject }) => subject.height > next)
     // Another node of this validator may have voted at heights above `next`. Only the remote signer knows whether it
     // did.
     const mayBeBelow = signing.signerState === 'signer-away' || (signing.votedHeight ?? 0) > next
-    return thresholds.faultyMax > 0 && (isBelowVotes || mayBeBelow) ? 0 : context.height
+    if (!isBelowVotes && !mayBeBelow) return context.height
+    // With f = 0 no recovery could end without this validator (D8).
+    const isNeeded = nextRulesOf(genesis, state).every(({ thresholds }) => thresholds.faultyMax === 0)
+    return isNeeded ? context.height : 0
   }
 }

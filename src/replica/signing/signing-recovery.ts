@@ -2,7 +2,7 @@
 // own past signatures. It does so after a restart, and while its signing record has a gap, meaning that this file of
 // its latest signatures may be incomplete. This file sends those requests and evaluates the replies; signing-gate.ts
 // determines what a validator reports about itself.
-import { type PeerStatus, rulesOf, type VerifiedFrame } from '../../codec/index.ts'
+import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
@@ -15,6 +15,8 @@ import {
   decideRecovery,
   hasAsked,
   needsDecision,
+  nextRulesOf,
+  othersOf,
   quietMs,
   type PeerReport,
 } from './recovery-decision.ts'
@@ -106,8 +108,7 @@ export class SigningRecovery {
       const report = this.#reports.get(validator)
       return report === undefined || (this.#gap !== undefined && !report.isWitness)
     }
-    const powers = rules[0]?.powers ?? []
-    return [...powers.keys()].filter((each) => each !== self && (powers[each] ?? 0) > 0 && isAwaited(each))
+    return othersOf(rules, self).filter(isAwaited)
   }
 
   /** Whether only an operator can let this validator sign again (`diseq signing resume --now`). */
@@ -218,9 +219,9 @@ export class SigningRecovery {
 
   get #situation(): RecoverySituation {
     const { genesis, head, sets, keys, clock, signing, transport } = this.#options
-    const { set, nextSet, height } = head.state
+    const { height } = head.state
     return {
-      rules: [set, nextSet].map((each) => rulesOf({ ...each, faultModel: genesis.faultModel })),
+      rules: nextRulesOf(genesis, head.state),
       self: sets.indexOf(keys.votingKey) ?? -1,
       reports: this.#reports,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),

@@ -191,6 +191,24 @@ export default [
     killedBy: 'others that are a quorum end a gap at once',
   },
   {
+    name: 'witness-reads-one-set',
+    patch: {
+      file: 'replica/signing/signing-gate.ts',
+      from: 'nextRulesOf(genesis, state).every(',
+      to: 'nextRulesOf(genesis, state).slice(0, 1).every(',
+    },
+    killedBy: 'a validator below its own votes is a witness only if',
+  },
+  {
+    name: 'recovery-rules-mixed-across-sets',
+    patch: {
+      file: gapEnd,
+      from: '!areQuorum(rules, able) && !(needsAll(rules, self) && able.length === others.length)',
+      to: '!rules.every((each) => areQuorum([each], able) || (needsAll([each], self) && able.length === others.length))',
+    },
+    killedBy: 'only an operator ends a gap if D7 fits one of the two sets',
+  },
+  {
     name: 'held-signatures-not-recorded',
     patch: { file: record, from: 'of held ?? [])', to: 'of [])' },
     killedBy: 'is closed with the signatures that others hold',

@@ -28,7 +28,7 @@ function sources(
       bestKnownHeight: height + behind,
       firstHeightOf: (validator: number) => (waiting.includes(validator) ? 12 : undefined),
       head: { state: { height, convicted: new Set(convicted) } },
-      sets: { newest: setOf([1, 1, 1, 1]), next: { powers: [1, 1, 1, 1, 0] } },
+      sets: { newest: setOf([1, 1, 1, 1]), next: setOf([1, 1, 1, 1, 0]) },
     },
     validator: 2,
     signing: inOrder,
@@ -213,7 +213,7 @@ test('a validator says that blocks which it signed are nowhere to be had', () =>
       validator: 0,
       signing: { ...inOrder, entries, earlier: entries } as never,
     })
-    Object.assign(given.replica.sets, { newest: setOf(powers) })
+    Object.assign(given.replica.sets, { next: setOf(powers), newest: setOf(powers) })
     return ownSigning(given).code
   }
   assert.equal(codeOf([1], 'finalize', 9), 'signing')
@@ -243,15 +243,16 @@ test('a validator with a lost record names the way out when only absent validato
 })
 
 test('a validator names the way out when the others cannot make the blocks before its first one', () => {
-  const reasonOf = (powers: number[], away?: number) => {
+  const reasonOf = (powers: number[], away?: number, newest = powers) => {
     const presence = { awayMs: (each: number) => (each === away ? 10_001 : undefined) }
     const given = sources({ validator: 0, signing: { ...inOrder, firstHeight: 13 }, presence })
-    Object.assign(given.replica.sets, { newest: setOf(powers) })
+    Object.assign(given.replica.sets, { next: setOf(powers), newest: setOf(newest) })
     return ownSigning(given).reason
   }
   assert.match(reasonOf([1, 1, 1, 1]), /must be online to produce the earlier blocks/)
   assert.match(reasonOf([1, 1, 1, 1], 3), /too few other validators are online.*"diseq signing resume --now"/)
   assert.match(reasonOf([1, 1, 1]), /too few other validators are online.*"diseq signing resume"/)
+  assert.match(reasonOf([1, 1, 1], undefined, [1, 1, 1, 1]), /too few.*"diseq signing resume --now"/)
   assert.match(reasonOf([1]), /too few other validators are online.*"diseq signing resume --now"/)
 })
 

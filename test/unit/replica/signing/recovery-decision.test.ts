@@ -14,6 +14,9 @@ import type { FaultModel } from '../../../../src/types/index.ts'
 const witness: PeerReport = { askedMs: quietMs, final: 9, isComplete: true, isWitness: true }
 const lost: PeerReport = { ...witness, isWitness: false }
 
+const rulesOf = (...sets: number[][]) =>
+  sets.map((powers) => ({ powers, thresholds: thresholdsOf(powers, 'byzantine') }))
+
 /** Validator 0 works on height 10, and its record has a gap. */
 function aSituation(
   powers: number[],
@@ -86,12 +89,29 @@ test('others that are a quorum end a gap at once, three heights above', () => {
 })
 
 test('while the validators change, the others are a quorum of both sets', () => {
-  const rulesOf = (...sets: number[][]) =>
-    sets.map((powers) => ({ powers, thresholds: thresholdsOf(powers, 'byzantine') }))
   const reports = { 1: witness, 2: witness, 3: witness }
   const end = (rules: RecoverySituation['rules']) => decideRecovery(aSituation([1], reports, { rules }))
   assert.deepEqual(end(rulesOf([1, 1, 1, 1], [1, 1, 1, 9])), { from: 13, isSure: true })
   assert.equal(end(rulesOf([1, 1, 1, 1], [9, 1, 1, 1])), undefined)
+})
+
+test('only an operator ends a gap if D7 fits one of the two sets and D8 the other', () => {
+  const reports = { 1: witness, 2: witness, 3: witness }
+  for (const rules of [rulesOf([1, 1, 1], [1, 1, 1, 1]), rulesOf([1, 1, 1, 1], [1, 1, 1, 0])]) {
+    const situation = aSituation([1], reports, { rules })
+    assert.deepEqual([decideRecovery(situation), needsDecision(situation)], [undefined, true])
+  }
+})
+
+test('a validator that is a quorum of one of the two sets heeds no decision while it fetches blocks', () => {
+  const after = (ms: number) =>
+    aSituation(
+      [1],
+      { 1: { ...witness, isWitness: false } },
+      { rules: rulesOf([1], [1, 1]), grewMs: quietMs, nowMs: quietMs + ms, isDecided: true },
+    )
+  assert.equal(decideRecovery(after(4_999)), undefined)
+  assert.deepEqual(decideRecovery(after(5_000)), { from: 10, isSure: false })
 })
 
 test('a validator that is needed goes on at its height once all others answered after a quiet minute', () => {

@@ -105,6 +105,31 @@ test('a validator whose record is known to lack signatures is no witness, also b
     assert.equal(toldBy(signing), 0)
 })
 
+test('a validator below its own votes is a witness only if neither of its next two sets tolerates a fault', () => {
+  const genesis = genesisOf([1, 1, 1])
+  const [three, four] = [genesis, genesisOf([1, 1, 1, 1])].map(setOfGenesis)
+  const whole = { firstHeight: 9, entries: () => [] }
+  for (const signing of [
+    { ...whole, entries: () => [{ subject: { kind: 'finalize', height: 11 } }] },
+    { ...whole, votedHeight: 11 },
+    { ...whole, signerState: 'signer-away' },
+  ]) {
+    const signingGate = Object.assign(new SigningGate({ genesis, signing }), { hasAsked: true })
+    const told = (set, nextSet) =>
+      signingGate.reportedHeight({ context: { height: 10 } }, { state: { height: 9, set, nextSet } })
+    assert.deepEqual(
+      [told(three, three), told(three, four), told(four, three), told(four, four)],
+      [10, 0, 0, 0],
+    )
+  }
+})
+
+test('a validator also awaits the reply of one that has power only in the next set', () => {
+  const { recovery, world } = aValidator([1, 1, 1], { name: 'a', isDecided: false })
+  world.state.nextSet = setOfGenesis(genesisOf([1, 1, 1, 1]))
+  assert.deepEqual(recovery.awaited, [1, 2, 3])
+})
+
 test('a validator that reaches only followers signs after a minute, once one of them is not ahead', async () => {
   const { signingGate, status, world, poll } = aValidator([1, 1])
   const maySignAfter = async (ms: number) => {
