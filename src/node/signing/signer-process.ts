@@ -2,7 +2,7 @@
 // socket and optionally over TLS.
 import { hkdfSync } from 'node:crypto'
 import { existsSync, lstatSync, rmSync } from 'node:fs'
-import { connect, createServer, type Server, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { dirname } from 'node:path'
 import { encodeDelegationBody } from '../../codec/index.ts'
 import {
@@ -165,8 +165,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       remote.on('tlsClientError', (error) => log.debug({ error }, 'a TLS connection failed'))
       await listening(remote, listen)
       servers.push(remote)
-      const address = remote.address()
-      const port = typeof address === 'object' && address !== null ? address.port : listen.port
+      const { port } = remote.address() as AddressInfo
       addresses.push(formatSignerAddress({ host: listen.host, port, key: identity.publicKey }))
     }
     warnWithoutSodium(log)
