@@ -275,17 +275,12 @@ export class FaultInjector {
     else this.#endAfter(forMs, () => node.start())
   }
 
-  /** Starts the node on a new database, rebuilt from the corrupted one as `diseq start` does.
-   *  @param lost the fraction of its blocks that are unreadable. */
+  /** Starts the node on a new database, rebuilt from the corrupted one as `diseq start` does. */
   #repair(node: SimulatedNode, lost: number): void {
     const { random } = this.#options
     if (this.#gone.has(node)) return
     node.crash({ losesPower: false })
-    const { values, pages } = node.disk.image()
-    const isBlock = (key: string) => key.startsWith(blockPrefix)
-    const readable = [...values].filter(([key]) => !isBlock(key) || !random.chance(lost))
-    node.disk.restore(emptyImage)
-    node.history.repair({ values: new Map(readable), pages })
+    setAsideDamaged(node, lost, random)
     this.#rolledBack.add(node)
     node.start()
   }
@@ -339,6 +334,14 @@ export class FaultInjector {
   #nodeOf(fault: Fault): SimulatedNode | undefined {
     return 'node' in fault ? this.#options.nodes[fault.node] : undefined
   }
+}
+
+/** Makes a node that is down rebuild its database. @param lost the fraction of its batches that are unreadable. */
+export function setAsideDamaged({ disk, history }: SimulatedNode, lost: number, random: Random): void {
+  const { values, pages } = disk.image()
+  const readable = [...values].filter(([key]) => !key.startsWith(blockPrefix) || !random.chance(lost))
+  disk.restore(emptyImage)
+  history.repair({ values: new Map(readable), pages })
 }
 
 /** `diseq checkpoint` from an honest node that has a block, and whose latest validator set is in effect. */

@@ -18,6 +18,14 @@ export function nodeOfPeerId(peerId: PeerId): number {
   return peerIds.indexOf(peerId)
 }
 
+/** The validator registry with these voting powers. */
+export function validatorsOf(powers: readonly number[]): Genesis['validators'] {
+  return powers.map((power, index) => {
+    const { votingKey, vrfKey, nodeKey } = identityOf(index)
+    return { name: `v${index}`, votingKey, vrfKey, nodeKey, peerId: peerIdOfNode(index), power }
+  })
+}
+
 /** Wall-clock time at the start of a run, with headroom for clocks that run behind. */
 const startMs: TimeMs = 1_000_000_000
 
@@ -25,10 +33,7 @@ export function genesisOf(
   scenario: Pick<Scenario, 'seed' | 'powers' | 'faultModel' | 'deltaMs' | 'limits' | 'genesisRules'>,
 ): Genesis {
   const { powers, faultModel, deltaMs, limits } = scenario
-  const validators = powers.map((power, index) => {
-    const { votingKey, vrfKey, nodeKey } = identityOf(index)
-    return { name: `v${index}`, votingKey, vrfKey, nodeKey, peerId: peerIdOfNode(index), power }
-  })
+  const validators = validatorsOf(powers)
   const timing = deltaMs === undefined ? {} : { deltaMs }
   const chainId = `sim-${scenario.seed}`
   return withHashes(

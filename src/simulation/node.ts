@@ -64,6 +64,7 @@ export class SimulatedNode implements Machine {
   /** The node refuses to sign, because its record is older than its database. */
   refusesToSign = false
   isCutFromSigner = false
+  attestingKey: Machine['attestingKey']
   readonly #options: NodeOptions
   #process: SimulatedProcess | undefined
 

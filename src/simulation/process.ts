@@ -79,10 +79,11 @@ export interface Machine {
   /** The remote signer that holds the validator's record; undefined if the record is local. */
   readonly signer?: SimulatedSigner | undefined
   readonly isCutFromSigner: boolean
+  readonly attestingKey: ReplicaOptions['attestingKey']
 }
 
 /** Short enough that a run spans several eras. */
-const fewestEraBlocks = 4
+export const fewestEraBlocks = 4
 
 interface ProcessOptions {
   readonly machine: Machine
@@ -199,6 +200,7 @@ export class SimulatedProcess {
         : {}),
       keys: this.#keys(),
       signing,
+      attestingKey: machine.attestingKey,
       transport,
       verifier,
       oldBlocks: old,

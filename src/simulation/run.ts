@@ -13,6 +13,7 @@ import { FaultInjector } from './faults.ts'
 import { DedupProbe } from './dedup-probe.ts'
 import { OutgoingValidators } from './outgoing-validators.ts'
 import { createByzantineTools } from './byzantine-tools.ts'
+import { attackWithFormerKeys } from './former-keys/index.ts'
 import { genesisOf, peerIdOfNode } from './genesis.ts'
 import { SimulatedNode } from './node.ts'
 import { ForkChoice } from './operators/fork-choice.ts'
@@ -212,6 +213,16 @@ class Run {
     if (this.#violation === undefined && scenario.isOverdue !== true)
       this.#checks.onEnd((text) => this.#violate('vacuous', text))
     for (const node of this.#nodes) node.crash({ losesPower: false })
+    const { seed, longRangeVictims: victims = 0 } = scenario
+    if (this.#violation === undefined && victims > 0)
+      await attackWithFormerKeys({
+        seed,
+        victims,
+        common: this.#common,
+        blocks: this.#checks.agreement.blocks,
+        trace: (text) => this.#trace(text),
+        violate: (check, text) => this.#violate(check, text),
+      }).catch((error: unknown) => this.onUncaught(error))
     return this.#report()
   }
 

@@ -160,6 +160,8 @@ export interface Scenario {
   readonly links?: readonly (readonly number[])[]
   /** After `healMs`, only load delays a message, so every wait is bounded (checks/waits.ts). */
   readonly checksWaits?: boolean
+  /** After the run, this many nodes meet an adversary with the keys of all former validators (former-keys/). */
+  readonly longRangeVictims?: number
   readonly byzantine: readonly ByzantineValidator[]
   /** In chronological order. All temporary faults end before `healMs`. */
   readonly faults: readonly Fault[]

@@ -4,7 +4,7 @@ import { encodeReadyBody, encodeSetRequest } from '../codec/index.ts'
 import { sha256Hex, signingInput } from '../crypto/native/index.ts'
 import { eraStart, messageOfSetChange } from '../sequencing/index.ts'
 import type { Hash, Message, SetChange, SetRequest, SetSignatureKind, ValidatorSet } from '../types/index.ts'
-import { peerIdOfNode } from './genesis.ts'
+import { validatorsOf } from './genesis.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'
 import type { PlannedChange } from './scenario.ts'
@@ -142,10 +142,7 @@ export class SetChanges {
     { powers, limits = set.limits, protocol = set.protocol, eraBlocks = set.eraBlocks }: PlannedChange,
   ): SetRequest {
     const { number } = set
-    const validators = powers.map((power, index) => {
-      const { votingKey, vrfKey, nodeKey } = identityOf(index)
-      return { name: `v${index}`, votingKey, vrfKey, nodeKey, peerId: peerIdOfNode(index), power }
-    })
+    const validators = validatorsOf(powers)
     const { genesis, scheduler } = this.#options.common
     const until = Math.floor(genesis.time + scheduler.nowMs) + weekMs
     return { number: number + 1, until, protocol, eraBlocks, limits, validators }

@@ -11,7 +11,9 @@ import {
 import { sha256 } from '../../crypto/native/index.ts'
 import type { ByzantineTools } from '../behaviour.ts'
 
-export function forgedFinals(tools: ByzantineTools, blocks: readonly Uint8Array[]): Uint8Array[] {
+type Tools = Pick<ByzantineTools, 'genesis' | 'random' | 'self' | 'sign'>
+
+export function forgedFinals(tools: Tools, blocks: readonly Uint8Array[]): Uint8Array[] {
   const { genesis } = tools
   const context: FrameContext = {
     ...decodingLimits(genesis),
@@ -23,7 +25,7 @@ export function forgedFinals(tools: ByzantineTools, blocks: readonly Uint8Array[
   })
 }
 
-function forged({ random, self, sign }: ByzantineTools, final: FinalBlock): FinalBlock {
+function forged({ random, self, sign }: Tools, final: FinalBlock): FinalBlock {
   const { finalization, batches, block } = final
   const { height, view } = finalization
   const signature = sign('finalize', encodeVoteBody({ kind: 'finalize', height, view, blockId: block.id }))

@@ -1,13 +1,11 @@
 // Checks agreement (invariant 1 and part of 3): all honest nodes finalize the same blocks, without gaps, each with a
 // quorum's finalization. The other checks use the chain that this one records.
-import { encodeVoteBody } from '../../codec/index.ts'
+import { encodeVoteBody, type FinalBlock } from '../../codec/index.ts'
 import { signingInput } from '../../crypto/native/index.ts'
-import type { BatchId, Block, BlockId, Finalization, Height, MessageId } from '../../types/index.ts'
+import type { BatchId, BlockId, Finalization, Height, MessageId } from '../../types/index.ts'
 import type { CheckContext, FinalEvent } from './context.ts'
 
-interface ChainBlock {
-  readonly block: Block
-  readonly finalization: Finalization
+interface ChainBlock extends FinalBlock {
   readonly messageIds: readonly MessageId[]
   readonly batchIds: readonly BatchId[]
   /** When the first honest node finalized it, in milliseconds since the start of the run. */
@@ -79,7 +77,7 @@ export class AgreementCheck {
       const previous = this.blockAt(height - 1)?.block.id ?? this.#context.genesis.hash
       if (final.block.header.previousBlockId !== previous)
         report('agreement', `block ${height} of node ${node} has the wrong parent`)
-      this.blocks.push({ block: final.block, finalization: final.finalization, messageIds, batchIds, atMs })
+      this.blocks.push({ ...final, messageIds, batchIds, atMs })
       return true
     }
     if (known.block.id !== final.block.id && this.#context.isOverdue) {

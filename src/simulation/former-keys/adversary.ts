@@ -1,0 +1,110 @@
+// The peers of a long-range attacker: one for each former validator, and an outsider. Each serves one of the histories,
+// and splices the others into its responses and its gossip.
+import {
+  decodeSetsReply,
+  encodeFrame,
+  encodeSetsReply,
+  type Frame,
+  type RequestName,
+} from '../../codec/index.ts'
+import type { Height, PeerId } from '../../types/index.ts'
+import { Behaviours } from '../behaviours.ts'
+import { forgedFinals } from '../byzantine/forged-final.ts'
+import { peerIdOfNode } from '../genesis.ts'
+import type { Random } from '../world/random.ts'
+import type { History, RealHistory } from './histories.ts'
+import { outsider, type Stage } from './stage.ts'
+
+export class Adversary {
+  readonly peers: readonly PeerId[]
+  readonly #random: Random
+  readonly #histories: readonly History[]
+  readonly #main: ReadonlyMap<PeerId, History>
+  readonly #spliceRate: number
+
+  /** @param nextHeight the height of the block that the victim needs. */
+  constructor(
+    { common, random }: Stage,
+    { real, forged, nextHeight }: { real: RealHistory; forged: readonly History[]; nextHeight: () => Height },
+  ) {
+    const former = [...real.tip.set.validators.keys()].filter(real.isFormer)
+    this.peers = random.shuffle([...former, outsider + 1]).map(peerIdOfNode)
+    this.#random = random
+    const main = random.pick(forged)
+    this.#histories = [real, real, main, random.pick(forged)]
+    this.#main = new Map(
+      this.peers.map((peer) => [peer, random.chance(0.8) ? main : random.pick(this.#histories)]),
+    )
+    this.#spliceRate = random.pick([0, 0, 0.2, 0.5])
+    const overstated = random.pick([0, 0, 0, 3, 50])
+    for (const history of this.#histories) {
+      const sign = history.node.signAnything.bind(history.node)
+      const tools = { genesis: common.genesis, random, self: 0, sign }
+      history.node.behaviours = new Behaviours([
+        {
+          answerStatus: (status) => ({ ...status, finalHeight: status.finalHeight + overstated }),
+          answerView: () =>
+            framesOf(history, nextHeight()).flatMap((frame) =>
+              frame.kind === 'batch' ? [] : encodeFrame(frame),
+            ),
+          answerBlocks: (blocks) =>
+            random.chance(this.#spliceRate / 2) ? forgedFinals(tools, blocks) : blocks,
+        },
+      ])
+    }
+  }
+
+  async answer(
+    peer: PeerId,
+    name: RequestName,
+    body: Uint8Array,
+  ): Promise<readonly Uint8Array[] | undefined> {
+    const first = await this.#historyOf(peer).node.answer(name, body, peer)
+    if (first === undefined || !this.#random.chance(this.#spliceRate)) return first
+    const second = (await this.#random.pick(this.#histories).node.answer(name, body, peer)) ?? []
+    const [a, b] = [first, second].map(([bytes]) =>
+      name === 'sets' && bytes ? decodeSetsReply(bytes) : undefined,
+    )
+    if (!a?.ok || !b?.ok) return this.#splice(first, second)
+    return [encodeSetsReply({ ...a.value, links: this.#splice(a.value.links, b.value.links) })]
+  }
+
+  /** The frames that would finalize a block at this height. */
+  gossip(peer: PeerId, height: Height): Uint8Array[] {
+    return framesOf(this.#historyOf(peer), height).flatMap((frame) =>
+      frame.kind === 'block' ? [] : encodeFrame(frame),
+    )
+  }
+
+  #historyOf(peer: PeerId): History {
+    const main = this.#random.chance(this.#spliceRate) ? undefined : this.#main.get(peer)
+    return main ?? this.#random.pick(this.#histories)
+  }
+
+  #splice<T>(first: readonly T[], second: readonly T[]): T[] {
+    const at = this.#random.between(0, first.length)
+    return [...first.slice(0, at), ...second.slice(at)]
+  }
+}
+
+function framesOf({ blocks }: History, height: Height): Frame[] {
+  const final = blocks.get(height)
+  if (final === undefined) return []
+  const { block, batches, finalization } = final
+  const { view, leader } = block.header
+  const proposal = {
+    height,
+    view,
+    leader,
+    blockId: block.id,
+    signature: block.signature,
+    block,
+    justification: [],
+  }
+  return [
+    ...batches.map((batch) => ({ kind: 'batch', batch }) as const),
+    { kind: 'proposal', proposal },
+    { kind: 'certificate', certificate: finalization },
+    { kind: 'block', block },
+  ]
+}
