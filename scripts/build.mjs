@@ -45,6 +45,7 @@ const entries = [
   'light/index.d.ts',
   'proofs/index.d.ts',
   'sealed/index.d.ts',
+  'tls/index.d.ts',
 ]
 
 /** Whether dist/ matches the sources. */

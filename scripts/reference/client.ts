@@ -7,6 +7,7 @@ const rooms = [
   ['diseq/client', 'client', 'Submit messages and read the chain.'],
   ['diseq/light', 'light', 'Follow the chain without trusting any node.'],
   ['diseq/sealed', 'sealed', 'Seal messages until a deadline, and open them ([guide](sealed-messages.md)).'],
+  ['diseq/tls', 'tls', 'Present a client certificate, in Node only.'],
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 

@@ -22,11 +22,11 @@ export async function commandReference(): Promise<string> {
   }
   const program = await makeProgram({ terminal, exitCode: exitCodes.done })
   const sections = program.commands.flatMap((command) => sectionsOf(command, 'diseq'))
-  return `${notice}\n\n# CLI reference\n\nCommands print results to standard output and everything else to standard error. An error is one line that says what went wrong, where,\nand what to do. Every command accepts two options that the tables below omit: \`--json\` prints machine-readable results, and\n\`--log-level debug\` adds stack traces to errors.\n\n| exit code | meaning |\n| --- | --- |\n| 0 | success |\n| 1 | failure |\n| 2 | usage error |\n\nFiles and standard input may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and with any line endings. Hex is\ncase-insensitive and may start with \`0x\`. Text in another encoding is rejected with its line number. \`send --file\` sends raw bytes.\n\n\`source <(diseq completion bash)\` enables shell completion; \`zsh\` and \`fish\` are supported too.\n\n${sections.join('\n')}`
+  return `${notice}\n\n# CLI reference\n\nCommands print results to standard output and everything else to standard error. An error is one line that says what went wrong, where,\nand what to do. Every command accepts two options that the tables below omit: \`--json\` prints machine-readable results, and\n\`--log-level debug\` adds stack traces to errors. Commands that call nodes also accept \`--token-file\`, \`--client-cert\` and \`--client-key\`: see\n[Credentials](programs.md#credentials).\n\n| exit code | meaning |\n| --- | --- |\n| 0 | success |\n| 1 | failure |\n| 2 | usage error |\n\nFiles and standard input may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and with any line endings. Hex is\ncase-insensitive and may start with \`0x\`. Text in another encoding is rejected with its line number. \`send --file\` sends raw bytes.\n\n\`source <(diseq completion bash)\` enables shell completion; \`zsh\` and \`fish\` are supported too.\n\n${sections.join('\n')}`
 }
 
 /** Options of every command, which the page explains once. */
-const commonFlags = ['--help', '--json', '--log-level']
+const commonFlags = ['--help', '--json', '--log-level', '--token-file', '--client-cert', '--client-key']
 /** Commands that take options of the node's config, which have a page of their own. */
 const configRows: Readonly<Record<string, string>> = {
   start: 'any [configuration](configuration.md) option',

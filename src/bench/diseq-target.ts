@@ -16,6 +16,7 @@ export class DiseqTarget implements Target {
   readonly processes: readonly MeasuredProcess[]
   readonly #pools: readonly HttpPool[]
   readonly #reader: string
+  readonly #readerHeaders: Record<string, string>
   readonly #form: Form
 
   constructor(options: {
@@ -25,8 +26,12 @@ export class DiseqTarget implements Target {
     readonly reader: string
     readonly form: Form
     readonly processes?: readonly MeasuredProcess[]
+    /** A node's Authorization header. */
+    readonly authorizationOf?: (node: string) => string | undefined
   }) {
-    this.#pools = options.nodes.map((node) => new HttpPool(node))
+    this.#pools = options.nodes.map((node) => new HttpPool(node, options.authorizationOf?.(node)))
+    const authorization = options.authorizationOf?.(options.reader)
+    this.#readerHeaders = authorization === undefined ? {} : { authorization }
     this.#reader = options.reader
     this.#form = options.form
     this.endpointCount = options.nodes.length
@@ -51,21 +56,25 @@ export class DiseqTarget implements Target {
       const lost = (error: Error) => {
         if (!isEnded) onLost(error)
       }
-      const request = get(`${this.#reader}/v1/stream`, { agent: false }, (reply) => {
-        if (reply.statusCode !== 200) {
-          reject(new Error(`the stream of ${this.#reader} responded with ${reply.statusCode}`))
-          return
-        }
-        request.setTimeout(0)
-        readEvents(reply, onFinal)
-        reply.on('error', lost)
-        reply.on('close', () => lost(new Error('the stream ended')))
-        resolve(() => {
-          isEnded = true
-          request.destroy()
-          for (const pool of this.#pools) pool.close()
-        })
-      })
+      const request = get(
+        `${this.#reader}/v1/stream`,
+        { agent: false, headers: this.#readerHeaders },
+        (reply) => {
+          if (reply.statusCode !== 200) {
+            reject(new Error(`the stream of ${this.#reader} responded with ${reply.statusCode}`))
+            return
+          }
+          request.setTimeout(0)
+          readEvents(reply, onFinal)
+          reply.on('error', lost)
+          reply.on('close', () => lost(new Error('the stream ended')))
+          resolve(() => {
+            isEnded = true
+            request.destroy()
+            for (const pool of this.#pools) pool.close()
+          })
+        },
+      )
       request.setTimeout(openTimeoutMs, () =>
         request.destroy(new Error(`${this.#reader} did not respond within ${openTimeoutMs / 1000} s`)),
       )

@@ -12,22 +12,24 @@ interface Waiting {
 
 class HttpConnection {
   readonly #address: URL
+  readonly #headers: string
   #socket: Socket | undefined
   #reader = new HttpReplyReader()
   #waiting: Waiting | undefined
 
-  constructor(address: string) {
+  constructor(address: string, authorization: string | undefined) {
     this.#address = new URL(address)
+    const credentials = authorization === undefined ? '' : `authorization: ${authorization}\r\n`
+    this.#headers = `host: ${this.#address.host}\r\n${credentials}`
   }
 
   /** Rejects if the connection fails or the request times out. The next request reconnects. */
   request(path: string, body: Buffer | undefined, contentType: string): Promise<HttpReply> {
     if (this.#waiting !== undefined) throw new Error('a request is already in progress on this connection')
-    const { host } = this.#address
     const head =
       body === undefined
-        ? `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`
-        : `POST ${path} HTTP/1.1\r\nhost: ${host}\r\ncontent-type: ${contentType}\r\ncontent-length: ${body.length}\r\n\r\n`
+        ? `GET ${path} HTTP/1.1\r\n${this.#headers}\r\n`
+        : `POST ${path} HTTP/1.1\r\n${this.#headers}content-type: ${contentType}\r\ncontent-length: ${body.length}\r\n\r\n`
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject }
       const socket = this.#open()
@@ -82,15 +84,17 @@ class HttpConnection {
 /** A connection pool for one address, with one connection per concurrent request. */
 export class HttpPool {
   readonly #address: string
+  readonly #authorization: string | undefined
   readonly #idle: HttpConnection[] = []
   readonly #all = new Set<HttpConnection>()
 
-  constructor(address: string) {
+  constructor(address: string, authorization?: string) {
     this.#address = address
+    this.#authorization = authorization
   }
 
   async request(path: string, body?: Buffer, contentType = 'application/json'): Promise<HttpReply> {
-    const connection = this.#idle.pop() ?? new HttpConnection(this.#address)
+    const connection = this.#idle.pop() ?? new HttpConnection(this.#address, this.#authorization)
     this.#all.add(connection)
     try {
       return await connection.request(path, body, contentType)

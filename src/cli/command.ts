@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { defaultDeltaMs, deltaMsBounds } from '../home/genesis.ts'
 import { parseTime, plainHex, plainValue, withHomeFolder } from '../home/text.ts'
+import { takeCredentials } from './credentials.ts'
 import { UsageError } from './errors.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -88,11 +89,12 @@ export function folder(text: string): string {
   return path
 }
 
+/** Parses a node's URL, and returns it without its credentials. */
 export function nodeAddress(given: string): string {
   const text = plainValue(given)
   const isAddress = /^https?:\/\//i.test(text) && URL.canParse(text)
   if (!isAddress) throw new InvalidArgumentError('Expected a URL such as http://127.0.0.1:8080.')
-  return text
+  return takeCredentials(text)
 }
 
 /** Parses 64 hex digits, with or without 0x. @throws UsageError */

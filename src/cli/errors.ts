@@ -83,8 +83,9 @@ function hintFor(error: ClientError): string {
       return '; choose another node with --node, and check that --genesis matches its network'
     case 'other-chain':
       return '; omit the position to follow that chain, or choose a node of the other network with --node'
-    case 'timeout':
     case 'refused':
+      return error.status === 401 ? ' (see --token-file, or put USER:PASSWORD@ in the URL)' : ''
+    case 'timeout':
     case 'failed':
       return ''
   }

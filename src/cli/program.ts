@@ -1,7 +1,8 @@
 // The CLI dispatcher: runs a command, and maps its errors to a one-line message and an exit code.
 import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
-import type { Context } from './command.ts'
+import { type Context, defaultNode } from './command.ts'
+import { addCredentialOptions, forgetCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import { Silence } from './silence.ts'
@@ -63,11 +64,13 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
         ? mistakeIn(error, call.words, call.command)
         : undefined
     const { exitCode, line } = explain(mistake === undefined ? error : new UsageError(mistake))
-    if (line !== undefined) terminal.note(`diseq: ${formatText(line)}`)
-    if (isDebugging(args) && error instanceof Error) terminal.note(error.stack ?? '')
+    const shown = (text = '') => withoutSecrets(text, [...args, terminal.env.DISEQ_NODE])
+    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(line))}`)
+    if (isDebugging(args) && error instanceof Error) terminal.note(shown(error.stack))
     return exitCode
   } finally {
     silence.end()
+    forgetCredentials()
   }
 }
 
@@ -92,12 +95,14 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   // Servers keep running when the reader of their output goes away.
   program.hook('preAction', (_, command) => {
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
+    return loadCredentials(command, terminal.env, () => defaultNode(terminal.env))
   })
   const all = Object.entries(commands)
   // Shell completion needs all commands.
   const own = all.filter(([name]) => name === called && name !== 'completion')
   const loaded = await Promise.all((own.length > 0 ? own : all).map(([, load]) => load()))
   for (const add of loaded) add(program, context)
+  addCredentialOptions(program)
   return program
 }
 

@@ -7,7 +7,7 @@ export type ClientErrorCode =
   | 'unreachable'
   /** No response within the timeout. */
   | 'timeout'
-  /** The node rejected the request, and retrying will not help (4xx). */
+  /** The node rejected the request, and retrying will not help (4xx). 401 and 403 concern the credentials. */
   | 'refused'
   /** The node stayed full or not ready until the retries timed out (503, 429). */
   | 'busy'
@@ -51,6 +51,21 @@ export class ClientError extends Error {
 /** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
 export function isPruned(error: ClientError): boolean {
   return error.status === 410
+}
+
+/** Whether a node, or its proxy, rejected the client's credentials or rights. Another node may accept them. */
+export function isDenied({ status }: ClientError): boolean {
+  return status === 401 || status === 403
+}
+
+/** Whether this node will never serve the request, although another may. */
+export function isWithheld(error: ClientError): boolean {
+  return isPruned(error) || isDenied(error)
+}
+
+/** Whether every node would reject the request, so that failover does not help. */
+export function isInvalid(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'refused' && !isWithheld(error)
 }
 
 /** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */

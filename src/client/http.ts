@@ -1,11 +1,12 @@
 // HTTP requests with failover and retries: tries the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
+import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration, sleep } from './durations.ts'
-import { ClientError, isPruned } from './errors.ts'
+import { ClientError, isInvalid, isPruned, isWithheld } from './errors.ts'
 import { errorOfReply, exchange, isNotThere, type Reply } from './exchange.ts'
 
 export interface HttpOptions {
-  /** Base URLs without a trailing slash, such as `http://127.0.0.1:8080`. */
+  /** Base URLs without credentials or a trailing slash, such as `http://127.0.0.1:8080`. */
   readonly nodes: readonly string[]
   readonly fetch: typeof globalThis.fetch
   /** Timeout for one response, including its body. Must be positive. */
@@ -18,9 +19,9 @@ export interface HttpOptions {
 }
 
 export interface ClientOptions extends Partial<Omit<HttpOptions, 'nodes'>> {
-  /** URLs of one or more nodes. Reads go to the first that responds. Messages go to one node until it fails, and keep
-   *  their order across a failover. */
-  readonly nodes: readonly string[]
+  /** One or more nodes: each a URL, which may contain `user:password@`, or `{ url, token }`. Reads go to the first
+   *  that responds. Messages go to one node until it fails, and keep their order across a failover. */
+  readonly nodes: readonly NodeAddress[]
   /** Number of nodes to send each message to at once (default: 1). With more, a node that drops messages causes no
    *  delay. */
   readonly fanout?: number
@@ -39,9 +40,10 @@ export function httpOptionsOf(options: ClientOptions): HttpOptions {
     throw new TypeError('nodes: expected a list of at least one address')
   if (requireDuration('timeoutMs', timeoutMs) === 0)
     throw new RangeError('timeoutMs: must not be 0; use Infinity for no limit')
+  const parsed = nodes.map(parseNode)
   return {
-    nodes: nodes.map(baseAddress),
-    fetch: fetch ?? ((input, init) => globalThis.fetch(input, init)),
+    nodes: parsed.map(({ url }) => url.replace(/\/+$/, '')),
+    fetch: withCredentials(fetch ?? ((input, init) => globalThis.fetch(input, init)), parsed),
     timeoutMs,
     busyTimeoutMs: requireDuration('busyTimeoutMs', busyTimeoutMs),
     sleep: options.sleep ?? sleep,
@@ -71,7 +73,7 @@ const retryAfterMaxMs = 30_000
 export async function requestJson(options: HttpOptions, request: Request): Promise<Reply> {
   const { nodes } = options
   let notFound: Reply | undefined
-  let pruned: ClientError | undefined
+  let withheld: ClientError | undefined
   let lastError: unknown
   for (let turn = 0; turn < nodes.length; turn++) {
     const node = nodes[((request.startAt ?? 0) + turn) % nodes.length]
@@ -81,22 +83,15 @@ export async function requestJson(options: HttpOptions, request: Request): Promi
       if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
       notFound = reply
     } catch (error) {
-      // Fail over to the next node, except on a rejection: all nodes reject the same requests, unless the cause is
-      // pruning.
-      if (!(error instanceof ClientError)) throw error
-      if (isPruned(error)) {
-        pruned = error
-        continue
-      }
-      if (error.code === 'refused') throw error
-      lastError = error
+      if (!(error instanceof ClientError) || isInvalid(error)) throw error
+      if (!isWithheld(error)) lastError = error
+      else if (withheld === undefined || isPruned(error)) withheld = error
     }
   }
-  // A node has pruned the block, so the block exists and a 404 would be misleading. Another node's failure is reported
-  // first, because that node may still have the block.
-  if (pruned !== undefined) throw lastError ?? pruned
-  if (notFound !== undefined) return notFound
-  throw lastError ?? new TypeError('a client needs the address of at least one node')
+  // If a node has pruned the block, the block exists and a 404 would be misleading.
+  if (notFound !== undefined && !(withheld !== undefined && isPruned(withheld))) return notFound
+  // A failure is reported first, because that node may still serve the request.
+  throw lastError ?? withheld ?? new TypeError('a client needs the address of at least one node')
 }
 
 async function requestUntilNotBusy(options: HttpOptions, node: string, request: Request): Promise<Reply> {
@@ -114,8 +109,10 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
       continue
     }
     const error = errorOfReply({ ...reply, path })
-    const waitMs = retryAfterMs(reply.retryAfter)
-    if (error.code !== 'busy' || options.now() + waitMs > deadline) throw error
+    const askedMs = retryAfterMs(reply.retryAfter)
+    const waitMs = Math.min(askedMs, retryAfterMaxMs)
+    // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
+    if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline) throw error
     await options.sleep(waitMs)
   }
 }
@@ -124,13 +121,5 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
 function retryAfterMs(header: string | null): number {
   if (header === null) return retryAfterDefaultMs
   const ms = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()
-  return Number.isFinite(ms) ? Math.min(Math.max(ms, 0), retryAfterMaxMs) : retryAfterDefaultMs
-}
-
-/** Also tolerates untrimmed lines from files, and `URL` objects. */
-function baseAddress(node: string): string {
-  const address = String(node).trim()
-  const isAddress = /^https?:\/\//i.test(address) && URL.canParse(address)
-  if (!isAddress) throw new TypeError(`${address}: expected an address such as http://127.0.0.1:8080`)
-  return address.replace(/\/+$/, '')
+  return Number.isFinite(ms) ? Math.max(ms, 0) : retryAfterDefaultMs
 }

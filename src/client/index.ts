@@ -8,7 +8,8 @@ export {
   maxMessagesPerRequest,
   type SendOptions,
 } from './client.ts'
-export { ClientError, type ClientErrorCode, isPruned } from './errors.ts'
+export type { NodeAddress } from './credentials.ts'
+export { ClientError, type ClientErrorCode, isDenied, isPruned } from './errors.ts'
 export { type ProvenGroup, verifyGroup } from './group.ts'
 export type { LogMessage, LogPage, NamespaceList, NamespaceQuery, ReadOptions } from './namespace-log.ts'
 export type { MessageProofOptions } from './paths.ts'

@@ -4,7 +4,7 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../types/index.ts'
-import { ClientError } from './errors.ts'
+import { ClientError, isInvalid } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import type { ClientOptions, HttpOptions } from './http.ts'
 import type { OutgoingMessage } from './replies.ts'
@@ -105,7 +105,7 @@ export class Outbox {
     let isRepeated = false
     let failure: unknown
     const work = async (): Promise<void> => {
-      while (acknowledged.length === 0 && !isRefusal(failure)) {
+      while (acknowledged.length === 0 && !isInvalid(failure)) {
         const lane = this.#lanes.find(({ node }) => !tried.has(node))
         if (lane === undefined) break
         tried.add(lane.node)
@@ -116,8 +116,8 @@ export class Outbox {
           const answer = read(reply, isRepeated || this.#fanout > 1)
           acknowledged.push({ answer, reply, lane })
         } catch (error) {
-          if (!isRefusal(failure)) failure = error
-          if (!(error instanceof ClientError) || isRefusal(error)) break
+          if (!isInvalid(failure)) failure = error
+          if (!(error instanceof ClientError) || isInvalid(error)) break
           isRepeated ||= mayHaveArrived(error)
           this.#demote(lane)
         } finally {
@@ -170,7 +170,7 @@ export class Outbox {
     try {
       await resend(http, lane.node, { sent, before: evicted })
     } catch (error) {
-      if (!(error instanceof ClientError) || !isRefusal(error)) throw error
+      if (!(error instanceof ClientError) || !isInvalid(error)) throw error
       // The rejection concerns earlier messages, so another node may still accept the new ones.
       throw new ClientError('failed', error.message, { node: lane.node, cause: error })
     }
@@ -224,9 +224,4 @@ export class Outbox {
 
 function laneOf(node: string, failedAtMs: number): Lane {
   return { node, failedAtMs, next: 0, ahead: new Set() }
-}
-
-/** All nodes reject the same requests, so failover does not help. */
-function isRefusal(error: unknown): boolean {
-  return error instanceof ClientError && error.code === 'refused'
 }

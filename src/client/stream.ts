@@ -2,7 +2,7 @@
 // exactly once and in order, even if individual nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
 import { stepsToAhead } from './newer-node.ts'
-import { ClientError, requireChain, isPruned } from './errors.ts'
+import { ClientError, isInvalid, isWithheld, requireChain } from './errors.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
 import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'
 import type { HttpOptions } from './http.ts'
@@ -47,9 +47,9 @@ export async function* followBlocks(
   let failures = 0
   let unreadable = 0
   let idle = 0
-  /** Consecutive nodes that have pruned the next block. */
-  let pruned = 0
-  /** The last error from a node that may still have the block. */
+  /** Consecutive nodes that have pruned the next block or denied access. */
+  let withheld = 0
+  /** The last error from a node that may still serve the block. */
   let lastError: ClientError | undefined
   for (let turn = 0; !isAborted(signal) && (next ?? 0) <= to; turn++) {
     const node = nodes[turn % nodes.length] ?? ''
@@ -61,7 +61,7 @@ export async function* followBlocks(
         failures = 0
         hasAnswered = true
         if (update.kind === 'open') {
-          pruned = 0
+          withheld = 0
           requireChain(node, update.genesisHash, genesisHash)
           genesisHash ??= update.genesisHash
         } else if (update.kind === 'retry') retryMs = Math.min(update.ms, retryMaxMs)
@@ -96,11 +96,11 @@ export async function* followBlocks(
     } catch (error) {
       if (isAborted(signal)) return
       if (!(error instanceof ClientError) || error.code === 'other-chain') throw error
-      pruned = isPruned(error) ? pruned + 1 : 0
-      if (error.code === 'refused' && (pruned === 0 || pruned >= nodes.length)) throw error
+      withheld = isWithheld(error) ? withheld + 1 : 0
+      if (isInvalid(error) || withheld >= nodes.length) throw error
       failures += 1
       if (error.code === 'bad-reply') unreadable += 1
-      if (pruned === 0) lastError = error
+      if (withheld === 0) lastError = error
       const reason = lastError ?? error
       const mayPass = isPassing(reason, hasAnswered) && http.now() - startedAt < http.busyTimeoutMs
       if (!hasAnswered && failures >= nodes.length && !mayPass) throw reason

@@ -1,5 +1,5 @@
 // Turns fetch failures into readable errors. Node's fetch puts the reason in the error's cause; browsers hide it.
-import { ClientError } from './errors.ts'
+import { ClientError, isDenied } from './errors.ts'
 
 const sentences: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
@@ -20,6 +20,7 @@ const sentences: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'TLS: its certificate is signed by an untrusted authority',
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'TLS: its certificate is signed by an untrusted authority',
   ERR_TLS_CERT_ALTNAME_INVALID: 'TLS: its certificate is for another host name',
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'TLS: it requires a client certificate',
   ERR_SSL_WRONG_VERSION_NUMBER: 'TLS: it speaks plain HTTP; use http://',
   ERR_SSL_PACKET_LENGTH_TOO_LONG: 'TLS: it speaks plain HTTP; use http://',
 }
@@ -37,7 +38,8 @@ const brokenLater = [
 /** Whether a node may have received a failed request. Browsers never reveal this. */
 export function mayHaveArrived(error: ClientError): boolean {
   const code = codeOf(error.cause)
-  return error.code !== 'busy' && (code === undefined || !(code in sentences) || brokenLater.includes(code))
+  if (error.code === 'busy' || isDenied(error)) return false
+  return code === undefined || !(code in sentences) || brokenLater.includes(code)
 }
 
 /** Error for a failed `fetch`. */

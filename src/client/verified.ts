@@ -20,7 +20,7 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { requireDuration } from './durations.ts'
-import { ClientError, requireChain, isPruned } from './errors.ts'
+import { ClientError, isPruned, isWithheld, requireChain } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { type ProvenGroup, verifyGroup } from './group.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
@@ -320,10 +320,10 @@ function isBare(proof: unknown): boolean {
 
 const notBare: Refused = { ok: false, reason: 'malformed', detail: 'it is not the kind that was requested' }
 
-/** Picks the error to report. `other-chain` is permanent, so it takes precedence. A pruned block ranks last, because a
- *  node that failed may still have it. */
+/** Picks the error to report. `other-chain` is permanent, so it takes precedence. A withheld block ranks last, because
+ *  a node that failed may still serve it. */
 export function moreSevere(before: ClientError | undefined, error: ClientError): ClientError {
-  return before !== undefined && (before.code === 'other-chain' || isPruned(error)) ? before : error
+  return before !== undefined && (before.code === 'other-chain' || isWithheld(error)) ? before : error
 }
 
 /** Undefined if the proof is valid but ends before `to`, as it does from a lagging node. */

@@ -1,5 +1,6 @@
 // Verifies an attester list against the caller's trusted genesis file. A contract trusts its first list without
 // signatures, so that list must be fully verified here.
+import { parseNode } from '../client/credentials.ts'
 import {
   type AttestersReply,
   Client,
@@ -59,7 +60,7 @@ export async function attesterList({
 > {
   const refused = (why: string) =>
     new ClientError('bad-proof', `not a valid attester list for this chain: ${why}`, {
-      node: options.nodes[0] ?? '',
+      node: parseNode(options.nodes[0] ?? '').url,
     })
   const kept = await keptLists(new Client(options))
   const chosen = given ?? (kept.newest && fromBase64(kept.newest.list))

@@ -1,4 +1,5 @@
 // Helpers that validate nodes' attestation responses and select the signatures for a contract call.
+import { parseNode } from '../client/credentials.ts'
 import { type AttestersReply, type Client, ClientError, type ClientOptions } from '../client/index.ts'
 import { type Attester, type AttesterList, bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
 import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'
@@ -71,7 +72,8 @@ export async function keptLists(client: Client): Promise<AttestersReply> {
 }
 
 export function badReply({ nodes }: ClientOptions, what: string): ClientError {
-  return new ClientError('bad-reply', `${nodes.join(' or ')} sent ${what}`, { node: nodes[0] ?? '' })
+  const urls = nodes.map((node) => parseNode(node).url)
+  return new ClientError('bad-reply', `${urls.join(' or ')} sent ${what}`, { node: urls[0] ?? '' })
 }
 
 /** @throws ClientError `bad-reply` */

@@ -34,8 +34,11 @@ const yamlFaults: Partial<Record<ErrorCode, string>> = {
   MULTIPLE_DOCS: 'unexpected second YAML document',
 }
 
-/** DISEQ_* variables that are not node options: the CLI's `--home` and `--node`, and the passphrase. */
-const otherEnvironmentNames: readonly string[] = ['DISEQ_HOME', 'DISEQ_NODE', ...passphraseNames]
+/** DISEQ_* variables that are not node options: those of client commands, and the passphrase. */
+const otherEnvironmentNames: readonly string[] = [
+  ...['HOME', 'NODE', 'TOKEN', 'TOKEN_FILE', 'CLIENT_CERT', 'CLIENT_KEY'].map((name) => `DISEQ_${name}`),
+  ...passphraseNames,
+]
 
 /** Unparsed option values from command-line flags. */
 export type Flags = Partial<Record<OptionKey, string>>

@@ -2,7 +2,8 @@
 // node, keeps a few kilobytes of state, and works with any node that responds. A fork (two final blocks at one height)
 // violates the fault model: the client keeps the evidence and stops.
 import { requireDuration, sleep } from '../client/durations.ts'
-import { ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
+import { isWithheld } from '../client/errors.ts'
+import { ClientError, type ClientOptions, VerifiedClient } from '../client/index.ts'
 import {
   type CheckpointJson,
   checkpointAt,
@@ -147,8 +148,8 @@ export class LightClient {
         items = await next()
         await this.#crossCheckNow()
       } catch (error) {
-        // Retrying cannot help if the nodes are on another chain or have all pruned the next block.
-        const isOver = error instanceof ClientError && (error.code === 'other-chain' || isPruned(error))
+        // Retrying cannot help if the nodes are on another chain or all withhold the next block.
+        const isOver = error instanceof ClientError && (error.code === 'other-chain' || isWithheld(error))
         if (isOver || !(error instanceof ClientError)) throw error
         this.#onFailure(error)
       }
@@ -175,9 +176,9 @@ export class LightClient {
         return answer
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
-        // Choose the error to report: `other-chain` takes precedence. A pruned block ranks last, because a node that
-        // did not respond may still have that block.
-        if (failure === undefined || (failure.code !== 'other-chain' && !isPruned(error))) failure = error
+        // Choose the error to report: `other-chain` takes precedence. A withheld block ranks last, because a node
+        // that did not respond may still serve it.
+        if (failure === undefined || (failure.code !== 'other-chain' && !isWithheld(error))) failure = error
         this.#onFailure(error)
         if (error.code === 'bad-proof') await this.#compareTip(node)
       }

@@ -83,8 +83,13 @@ export class Upstream {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }, withBigInts)
     const headers = { 'content-type': 'application/json' }
     const reply = await fetch(this.url, { method: 'POST', headers, body, redirect: 'manual', signal })
-      .then((response) => response.json() as Promise<Reply<T> | null>)
+      .then(async (response) => {
+        const text = await response.text()
+        if (response.status !== 401 && response.status !== 403) return JSON.parse(text) as Reply<T> | null
+        throw new NoResponse(`access denied (${response.status}); see --token-file`, false)
+      })
       .catch((error: Error) => {
+        if (error instanceof NoResponse) throw error
         if (error instanceof SyntaxError) return null
         const { code = '', message } = (error.cause ?? error) as NodeJS.ErrnoException
         throw new NoResponse(message || code, !connectErrors.includes(code))

@@ -23,6 +23,7 @@ import {
   nodeAddress,
   noteIdleOptions,
 } from '../command.ts'
+import { authorizationOf } from '../credentials.ts'
 import { Failure, UsageError } from '../errors.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
@@ -146,7 +147,7 @@ async function runStages(
   if (first === undefined || reader === undefined) throw new UsageError('no nodes left to send to')
   const processes = (network?.processes ?? []).filter((_, index) => index !== options.kill)
   const nodes = options.oneNode === true ? [first] : alive
-  const targetWith = (form: Form) => new DiseqTarget({ nodes, reader, form, processes })
+  const targetWith = (form: Form) => new DiseqTarget({ nodes, reader, form, processes, authorizationOf })
   const common = { drainMs, onProgress: (line: string) => terminal.note(line) }
   if (options.prefill > 0) {
     const onProgress = (count: number) => terminal.progress(`${count} messages prefilled`)

@@ -6,6 +6,7 @@ import { plainValue } from '../../home/text.ts'
 import { createLogger } from '../../node/log.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { listenAddress } from '../config-flags.ts'
+import { takeCredentials } from '../credentials.ts'
 import { UsageError } from '../errors.ts'
 
 interface Options extends CommonOptions {
@@ -66,8 +67,8 @@ function addUpstreams(text: string, before: readonly string[] | undefined): read
     .split(/[,\s]+/)
     .filter((part) => part !== '')
     .map((part) => (/^[^/]+:\d+$/.test(part) ? `http://${part}` : part.replace(/^ws/i, 'http')))
-  const isAddress = (url: string) => /^https?:\/\/[^/@]+(\/|$)/i.test(url) && URL.canParse(url)
+  const isAddress = (url: string) => /^https?:\/\/[^/]/i.test(url) && URL.canParse(url)
   if (urls.length === 0 || !urls.every(isAddress))
-    throw new InvalidArgumentError('Expected a URL without credentials, such as http://127.0.0.1:26658.')
-  return [...(before ?? []), ...urls]
+    throw new InvalidArgumentError('Expected a URL such as http://127.0.0.1:26658.')
+  return [...(before ?? []), ...urls.map(takeCredentials)]
 }

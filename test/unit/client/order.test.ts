@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Client, type ClientOptions, type OutgoingMessage } from '../../../src/client/index.ts'
 import { fc } from '../../support/fast-check.ts'
 
-type Fault = 'down' | 'busy' | 'drops' | 'loses-reply' | 'hangs'
+type Fault = 'down' | 'busy' | 'drops' | 'loses-reply' | 'hangs' | 'denies'
 
 interface ModelNode {
   fault?: Fault | undefined
@@ -48,6 +48,7 @@ function networkOf(options: Partial<ClientOptions> = {}) {
     const node = nodes[Number(hostname.slice(1))]
     await nextTurn()
     if (node.fault === 'down') throw failure('ECONNREFUSED')
+    if (node.fault === 'denies') return json(403, {})
     if (node.fault === 'hangs') return new Promise(() => undefined)
     if (pathname === '/v1/status') return json(200, node.status)
     const body = JSON.parse(String(init?.body ?? '{}'))
@@ -86,7 +87,10 @@ test('acknowledged messages keep their order through any failures, whichever nod
   const at = fc.nat(2)
   const step = fc.oneof(
     fc.record({ calls: fc.integer({ min: 1, max: 3 }), isAwaited: fc.boolean() }),
-    fc.record({ at, fault: fc.constantFrom<Fault | undefined>('down', 'busy', 'loses-reply', undefined) }),
+    fc.record({
+      at,
+      fault: fc.constantFrom<Fault | undefined>('down', 'busy', 'loses-reply', 'denies', undefined),
+    }),
     fc.record({ at, finalCount: fc.nat(3) }),
   )
   const steps = fc.array(step, { minLength: 20, maxLength: 40 })
@@ -125,8 +129,8 @@ test('acknowledged messages keep their order through any failures, whichever nod
   await fc.assert(property, { numRuns: 200 })
 })
 
-function assertUnavailable(error: { code: string }): void {
-  assert.match(error.code, /^(unreachable|busy)$/)
+function assertUnavailable(error: { code: string; status?: number }): void {
+  if (error.status !== 403) assert.match(error.code, /^(unreachable|busy)$/)
 }
 
 test('a failover resends what is not final in one request, however old it is, and the client stays', async () => {

@@ -4,6 +4,7 @@ import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } fro
 import { statfs } from 'node:fs/promises'
 import { arch, cpus, freemem, loadavg, platform, release, totalmem, uptime } from 'node:os'
 import { join } from 'node:path'
+import { withoutCredentials } from '../../../client/credentials.ts'
 import { homePaths } from '../../../home/home.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { environmentNameOf, optionKeys } from '../../../home/options.ts'
@@ -118,9 +119,11 @@ function endOf(path: string): Uint8Array {
 /** The DISEQ_* variables, redacted unless they are known not to be secret: DISEQ_PASSPHRASE decrypts the keys, and a
  *  misspelled variable may hold the same value. */
 function ownVariables(env: DumpOptions['env']): object {
-  const shown = ['DISEQ_HOME', 'DISEQ_NODE', 'DISEQ_PASSPHRASE_FILE', ...optionKeys.map(environmentNameOf)]
+  const shown = ['DISEQ_HOME', 'DISEQ_PASSPHRASE_FILE', ...optionKeys.map(environmentNameOf)]
+  const shownValue = (name: string, value = '') =>
+    name === 'DISEQ_NODE' ? withoutCredentials(value) : shown.includes(name) ? value : '(redacted)'
   const own = Object.entries(env).filter(([name]) => name.startsWith('DISEQ_'))
-  return Object.fromEntries(own.map(([name, value]) => [name, shown.includes(name) ? value : '(redacted)']))
+  return Object.fromEntries(own.map(([name, value]) => [name, shownValue(name, value)]))
 }
 
 /** Why the address does not lead to this home's node; undefined if it does, or if the node may be partly hung. Another

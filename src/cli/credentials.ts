@@ -1,0 +1,148 @@
+// The credentials of a command. They are taken from its URLs, options and environment before it runs, and attached by
+// the process's fetch, so that no command ever holds a secret that it could print.
+import { type Command, Option } from 'commander'
+import {
+  type NodeAddress,
+  type ParsedNode,
+  parseNode,
+  prefixOf,
+  withCredentials,
+  withoutCredentials,
+} from '../client/credentials.ts'
+import { plainValue, readFile, readTextFile } from '../home/text.ts'
+import { UsageError } from './errors.ts'
+import { shellWord } from './format.ts'
+import type { Terminal } from './terminal.ts'
+
+interface Options {
+  readonly node?: string | readonly string[]
+  readonly upstream?: readonly string[]
+  readonly tokenFile?: string
+  readonly clientCert?: string
+  readonly clientKey?: string
+}
+
+/** By URL prefix. */
+const known = new Map<string, ParsedNode>()
+/** The process's own fetch and the one below the credentials; undefined until there are any. */
+let fetches: { readonly original: typeof fetch; transport: typeof fetch } | undefined
+
+/** Keeps a node's credentials for this command's requests, and returns its URL without them. @throws UsageError */
+export function takeCredentials(node: NodeAddress): string {
+  let parsed: ParsedNode
+  try {
+    parsed = parseNode(node)
+  } catch (error) {
+    throw new UsageError((error as Error).message)
+  }
+  if (parsed.authorization !== undefined) {
+    known.set(prefixOf(parsed.url), parsed)
+    replaceFetch()
+  }
+  return parsed.url
+}
+
+/** The Authorization header for a node, for requests that bypass fetch. */
+export function authorizationOf(url: string): string | undefined {
+  return known.get(prefixOf(url))?.authorization
+}
+
+/** Call when the command has ended. */
+export function forgetCredentials(): void {
+  known.clear()
+  if (fetches !== undefined) globalThis.fetch = fetches.original
+  fetches = undefined
+}
+
+function replaceFetch(transport?: typeof fetch): void {
+  fetches ??= { original: fetch, transport: fetch }
+  fetches.transport = transport ?? fetches.transport
+  globalThis.fetch = withCredentials(fetches.transport, [...known.values()])
+}
+
+/** Adds the options for credentials to every command below `parent` that calls nodes. */
+export function addCredentialOptions(parent: Command): void {
+  for (const command of parent.commands) {
+    addCredentialOptions(command)
+    if (!command.options.some(({ flags }) => /^--(node|upstream) <url/.test(flags))) continue
+    const add = (flags: string, variable: string, description: string) =>
+      command.addOption(new Option(flags, description).env(variable))
+    add('--token-file <file>', 'DISEQ_TOKEN_FILE', 'lines of "URL TOKEN"; or set DISEQ_TOKEN for one node')
+    add('--client-cert <file>', 'DISEQ_CLIENT_CERT', 'a TLS client certificate, in PEM format')
+    add('--client-key <file>', 'DISEQ_CLIENT_KEY', "its key (default: in the certificate's file)")
+  }
+}
+
+/** Loads the credentials that a command's options and environment name.
+ *  @param fallback the node of a command that was given none. @throws UsageError */
+export async function loadCredentials(
+  command: Command,
+  env: Terminal['env'],
+  fallback: () => string,
+): Promise<void> {
+  if (!command.options.some(({ long }) => long === '--token-file')) return
+  const { node, upstream, tokenFile, clientCert, clientKey } = command.opts<Options>()
+  const isOptional = ['bench', 'dump'].includes(command.name())
+  const urls = [upstream ?? node ?? (isOptional ? [] : fallback())].flat()
+  // Other users of this machine can read the command line.
+  if (known.size > 0) process.title = `diseq ${command.name()}`
+  const tokens = tokenFile === undefined ? new Map<string, string>() : readTokenFile(tokenFile)
+  const single = tokens.get('') ?? plainValue(env.DISEQ_TOKEN ?? '')
+  for (const [prefix, url] of new Map(urls.map((url) => [prefixOf(url), url]))) {
+    const token = tokens.get(prefix) ?? single
+    // Every node that receives a token can use it at the others.
+    if (token !== '' && !tokens.has(prefix) && urls.some((other) => prefixOf(other) !== prefix))
+      throw new UsageError(`${url}: with several nodes, each token needs a line "URL TOKEN" in --token-file`)
+    if (token !== '' && known.has(prefix))
+      throw new UsageError(`${url}: pass either a token or a password, not both`)
+    takeCredentials({ url, token })
+  }
+  if (clientCert !== undefined) replaceFetch(await certificateFetch(clientCert, clientKey ?? clientCert))
+  else if (clientKey !== undefined) throw new UsageError('--client-key requires --client-cert')
+}
+
+/** Tokens by URL prefix. A token on a line of its own has the empty prefix. */
+function readTokenFile(path: string): Map<string, string> {
+  const tokens = new Map<string, string>()
+  for (const [at, line] of readTextFile(path).split('\n').entries()) {
+    const words = line
+      .replace(/(^|\s)#.*/, '')
+      .match(/\S+/g)
+      ?.map(plainValue)
+    if (words === undefined) continue
+    const [token = '', url, excess] = words.reverse()
+    const isUrl = (text: string) => /^https?:\/\//i.test(text) && URL.canParse(text)
+    const wrong = (cause: string) => new UsageError(`${path}, line ${at + 1}: ${cause}`)
+    if (excess !== undefined || isUrl(token) || (url !== undefined && !isUrl(url)))
+      throw wrong('expected a URL such as http://127.0.0.1:8080, then its token')
+    const prefix = url === undefined ? '' : prefixOf(url)
+    if ((tokens.get(prefix) ?? token) !== token) throw wrong('a second token for the same node')
+    tokens.set(prefix, token)
+  }
+  if (tokens.size === 0) throw new UsageError(`${path}: contains no token`)
+  return tokens
+}
+
+async function certificateFetch(certFile: string, keyFile: string): Promise<typeof fetch> {
+  const { fetchWithCertificate } = await import('../tls/index.ts')
+  const pem = { cert: readFile(certFile), key: readFile(keyFile) }
+  try {
+    return fetchWithCertificate(pem)
+  } catch {
+    const files = certFile === keyFile ? certFile : `${certFile} and ${keyFile}`
+    throw new UsageError(
+      `${files}: expected a certificate and its unencrypted key (--client-key), in PEM format`,
+    )
+  }
+}
+
+/** Removes credentials from an error that quotes the arguments, as the parser's errors do. */
+export function withoutSecrets(text: string, args: readonly (string | undefined)[]): string {
+  const values = args.flatMap((arg = '') => arg.replace(/^--[\w-]+=/, ''))
+  return values
+    .filter((value) => /^[^@/]*:.*@|diseq_/s.test(value))
+    .reduce((rest, value) => {
+      const shown = () => withoutCredentials(value)
+      return rest.replaceAll(value, shown).replaceAll(shellWord(value), shown)
+    }, text)
+}

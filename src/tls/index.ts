@@ -1,0 +1,43 @@
+// `diseq/tls`: client certificates, which Node's own fetch cannot present. Browsers use those that their user has
+// installed.
+import { Agent, request } from 'node:https'
+import { Readable } from 'node:stream'
+import { createSecureContext } from 'node:tls'
+
+export interface ClientCertificate {
+  /** The certificate chain, in PEM format. */
+  readonly cert: string | Uint8Array
+  /** Its unencrypted private key, in PEM format. */
+  readonly key: string | Uint8Array
+  /** The authorities that may sign the servers' certificates. Default: those that Node trusts. */
+  readonly ca?: string | Uint8Array
+}
+
+/** A value for a client's `fetch` option that presents a certificate to https: nodes. It does not follow redirects.
+ *  @throws Error if the certificate or the key is invalid, or they do not match. */
+export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): typeof globalThis.fetch {
+  const pem = { cert: Buffer.from(cert), key: Buffer.from(key), ca: ca && Buffer.from(ca) }
+  const agent = new Agent({ keepAlive: true, secureContext: createSecureContext(pem) })
+  const plainFetch = globalThis.fetch
+  return (input, init = {}) => {
+    if (!/^https:/i.test(String(input))) return plainFetch(input, init)
+    const { method = 'GET', body, signal } = init
+    const headers = Object.fromEntries(new Headers(init.headers))
+    return new Promise((resolve, reject) => {
+      const sent = request(String(input), { agent, method, headers, ...(signal && { signal }) }, (reply) => {
+        const { statusCode: status = 0, statusMessage: statusText = '' } = reply
+        const isEmpty = [204, 205, 304].includes(status)
+        const stream = isEmpty ? void reply.resume() : (Readable.toWeb(reply) as ReadableStream<Uint8Array>)
+        try {
+          resolve(
+            new Response(stream, { status, statusText, headers: reply.headers as Record<string, string> }),
+          )
+        } catch (error) {
+          sent.destroy(error as Error)
+          reject(error)
+        }
+      })
+      sent.on('error', (error) => reject(signal?.aborted ? signal.reason : error)).end(body ?? undefined)
+    })
+  }
+}

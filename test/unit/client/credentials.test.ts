@@ -1,0 +1,170 @@
+// Credentials in the library and the CLI: where they are sent, what errors show, and failover when they are rejected.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { inspect } from 'node:util'
+import { runCli } from '../../../src/cli/program.ts'
+import { Client, isDenied, type NodeAddress, trustGenesis } from '../../../src/index.ts'
+import { LightClient } from '../../../src/light/index.ts'
+import { exampleGenesisText } from '../../../src/home/examples.ts'
+import { tempDir } from '../../support/scope.ts'
+
+const token = `diseq_${'s3cret'.repeat(7)}x`
+const hello = { data: Buffer.from('hello') }
+
+/** Nodes that record each request. A host name such as `n403` responds with that status. */
+function fakeNodes() {
+  const calls: string[] = []
+  const fetch: typeof globalThis.fetch = async (input, init) => {
+    const { href, hostname, pathname } = new URL(String(input))
+    calls.push(`${href} ${new Headers(init?.headers).get('authorization')}`)
+    if (hostname === 'down') throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } })
+    const status = Number(hostname.slice(1))
+    if (status >= 400) return Response.json({ detail: 'No.' }, { status, headers: { 'retry-after': '3600' } })
+    if (!pathname.endsWith('/stream')) return Response.json({ ids: ['a'], finalHeight: 1 })
+    return new Response('id: 1\n\n', { headers: { 'content-type': 'text/event-stream' } })
+  }
+  const sleep = async () => assert.fail('it waits')
+  return { calls, fetch, clientOf: (...nodes: NodeAddress[]) => new Client({ nodes, fetch, sleep }) }
+}
+
+test('each node gets its own credentials and no others', async () => {
+  const { calls, clientOf } = fakeNodes()
+  await clientOf(
+    { url: 'http://n401/', token: ` ${token}\r\n` },
+    'http://n401/open',
+    'http://n401:81',
+    'http://anna:p%40ss:wörd%@n403/a',
+    { url: 'http://n403/ab', token: undefined },
+    new URL('http://anna@good') as unknown as string,
+  ).status()
+  assert.deepEqual(calls, [
+    `http://n401/v1/status Bearer ${token}`,
+    'http://n401/open/v1/status null',
+    'http://n401:81/v1/status null',
+    `http://n403/a/v1/status Basic ${Buffer.from('anna:p@ss:wörd%').toString('base64')}`,
+    'http://n403/ab/v1/status null',
+    `http://good/v1/status Basic ${btoa('anna:')}`,
+  ])
+})
+
+test('no error of the library shows a secret', async () => {
+  const nodes: NodeAddress[] = [
+    ...[
+      'http://anna:s3cret@down',
+      'http://anna:s3cret@n401',
+      'anna:s3cret@host',
+      'ftp://a:s3cret@host',
+      token,
+    ],
+    ...[
+      'http://anna:s3cret/x@host',
+      'http://anna:#s3cret@down',
+      'http://a:s3cret@s3cret@[',
+      'http://s3cret@down',
+    ],
+    { url: 'http://anna:s3cret@good', token },
+    { url: 'http://good', token: 's3cret\ns3cret' },
+  ]
+  for (const node of nodes)
+    await assert.rejects(
+      async () => fakeNodes().clientOf(node).status(),
+      (error) => !inspect(error).includes('s3cret'),
+    )
+})
+
+test('a client fails over from a node that denies access or whose quota refills too late', async () => {
+  for (const status of [401, 403, 429]) {
+    const client = fakeNodes().clientOf(`http://n${status}`, { url: 'http://good', token })
+    assert.equal((await client.status()).finalHeight, 1)
+    assert.equal((await client.send(hello)).length, 1)
+    assert.equal((await Array.fromAsync(client.sendMany([[hello]]))).length, 1)
+    assert.deepEqual(await Array.fromAsync(client.stream({ from: 1, to: 1 })), [])
+  }
+  await assert.rejects(fakeNodes().clientOf('http://n400', 'http://good').send(hello), { status: 400 })
+})
+
+test('a client gives up once every node denies access, but not while one may come back', async () => {
+  const { fetch, clientOf } = fakeNodes()
+  const nodes = ['http://n401', 'http://n403']
+  await assert.rejects(clientOf(...nodes).status(), isDenied)
+  await assert.rejects(clientOf(...nodes).send(hello), isDenied)
+  await assert.rejects(
+    clientOf(...nodes)
+      .stream()
+      .next(),
+    isDenied,
+  )
+  await assert.rejects(clientOf('http://down', ...nodes).status(), { code: 'unreachable' })
+  const trust = trustGenesis(exampleGenesisText())
+  assert(trust.ok)
+  const light = (...urls: string[]) => new LightClient({ trust: trust.value, nodes: urls, fetch })
+  await assert.rejects(
+    light(...nodes)
+      .followHeaders(AbortSignal.timeout(5_000))
+      .next(),
+    isDenied,
+  )
+  await assert.rejects(light('http://down', ...nodes).nextHeaders(), { code: 'unreachable' })
+})
+
+async function run(t: TestContext, args: readonly string[], env: Record<string, string> = {}) {
+  const { calls, fetch } = fakeNodes()
+  const mocked = t.mock.method(globalThis, 'fetch', fetch)
+  const lines: string[] = []
+  const code = await runCli(args, {
+    env,
+    print: (line) => lines.push(line),
+    note: (line) => lines.push(line),
+    progress: () => undefined,
+    async *input() {},
+    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
+  })
+  mocked.mock.restore()
+  assert.doesNotMatch(lines.join('\n'), /s3cret/)
+  return { code, calls, text: lines.join('\n') }
+}
+
+test('a command takes a token from its variable or from a file, as people write them', async (t) => {
+  const file = join(tempDir(t), 'tokens')
+  const fromEnv = await run(t, ['send', 'a'], { DISEQ_NODE: 'http://good', DISEQ_TOKEN: `"${token}" ` })
+  assert.deepEqual(fromEnv.calls, [`http://good/v1/messages Bearer ${token}`])
+  writeFileSync(
+    file,
+    `\ufeff# ours\r\nHTTP://N401:80/\tone \r\n\r\nhttp://good  two # new\r\nhttp://other three`,
+  )
+  const both = ['send', 'a', '--node', 'http://n401', '--node', 'http://good']
+  assert.deepEqual((await run(t, [...both, '--token-file', file])).calls, [
+    'http://n401/v1/messages Bearer one',
+    'http://good/v1/messages Bearer two',
+  ])
+  writeFileSync(file, `${token}\n`)
+  const alone = await run(t, ['send', 'a', '--node', 'http://good'], { DISEQ_TOKEN_FILE: file })
+  assert.deepEqual(alone.calls, fromEnv.calls)
+  assert.deepEqual((await run(t, ['send', 'a', '--node', 'http://good'])).calls, [
+    'http://good/v1/messages null',
+  ])
+
+  const shared = await run(t, both, { DISEQ_TOKEN: token })
+  assert.deepEqual([shared.code, shared.calls], [2, []])
+  writeFileSync(file, `http://good a\n${token} http://n401`)
+  assert.match((await run(t, [...both, '--token-file', file])).text, /tokens, line 2: expected a URL/)
+})
+
+test('no error of a command shows a secret', async (t) => {
+  const mistakes = [
+    ['status', '--node', 'http://anna:s3cret@down'],
+    ['status', '--node', 'http://anna:s3cret@n401'],
+    ['status', '--node=anna:s3cret@host'],
+    ['status', '--node', 'http://anna:s3cret/x@host'],
+    ['status', '--nod=http://anna:s3cret@host'],
+    ['status', "http://anna:s3cret's3cret@host"],
+    ['status', `--token=${token}`],
+    ['status', '--token-file', token],
+    ['blob-proxy', '--upstream', 'http://a:s3cret@good,ftp://b:s3cret@host'],
+  ]
+  for (const args of mistakes) assert.notEqual((await run(t, [...args, '--log-level', 'debug'])).code, 0)
+  assert.equal((await run(t, ['status'], { DISEQ_NODE: 'anna:s3cret@host' })).code, 2)
+  assert.equal((await run(t, ['status'], { DISEQ_NODE: 'http://a:s3cret@good', DISEQ_TOKEN: token })).code, 2)
+})
