@@ -1,16 +1,18 @@
 // Index of live messages: the messages in the mempool that the next block could include. A batch stays in the pool as
-// long as it has a live message. A message becomes dead, permanently and in all batches at once, when it is in the
-// chain, expired or invalid. On a chain with eras (epochs), two batches may give one message different expiry heights,
-// and the later height applies. Memory is bounded because each index entry counts towards its batch's size in the
-// pool's quotas (`Shares`).
+// long as it has a live message. A message dies in all batches at once when it is in the chain or invalid. Expiry
+// applies to each batch's copy separately, because on a chain with eras (epochs) a renewed copy outlives the original.
+// If the renewed copy kept the original's batch alive, blocks would fill up with expired batches, which are the oldest.
+// Memory is bounded because each index entry counts towards its batch's size in the pool's quotas (`Shares`).
 import { isTrailer } from '../codec/index.ts'
 import type { Batch, Height, Message, MessageId } from '../types/index.ts'
 
-/** A pooled batch, with a counter that the index maintains. */
+/** A pooled batch, with fields that only the index writes. */
 export interface Holder {
   readonly batch: Batch
-  /** Number of distinct live messages in the batch. Only this index writes the field. */
+  /** Number of distinct live messages in the batch. */
   liveCount: number
+  /** The distinct last heights of the batch's messages. */
+  readonly lastHeights: Height[]
 }
 
 const NO_HOLDERS: readonly never[] = []
@@ -19,9 +21,8 @@ export class LiveMessages<H extends Holder> {
   /** The batches that hold each live message. Nearly every message is in a single batch, which is then stored directly
    *  rather than in a set. */
   readonly #holders = new Map<MessageId, H | Set<H>>()
-  readonly #expiresAt = new Map<MessageId, Height>()
-  /** Live messages by their `expiresAt`. */
-  readonly #expiring = new Map<Height, Set<MessageId>>()
+  /** Each batch's messages by their last height. A dead message stays listed until its batch leaves. */
+  readonly #expiring = new Map<Height, Map<H, MessageId[]>>()
   readonly #lastHeightOf: (message: Message) => Height | undefined
   #nextHeight: Height
 
@@ -56,50 +57,46 @@ export class LiveMessages<H extends Holder> {
     return holders instanceof Set ? undefined : holders
   }
 
-  /** A batch's distinct messages that are not dead, with their expiry. */
-  liveOf(batch: Batch, deadMessages: ReadonlySet<MessageId>): ReadonlyMap<MessageId, Height | undefined> {
-    const live = new Map<MessageId, Height | undefined>()
+  /** A batch's distinct messages that are not dead, with their last heights; Infinity for one that never expires. */
+  liveOf(batch: Batch, deadMessages: ReadonlySet<MessageId>): ReadonlyMap<MessageId, Height> {
+    const live = new Map<MessageId, Height>()
     const { messages, messageIds } = batch
     for (let index = 0; index < messageIds.length; index += 1) {
       const [id, message] = [messageIds[index], messages[index]]
-      if (id === undefined || message === undefined || isTrailer(message)) continue
-      const expiresAt = this.#lastHeightOf(message)
-      const isExpired = expiresAt !== undefined && expiresAt < this.#nextHeight
-      if (!isExpired && !deadMessages.has(id)) live.set(id, expiresAt)
+      if (id === undefined || message === undefined || isTrailer(message) || deadMessages.has(id)) continue
+      const lastHeight = this.#lastHeightOf(message) ?? Infinity
+      if (lastHeight >= this.#nextHeight) live.set(id, Math.max(lastHeight, live.get(id) ?? 0))
     }
     return live
   }
 
   /** Adds a batch's messages.
    *  @param live result of `liveOf` for the batch at the current height. */
-  addBatch(holder: H, live: ReadonlyMap<MessageId, Height | undefined>): void {
-    for (const [id, expiresAt] of live) {
+  addBatch(holder: H, live: ReadonlyMap<MessageId, Height>): void {
+    for (const [id, lastHeight] of live) {
       holder.liveCount += 1
       this.#addHolder(id, holder)
-      if (expiresAt !== undefined) this.#expireAt(id, expiresAt)
+      if (lastHeight !== Infinity) this.#expireAt(lastHeight, id, holder)
     }
   }
 
-  /** Recomputes all expiries. Call with all indexed batches when the results of `lastHeightOf` change. */
-  redate(batches: Iterable<Batch>): void {
-    this.#expiresAt.clear()
-    this.#expiring.clear()
-    for (const { messages, messageIds } of batches)
-      for (const [index, message] of messages.entries()) {
-        const id = messageIds[index]
-        const expiresAt = this.#lastHeightOf(message)
-        if (id !== undefined && expiresAt !== undefined && this.#holders.has(id))
-          this.#expireAt(id, expiresAt)
-      }
+  /** Recomputes a batch's expiries. Call when the results of `lastHeightOf` change. */
+  redate(holder: H): void {
+    const live = this.liveOf(
+      holder.batch,
+      new Set(holder.batch.messageIds.filter((id) => !this.#holds(holder, id))),
+    )
+    this.removeBatch(holder)
+    this.addBatch(holder, live)
   }
 
   /** Removes a batch with its remaining live messages. */
   removeBatch(holder: H): void {
-    for (const id of holder.batch.messageIds) {
-      const holders = this.#holders.get(id)
-      if (holders instanceof Set) holders.delete(holder)
-      const isLast = holders === holder || (holders instanceof Set && holders.size === 0)
-      if (isLast) this.#forget(id)
+    for (const id of holder.batch.messageIds) this.#removeHolder(id, holder)
+    for (const height of holder.lastHeights.splice(0)) {
+      const expiring = this.#expiring.get(height)
+      expiring?.delete(holder)
+      if (expiring?.size === 0) this.#expiring.delete(height)
     }
     holder.liveCount = 0
   }
@@ -109,24 +106,45 @@ export class LiveMessages<H extends Holder> {
     if (!this.#holders.has(id)) return NO_HOLDERS
     const holders = this.holdersOf(id)
     for (const holder of holders) holder.liveCount -= 1
-    this.#forget(id)
+    this.#holders.delete(id)
     return holders
   }
 
-  /** Live messages that no block from `nextHeight` on may include. Scans either the heights since the last call or all
-   *  distinct expiry heights, whichever are fewer. */
-  expiredBy(nextHeight: Height): MessageId[] {
-    const passed = nextHeight - this.#nextHeight
-    const heights =
-      passed <= this.#expiring.size
-        ? Array.from({ length: passed }, (_, at) => this.#nextHeight + at)
-        : [...this.#expiring.keys()].filter((height) => height < nextHeight)
-    return heights.flatMap((height) => [...(this.#expiring.get(height) ?? [])])
+  /** The live copies that no block from `nextHeight` on may include, as the batches that hold each message. */
+  expiringBy(nextHeight: Height): Map<MessageId, H[]> {
+    const copies = new Map<MessageId, H[]>()
+    for (const height of this.#heightsBelow(nextHeight))
+      for (const [holder, ids] of this.#expiring.get(height) ?? [])
+        for (const id of ids)
+          if (this.#holds(holder, id) && copies.get(id)?.push(holder) === undefined) copies.set(id, [holder])
+    return copies
   }
 
-  /** Call when the chain has grown, after killing the messages that `expiredBy` returns for this height. */
-  advanceTo(nextHeight: Height): void {
+  /** Call when the chain has grown. Removes the copies that have expired, and returns their holders. */
+  advanceTo(nextHeight: Height): Set<H> {
+    const affected = new Set<H>()
+    for (const [id, holders] of this.expiringBy(nextHeight))
+      for (const holder of holders) {
+        this.#removeHolder(id, holder)
+        holder.liveCount -= 1
+        affected.add(holder)
+      }
+    for (const height of this.#heightsBelow(nextHeight)) this.#expiring.delete(height)
     this.#nextHeight = nextHeight
+    return affected
+  }
+
+  /** Scans either the heights since the last block or all distinct last heights, whichever are fewer. */
+  #heightsBelow(nextHeight: Height): Height[] {
+    const passed = nextHeight - this.#nextHeight
+    return passed <= this.#expiring.size
+      ? Array.from({ length: passed }, (_, at) => this.#nextHeight + at)
+      : [...this.#expiring.keys()].filter((height) => height < nextHeight)
+  }
+
+  #holds(holder: H, id: MessageId): boolean {
+    const holders = this.#holders.get(id)
+    return holders instanceof Set ? holders.has(holder) : holders === holder
   }
 
   #addHolder(id: MessageId, holder: H): void {
@@ -136,27 +154,16 @@ export class LiveMessages<H extends Holder> {
     else this.#holders.set(id, new Set([holders, holder]))
   }
 
-  #expireAt(id: MessageId, expiresAt: Height): void {
-    const before = this.#expiresAt.get(id)
-    if (before !== undefined && before >= expiresAt) return
-    this.#forgetExpiry(id)
-    this.#expiresAt.set(id, expiresAt)
-    const expiring = this.#expiring.get(expiresAt)
-    if (expiring === undefined) this.#expiring.set(expiresAt, new Set([id]))
-    else expiring.add(id)
+  #removeHolder(id: MessageId, holder: H): void {
+    const holders = this.#holders.get(id)
+    if (holders instanceof Set) holders.delete(holder)
+    if (holders === holder || (holders instanceof Set && holders.size === 0)) this.#holders.delete(id)
   }
 
-  #forget(id: MessageId): void {
-    this.#holders.delete(id)
-    this.#forgetExpiry(id)
-  }
-
-  #forgetExpiry(id: MessageId): void {
-    const expiresAt = this.#expiresAt.get(id)
-    if (expiresAt === undefined) return
-    this.#expiresAt.delete(id)
-    const expiring = this.#expiring.get(expiresAt)
-    expiring?.delete(id)
-    if (expiring?.size === 0) this.#expiring.delete(expiresAt)
+  #expireAt(height: Height, id: MessageId, holder: H): void {
+    const expiring = this.#expiring.get(height) ?? new Map<H, MessageId[]>()
+    if (expiring.get(holder)?.push(id) !== undefined) return
+    this.#expiring.set(height, expiring.set(holder, [id]))
+    holder.lastHeights.push(height)
   }
 }

@@ -164,7 +164,7 @@ export class Mempool {
 
   /** Recomputes all expiries. Call when the results of `lastHeightOf` change. */
   redate(): void {
-    this.#live.redate([...this.#entries.values()].map(({ batch }) => batch))
+    for (const entry of this.#entries.values()) this.#live.redate(entry)
   }
 
   /** Adds a valid batch that is not in the chain, or returns why it is rejected. A known batch is left unchanged,
@@ -207,6 +207,7 @@ export class Mempool {
       charge: admission.charge,
       isPinned: false,
       liveCount: 0,
+      lastHeights: [],
       after,
       undeclared,
       namespaces: [],
@@ -262,18 +263,21 @@ export class Mempool {
    *  messages stop being live, as do expired and invalid messages. The cost depends on the block and the expired
    *  messages, not on the pool size.
    *  @throws RangeError if the height would decrease. */
-  settle({ batchIds, messageIds, nextHeight, invalid = [] }: Settlement): Settled {
+  settle(settlement: Settlement): Settled {
+    const { batchIds, messageIds, nextHeight, invalid = [] } = settlement
     if (nextHeight < this.#live.nextHeight) throw new RangeError('the chain does not go back')
+    const expired = this.expiredWith(settlement)
     const removed: BatchId[] = []
     const leave = (entry: Entry) => {
       this.#remove(entry)
       if (entry.isPinned) this.#pinnedGoneBytes += entry.charge.bytes
       removed.push(entry.batch.id)
     }
+    const noteSpent = (entries: Iterable<Entry>) => {
+      for (const entry of entries) if (entry.liveCount === 0) this.#spent.add(entry)
+    }
     const kill = (ids: readonly MessageId[]) => {
-      for (const id of ids) {
-        for (const entry of this.#live.kill(id)) if (entry.liveCount === 0) this.#spent.add(entry)
-      }
+      for (const id of ids) noteSpent(this.#live.kill(id))
     }
     for (const batchId of batchIds) {
       const entry = this.#entries.get(batchId)
@@ -281,11 +285,8 @@ export class Mempool {
     }
     kill(messageIds)
     kill(invalid)
-    // This must come last: a message included at its last valid height has not expired.
-    const expired = this.#live.expiredBy(nextHeight)
-    kill(expired)
+    noteSpent(this.#live.advanceTo(nextHeight))
     for (const entry of this.#freeOf(this.#spent, new Set())) leave(entry)
-    this.#live.advanceTo(nextHeight)
     return { removed, expired }
   }
 
@@ -296,19 +297,21 @@ export class Mempool {
     const spent = new Set(this.#spent)
     const lost = new Map<Entry, number>()
     const counted = new Set<MessageId>()
+    const lose = (entry: Entry) => {
+      const count = (lost.get(entry) ?? 0) + 1
+      lost.set(entry, count)
+      if (count === entry.liveCount) spent.add(entry)
+    }
     const die = (id: MessageId) => {
       // Fast path: most messages are in only one batch, which is already leaving.
       const only = this.#live.onlyHolderOf(id)
       if (only !== undefined && leaving.has(only.batch.id)) return
       if (!this.#live.has(id) || counted.has(id)) return
       counted.add(id)
-      for (const entry of this.#live.holdersOf(id)) {
-        const count = (lost.get(entry) ?? 0) + 1
-        lost.set(entry, count)
-        if (count === entry.liveCount) spent.add(entry)
-      }
+      for (const entry of this.#live.holdersOf(id)) lose(entry)
     }
-    for (const ids of [messageIds, this.#live.expiredBy(nextHeight), invalid]) ids.forEach(die)
+    for (const ids of [messageIds, invalid]) ids.forEach(die)
+    for (const [id, entries] of this.#live.expiringBy(nextHeight)) if (!counted.has(id)) entries.forEach(lose)
     this.#freeOf(spent, leaving)
     return leaving
   }
@@ -323,12 +326,13 @@ export class Mempool {
     )
   }
 
-  /** Dry run of `settle`: the pending messages that would expire. */
+  /** Dry run of `settle`: the pending messages whose last copy would expire. */
   expiredWith({ messageIds, nextHeight, invalid = [] }: Settlement): MessageId[] {
-    const expired = this.#live.expiredBy(nextHeight)
-    if (expired.length === 0) return expired
-    const others = new Set([...messageIds, ...invalid])
-    return expired.filter((id) => !others.has(id))
+    const expiring = [...this.#live.expiringBy(nextHeight)]
+    const others = new Set(expiring.length === 0 ? [] : [...messageIds, ...invalid])
+    return expiring
+      .filter(([id, entries]) => !others.has(id) && entries.length === [...this.#live.holdersOf(id)].length)
+      .map(([id]) => id)
   }
 
   /** The pool's batches and their receive times. This is a live view: read it before the next change. */

@@ -42,6 +42,9 @@ test('a follower that was cut off catches up while blocks stay full', () =>
 test('a message that a node accepts more than an era behind becomes final', () =>
   passes('accepted while behind', 'promises'))
 
+test('a backlog that takes more than an era to drain becomes final, in order', () =>
+  passes('overload across eras', 'order'))
+
 test('messages of a distant follower become final although its relay restarts', () =>
   passes('distant follower', 'promises'))
 

@@ -289,6 +289,54 @@ const withAcceptedBehind: CombinedScenario = (given, random) => {
   }
 }
 
+/** Three nodes accept a backlog that takes more than an era to drain, so they renew it several times. Messages, groups
+ *  and resent copies compete for tiny blocks, while both followers are partitioned and lose power. */
+const withOverloadAcrossEras: CombinedScenario = (given, random) => {
+  const scenario = networkOf(given, { observers: 2, healMs: 4_500 })
+  const followers = [follower, follower + 1]
+  let timestamp = 0
+  const sent = [random.pick([0, 1]), ...followers].flatMap((node) =>
+    Array.from({ length: 20 }, (_, at) => ({
+      node,
+      atMs: startMs + 60 * at + random.between(0, 50),
+      isGroup: random.chance(0.1),
+      messages: Array.from({ length: random.pick([1, 1, 2, 4]) }, () => ({
+        data: new Uint8Array(random.pick([8, 300, 900, 4_040])),
+        timestamp: timestamp++,
+        namespace: random.pick(['a', 'a', 'b', 'c']),
+      })),
+    })),
+  )
+  const resent = sent
+    .filter(({ isGroup }) => !isGroup && random.chance(0.1))
+    .map((each) => ({ ...each, node: 2, atMs: each.atMs + random.between(0, 800) }))
+  const faults = followers.flatMap((node) => [
+    isolated(node, { atMs: random.between(startMs, 2_500), forMs: random.between(500, 2_000) }),
+    restarted(node, { atMs: random.between(2_700, 4_000), forMs: 300 }),
+  ])
+  return {
+    ...scenario,
+    hasRealCrypto: false,
+    distance: { kind: 'uniform', minMs: 3, maxMs: random.pick([8, 25]) },
+    limits: {
+      maxMessageBytes: 4_096,
+      maxBatchBytes: 4_132,
+      maxBlockBytes: 4_132,
+      maxBatchMessages: random.pick([3, 100]),
+      maxBlockBatches: random.pick([3, 100]),
+      maxCommitmentEntries: random.pick([4, 100]),
+    },
+    ...enableEras(scenario, 16),
+    ...(random.chance(0.5) ? { links: [[...validators, follower], followers] } : {}),
+    submissions: [...sent, ...resent].sort((a, b) => a.atMs - b.atMs),
+    faults: [
+      ...scenario.faults,
+      ...faults,
+      { kind: 'reordering', atMs: startMs, forMs: 3_000, rate: 0.3, maxMs: 200 },
+    ],
+  }
+}
+
 /** Clients send to the last node of a path, during and after a restart of a relay on that path.
  *  @param path starts at a node that is connected to all core validators. */
 function alongPath(scenario: Scenario, path: readonly number[], random: Random): Scenario {
@@ -330,6 +378,7 @@ export const deliveryScenarios = {
   'bursts in a partition': withBursts,
   'cut off under load': withCutUnderLoad,
   'accepted while behind': withAcceptedBehind,
+  'overload across eras': withOverloadAcrossEras,
   'distant follower': withDistantFollower,
   sentry: withSentry,
 }

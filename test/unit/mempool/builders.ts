@@ -4,9 +4,9 @@ import type { Batch, BatchId, Message, MessageId, PeerId, PublicKey } from '../.
 export const author = (name: string) => `author ${name}` as PublicKey
 export const peer = (name: string) => `peer ${name}` as PeerId
 export const batchId = (name: string | number) => `batch ${name}` as BatchId
-export const messageId = (name: string | number) => `message ${name}` as MessageId
+export const messageId = (name: string | number) => `message ${name}`.replace(/@.*/, '') as MessageId
 
-/** A batch of named messages. A name with a height, `a@7`, expires there. */
+/** A batch of named messages. A name with a height, `a@7`, expires there. `a@7` and `a@9` are copies of one message. */
 export function aBatch(
   name: string | number,
   { messages = [`of ${name}`], by = 'someone', sizeBytes = 100 } = {},

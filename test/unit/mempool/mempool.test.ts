@@ -31,18 +31,15 @@ function poolOf(...batches: Batch[]): Mempool {
 const heldIn = (pool: Mempool) => [...pool.held().keys()]
 const nothing = { batchIds: [], messageIds: [], nextHeight: 2 }
 
-test('a message lives until the latest last height that its batches give it', () => {
-  const withLast = (expiresAt: number) => {
-    const batch = aBatch(expiresAt, { messages: ['x'] })
-    return { ...batch, messages: batch.messages.map((message) => ({ ...message, expiresAt })) }
-  }
+test('a batch leaves when its copy of a message expires, although the message lives on in a renewed batch', () => {
+  const withLast = (lastHeight: number) => aBatch(lastHeight, { messages: [`x@${lastHeight}`] })
   for (const heights of [
     [7, 9],
     [9, 7],
   ]) {
     const pool = poolOf(...heights.map(withLast))
     pool.redate()
-    assert.deepEqual(pool.settle({ ...nothing, nextHeight: 9 }), { removed: [], expired: [] })
+    assert.deepEqual(pool.settle({ ...nothing, nextHeight: 9 }), { removed: [batchId(7)], expired: [] })
     assert.deepEqual(pool.settle({ ...nothing, nextHeight: 10 }).expired, [messageId('x')])
     assert.deepEqual(heldIn(pool), [])
   }

@@ -58,7 +58,7 @@ function check({ pool }: Real, model: Model): void {
   }
 }
 
-const messageNames = ['a', 'b', 'c', 'd', 'e@3', 'f@4', 'g@4', 'h@9']
+const messageNames = ['a', 'b', 'c', 'd', 'e@3', 'e@5', 'f@4', 'f', 'g@4', 'h@9']
 const batchNames = ['1', '2', '3', '4', '5', '6']
 const messagesOf = fc.array(fc.constantFrom(...messageNames), { minLength: 1, maxLength: 5 })
 const origins = [
