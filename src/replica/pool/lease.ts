@@ -27,11 +27,14 @@ export class Lease {
     return set.eraBlocks > 0 && this.#currentEnd() < height + set.eraBlocks / 2
   }
 
-  reset(): void {
-    this.#end = undefined
+  /** Starts a new lease, and returns its end. */
+  reset(): Height {
+    const { set, height } = this.#options.head.state
+    this.#end = latestExpiry(set, height + 1)
+    return this.#end
   }
 
-  /** Applies the lease to the messages of a new batch. */
+  /** Applies the lease to those messages of a new batch that have a last height. */
   apply(messages: readonly Message[]): Message[] {
     if (this.#options.head.state.set.eraBlocks === 0) return [...messages]
     const end = this.#currentEnd()
@@ -43,14 +46,13 @@ export class Lease {
 
   #currentEnd(): Height {
     const { mempool, head } = this.#options
-    const { set, height } = head.state
     if (this.#end !== undefined && mempool.pinnedBytes > 0) return this.#end
-    this.#end = latestExpiry(set, height + 1)
+    this.#end = this.reset()
     // Pending messages from before a restart, or from before the chain had eras, may expire before the new lease would
     // end. Shorten the lease to match them.
     for (const { batch, isPinned } of mempool.pinnedBytes > 0 ? mempool.inOrder() : [])
       for (const message of isPinned ? batch.messages : []) {
-        const last = lastHeightOf(set, message) ?? Infinity
+        const last = lastHeightOf(head.state.set, message) ?? Infinity
         if (last !== message.expiresAt) this.#end = Math.min(this.#end, last)
       }
     return this.#end

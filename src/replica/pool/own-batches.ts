@@ -9,7 +9,8 @@ import type { Batch, BatchId, Message, ProtocolLimits } from '../../types/index.
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Keys, Transport } from '../ports.ts'
 import type { Lease } from './lease.ts'
-import { fitsBatch, type Pending } from './prepared.ts'
+import { fitsBatch, itemsOf, type Pending } from './prepared.ts'
+import { WaitingShares } from './waiting-shares.ts'
 
 export interface OwnBatchesOptions {
   readonly keys: Pick<Keys, 'nodeKey' | 'signBatch'>
@@ -23,6 +24,7 @@ export interface OwnBatchesOptions {
 const releaseEveryMs = 500
 
 export class OwnBatches {
+  readonly shares = new WaitingShares()
   readonly #options: OwnBatchesOptions
   readonly #withheld = new Set<BatchId>()
   /** Batches that had no pending predecessor at the last timer tick. */
@@ -38,8 +40,10 @@ export class OwnBatches {
 
   /** Call after the saved pool has been restored. */
   start(): void {
-    for (const { batch, isWithheld } of this.#options.mempool.inOrder())
+    for (const { batch, isPinned, isWithheld } of this.#options.mempool.inOrder()) {
+      if (isPinned) this.shares.add(batch, itemsOf(batch))
       if (isWithheld) this.#withheld.add(batch.id)
+    }
     this.#startTimer()
   }
 
@@ -69,6 +73,7 @@ export class OwnBatches {
   /** Call when a block is final and its batches have left the pool. */
   onFinal(): void {
     const { mempool } = this.#options
+    this.shares.settle((id) => mempool.isPinned(id))
     for (const id of this.#withheld) {
       if (mempool.isWithheld(id)) continue
       this.#withheld.delete(id)

@@ -1,13 +1,15 @@
 // Packs collected messages into batches, leaving room for a trailer: a last message that names the batch's
-// predecessors, the pending batches that must be ordered before it (protocol O1).
+// predecessors, the pending batches that must be ordered before it (protocol O1). Batches also leave room
+// for the last heights that enabling eras would add, because renewal never splits a batch.
 import { batchOverheadBytes, isReserved, trailerBytes } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import type { BatchId, ProtocolLimits } from '../../types/index.ts'
-import type { Pending } from './prepared.ts'
+import { leasedSizeOf, type Pending } from './prepared.ts'
 
 /** Yields the messages of each batch, in order. Add each batch to the pool before taking the next, because it may be
  *  the next one's predecessor. An atomic group of messages always gets its own batch. So does a reserved message (one
- *  in a `diseq/` namespace), because a batch may hold only one reserved message, and a trailer is reserved too.
+ *  in a `diseq/` namespace), because a batch may hold only one reserved message, and a trailer is reserved too. So
+ *  does a message that is too large for a last height, which would keep the others from being renewed.
  *  @param lists the messages to pack. Messages from different lists never share a batch.
  *  @param targetBytes size at which a batch is full. */
 export function* pack(
@@ -25,16 +27,17 @@ export function* pack(
   let batch: Pending[] = []
   let after = new Set<BatchId>()
   let sizeBytes = batchOverheadBytes
+  const isAlone = (item: Pending) => isReserved(item.message) || leasedSizeOf(item) > limits.maxMessageBytes
   const hasRoomFor = (item: Pending, first: Pending) => {
     if (item.group !== undefined || first.group !== undefined) return item.group === first.group
-    if (isReserved(item.message) || isReserved(first.message)) return false
+    if (isAlone(item) || isAlone(first)) return false
     const tail = mempool.tailOf(item.message.namespace)
     const predecessors = after.size + (tail === undefined || after.has(tail) ? 0 : 1)
     const trailer = predecessors === 0 ? 0 : trailerBytes(predecessors)
     return (
       batch.length + 1 + Math.sign(predecessors) <= limits.maxBatchMessages &&
       trailer <= limits.maxMessageBytes &&
-      sizeBytes + item.sizeBytes <= Math.min(targetBytes, limits.maxBatchBytes - trailer)
+      sizeBytes + leasedSizeOf(item) <= Math.min(targetBytes, limits.maxBatchBytes - trailer)
     )
   }
   const starts = new Set(lists.map(([first]) => first))
@@ -48,7 +51,7 @@ export function* pack(
     const tail = mempool.tailOf(item.message.namespace)
     if (tail !== undefined) after.add(tail)
     batch.push(item)
-    sizeBytes += item.sizeBytes
+    sizeBytes += leasedSizeOf(item)
   }
   if (batch.length > 0) yield batch
 }

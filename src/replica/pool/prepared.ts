@@ -3,7 +3,7 @@
 import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
-import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { Batch, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 
 export type SubmitRefusal = {
@@ -40,6 +40,27 @@ export interface Pending {
   readonly client?: string | undefined
 }
 
+/** Encoded size of a message's last height (protocol E3). */
+const lastHeightBytes = 8
+
+/** The messages of a signed batch, without reserved ones such as its trailer. */
+export function itemsOf({ messages, messageIds }: Batch): Pending[] {
+  return messageIds.flatMap((id, at) => {
+    const message = messages[at]
+    if (message === undefined || isReserved(message)) return []
+    return { id, message, sizeBytes: sizeOf(message, encodeMessage(message)) }
+  })
+}
+
+function sizeOf({ lastHeight }: Message, encoded: Uint8Array): number {
+  return encoded.length + (lastHeight === undefined ? 0 : lastHeightBytes)
+}
+
+/** A message's size once it has a last height. Enabling eras adds one to every pending message. */
+export function leasedSizeOf({ message, sizeBytes }: Pending): number {
+  return sizeBytes + (message.lastHeight === undefined ? lastHeightBytes : 0)
+}
+
 export interface CheckOptions extends AdmissionContext {
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
 }
@@ -52,7 +73,7 @@ export function prepare(messages: readonly Message[], options: CheckOptions): Pe
     const refusal = refusalOf(message, index, options)
     if (refusal !== undefined) return refusal
     const bytes = encodeMessage(message)
-    const sizeBytes = bytes.length + (message.lastHeight === undefined ? 0 : 8)
+    const sizeBytes = sizeOf(message, bytes)
     if (sizeBytes > maxMessageBytes)
       return refused('too-large', `a message may be at most ${maxMessageBytes} bytes when encoded`, index)
     const id = sha256Hex(bytes) as string as MessageId

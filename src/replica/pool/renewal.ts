@@ -7,20 +7,20 @@ import type { Mempool } from '../../mempool/index.ts'
 import { mark } from '../../util/marks.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { ChainStore, PoolBatch } from '../../storage/index.ts'
-import type { BatchId, Message, MessageId } from '../../types/index.ts'
+import type { BatchId, Height, Message, MessageId } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
-import { latestExpiry } from './expiry.ts'
+import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Lease } from './lease.ts'
 import type { OwnBatches } from './own-batches.ts'
-import { pack } from './packing.ts'
 import type { PoolAdmission } from './pool-admission.ts'
-import { type CheckOptions, fitsBatch, type Pending, prepare } from './prepared.ts'
+import { fitsBatch, itemsOf, leasedSizeOf, type Pending } from './prepared.ts'
 
-export interface RenewalOptions extends CheckOptions {
+export interface RenewalOptions {
+  readonly head: Pick<ChainHead, 'state'>
   readonly store: ChainStore
   readonly mempool: Mempool
   readonly admission: Pick<PoolAdmission, 'addOwn'>
-  readonly own: Pick<OwnBatches, 'make' | 'publish'>
+  readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
   readonly batches: Pick<HeldBatches, 'isListed'>
   readonly lease: Pick<Lease, 'isEnding' | 'reset'>
   readonly onFatal: (error: unknown) => void
@@ -47,7 +47,6 @@ export class Renewal {
     const pending = own.flatMap(({ batch }) => batch.messageIds).filter((id) => mempool.hasMessage(id))
     const ids = own.map(({ batch }) => batch.id)
     for (const id of ids) mempool.remove(id)
-    lease.reset()
     this.#replace(own, new Set(pending)).catch(onFatal)
     return ids.filter((id) => mempool.get(id) === undefined)
   }
@@ -74,29 +73,19 @@ export class Renewal {
     return saved.filter((each) => !isOwn(each))
   }
 
-  /** Replaces the `old` batches with renewed ones: synchronously in the pool, and in one write on disk. */
+  /** Replaces each `old` batch with one that has its `pending` messages: synchronously in the pool, and in one write on
+   *  disk. A batch is never split, because it may be an atomic group. */
   #replace(old: readonly Pick<PoolBatch, 'batch' | 'receivedAt'>[], pending: Set<MessageId>): Promise<void> {
-    const { store, mempool, admission, own, batches, head } = this.#options
-    const { limits } = head.state.set
+    const { store, mempool, admission, own, batches, lease } = this.#options
+    const end = lease.reset()
     const added: PoolBatch[] = []
-    for (const {
-      batch: { messages, messageIds },
-      receivedAt,
-    } of old) {
-      const items = messages.flatMap((message, at) =>
-        pending.delete(messageIds[at] as MessageId) ? this.#renewed(message) : [],
-      )
+    for (const { batch: replaced, receivedAt } of old) {
+      const items = itemsOf(replaced).filter(({ id }) => pending.delete(id))
       if (items.length === 0) continue
-      // The batch may be an atomic group, so it is split only if adding last heights to its messages makes it too
-      // large.
-      const parts = fitsBatch(items, limits)
-        ? [items]
-        : pack([items], { limits, targetBytes: Infinity, mempool })
-      for (const part of parts) {
-        const batch = own.make(part)
-        admission.addOwn(batch, receivedAt)
-        added.push({ batch, receivedAt: mempool.held().get(batch.id) ?? receivedAt, pinned: true })
-      }
+      const batch = own.make(this.#leased(items, end))
+      if (admission.addOwn(batch, receivedAt).kind === 'refused') continue
+      own.shares.replace(replaced.id, batch.id)
+      added.push({ batch, receivedAt: mempool.held().get(batch.id) ?? receivedAt, pinned: true })
     }
     if (added.length > 0) mark('pending messages got a later last height')
     for (const { batch } of added) own.publish(batch)
@@ -107,13 +96,17 @@ export class Renewal {
     })
   }
 
-  /** Returns the message with a new last height, or nothing if the expiry that the client set has passed. */
-  #renewed(message: Message): Pending[] {
-    if (isReserved(message)) return []
-    const { set, height } = this.#options.head.state
-    // A message from before the chain had eras may expire later than an era allows.
-    const lastHeight = Math.min(message.expiresAt ?? Infinity, latestExpiry(set, height + 1))
-    const prepared = prepare([{ ...message, lastHeight }], this.#options)
-    return 'kind' in prepared ? [] : prepared
+  /** Gives the messages of a batch a new last height. A message or group from before the chain had eras may have no room
+   *  for it, and is then left as it is: blocks can include it until the first era starts (E3). */
+  #leased(items: readonly Pending[], lastHeight: Height): readonly Pending[] {
+    const { limits } = this.#options.head.state.set
+    const leased = items.map((item) => ({
+      ...item,
+      message: { ...item.message, lastHeight },
+      sizeBytes: leasedSizeOf(item),
+    }))
+    const fits =
+      fitsBatch(leased, limits) && leased.every(({ sizeBytes }) => sizeBytes <= limits.maxMessageBytes)
+    return fits ? leased : items
   }
 }

@@ -24,7 +24,6 @@ import {
   type Submission,
   type SubmitRefusal,
 } from './prepared.ts'
-import { WaitingShares } from './waiting-shares.ts'
 
 export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock'> {
   readonly keys: Pick<Keys, 'nodeKey'>
@@ -36,7 +35,7 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
   /** Maximum expected time until a block includes a new message. Above this limit, new messages are rejected with
    *  `pool-full`. */
   readonly backlogMaxMs: number
-  readonly own: Pick<OwnBatches, 'make' | 'publish'>
+  readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
   /** Tracks which batches are on disk. */
   readonly pendingWrites: { markStored(id: BatchId): void }
   readonly onFatal: (error: unknown) => void
@@ -60,7 +59,6 @@ export class Submissions {
   readonly #options: SubmissionOptions
   readonly #backlog: Backlog
   readonly #timer: BatchTimer
-  readonly #shares = new WaitingShares()
   /** Total bytes of this node's accepted batches that blocks had removed from the pool, as of the last block. */
   #goneBytes = 0
   #collected: Pending[] = []
@@ -159,7 +157,6 @@ export class Submissions {
     const { pinnedBytes, pinnedGoneBytes } = mempool
     const takenBytes = pinnedGoneBytes - this.#goneBytes
     this.#goneBytes = pinnedGoneBytes
-    this.#shares.settle((id) => mempool.isPinned(id))
     this.#backlog.onBlock({ nowMs: clock.elapsedMs(), takenBytes, waitingBytes: pinnedBytes })
   }
 
@@ -217,7 +214,7 @@ export class Submissions {
     // Above the limit, namespaces with few pending messages may still submit, up to twice the limit.
     const hasRoom =
       pinnedBytes <= maxBytes ||
-      (pinnedBytes <= 2 * maxBytes && this.#shares.haveRoomFor(items, { maxBytes, pinnedBytes }))
+      (pinnedBytes <= 2 * maxBytes && this.#options.own.shares.haveRoomFor(items, maxBytes))
     if (from === 'client' && !hasRoom) return behind
     const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0)
     return this.#isStopped || this.#collectedBytes + sizeBytes > collectedMaxBytes ? poolFull : undefined
@@ -289,7 +286,7 @@ export class Submissions {
     const { mempool, admission, own } = this.#options
     const isBacklogged =
       this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
-    const lists = isBacklogged ? this.#shares.separate(items, this.#batchMaxBytes) : [items]
+    const lists = isBacklogged ? own.shares.separate(items, this.#batchMaxBytes) : [items]
     const added: PoolBatch[] = []
     // A rejected request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
@@ -305,7 +302,7 @@ export class Submissions {
         const result = admission.addOwn(batch)
         if (result.kind !== 'refused') {
           added.push({ batch, receivedAt: mempool.held().get(batch.id) ?? 0, pinned: true })
-          this.#shares.add(batch, part)
+          own.shares.add(batch, part)
           continue
         }
         isAccepted = result.reason === 'no-new-message'

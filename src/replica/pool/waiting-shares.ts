@@ -42,10 +42,6 @@ class Tally<Name> {
     }
   }
 
-  get total(): number {
-    return [...this.#bytes.values()].reduce((sum, bytes) => sum + bytes, 0)
-  }
-
   get(name: Name): number {
     return this.#bytes.get(name) ?? 0
   }
@@ -77,6 +73,14 @@ export class WaitingShares {
     this.#clients.add(sizes.clients)
   }
 
+  /** Call when a batch is renewed. Its replacement counts against the same namespaces and clients. */
+  replace(old: BatchId, renewed: BatchId): void {
+    const sizes = this.#batches.get(old)
+    if (sizes === undefined || this.#batches.has(renewed)) return
+    this.#batches.delete(old)
+    this.#batches.set(renewed, sizes)
+  }
+
   /** Drops batches that are no longer pending. */
   settle(isWaiting: (id: BatchId) => boolean): void {
     for (const [id, { namespaces, clients }] of this.#batches) {
@@ -87,14 +91,8 @@ export class WaitingShares {
     }
   }
 
-  /** Whether the client and every namespace of the messages are below their fair shares.
-   *  @param pinnedBytes total pending bytes. If most of those bytes cannot be attributed to a namespace, as after a
-   *  restart, the result is false. */
-  haveRoomFor(
-    items: readonly Pending[],
-    { maxBytes, pinnedBytes }: { maxBytes: number; pinnedBytes: number },
-  ): boolean {
-    if (2 * this.#namespaces.total < pinnedBytes) return false
+  /** Whether the client and every namespace of the messages are below their fair shares. */
+  haveRoomFor(items: readonly Pending[], maxBytes: number): boolean {
     const client = items[0]?.client
     if (client !== undefined && !this.#clients.isBelowShare(client, clientsPart * maxBytes)) return false
     const namespaces = new Set(items.map(({ message }) => message.namespace))

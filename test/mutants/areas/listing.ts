@@ -136,6 +136,29 @@ export default [
     killedBy: 'messages that a node accepts while it catches up stay pending',
   },
   {
+    name: 'expired-batch-outlives-its-copy',
+    patch: {
+      file: 'mempool/mempool.ts',
+      from: 'noteSpent(this.#live.advanceTo(nextHeight))',
+      to: 'noteSpent([...this.#live.advanceTo(nextHeight)].filter(({ batch }) => !batch.messageIds.some((id) => this.#live.has(id))))',
+    },
+    killedBy: 'a batch leaves when its copy of a message expires',
+  },
+  {
+    name: 'no-room-left-for-last-heights',
+    patch: {
+      file: 'replica/pool/packing.ts',
+      from: 'sizeBytes += leasedSizeOf(item)',
+      to: 'sizeBytes += item.sizeBytes',
+    },
+    killedBy: 'what has no room for a last height stays whole',
+  },
+  {
+    name: 'shares-lost-at-renewal',
+    patch: { file: 'replica/pool/renewal.ts', from: 'own.shares.replace(replaced.id, batch.id)', to: '' },
+    killedBy: 'backlog still counts against its namespace and client',
+  },
+  {
     name: 'later-message-outlives-an-earlier-one',
     patch: {
       file: 'replica/pool/lease.ts',

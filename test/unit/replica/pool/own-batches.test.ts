@@ -1,7 +1,13 @@
 // A node's own batches: trailers (O1), releases (O4), and renewal on a chain with eras (E6).
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { isTrailer, predecessorsOf, releasedBy, trailerOf } from '../../../../src/codec/index.ts'
+import {
+  encodeMessage,
+  isTrailer,
+  predecessorsOf,
+  releasedBy,
+  trailerOf,
+} from '../../../../src/codec/index.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { powerChange } from '../../../support/power-change.ts'
 import { aPoolNode } from '../../../support/submissions.ts'
@@ -203,6 +209,45 @@ describe('with eras', () => {
     await askForEras(node)
     for (let count = 0; count < 2 * eraBlocks; count++) await node.finalize()
     assert.deepEqual(textsOf(pendingOf(node)), ['distant'])
+  })
+
+  test('what has no room for a last height stays whole and in order until the first era; the rest is renewed', async () => {
+    const limits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
+    let node = await aPoolNode({ chain: await ChainBuilder.create({ validatorCount: 1, limits }) })
+    const overheadBytes = encodeMessage(aMessage('')).length
+    const sized = (bytes, name) => aMessage(`${name}`.padEnd(bytes - overheadBytes))
+    const hundred = (name) => Array.from({ length: 100 }, (_, at) => sized(80, `${name} ${at}`))
+    const [first, large, last] = [sized(4_088, 'first'), sized(4_089, 'large'), sized(20, 'last')]
+    await send(node, first, sized(20, 'beside'), large, ...hundred('single'))
+    assert.equal((await node.submissions.submitGroup(hundred('group'))).kind, 'accepted')
+    await send(node, last)
+    const texts = textsOf(pendingOf(node))
+    const sizes = () => pendingOf(node).map((batch) => textsOf([batch]).length)
+    const before = sizes()
+    await node.finalize()
+    await askForEras(node)
+    while (node.chain.state.height < node.chain.state.nextSet.firstEra - 2) {
+      await node.finalize()
+      if (node.chain.state.height % 5 === 0) node = await aPoolNode({ chain: node.chain })
+      assert.deepEqual([textsOf(pendingOf(node)), sizes()], [texts, before])
+    }
+    assert.equal((await node.finalize()).expired.length, 101)
+    const isRenewed = (text) => !/^(large|group)/.test(text)
+    assert.equal(node.mempool.stats().messages, texts.filter(isRenewed).length)
+    const leased = pendingOf(node).filter(({ messages }) => messages[0].lastHeight > node.chain.state.height)
+    assert.deepEqual(textsOf(leased), texts.filter(isRenewed))
+  })
+
+  test('a flood’s backlog still counts against its namespace and client after a renewal and a restart', async () => {
+    const node = await aNodeWithEras()
+    await node.submissions.submit([inNamespace('flood', 'x'.repeat(10_000))], 'client', 'flooder')
+    const hasRoom = ({ own }, namespace, client) =>
+      own.shares.haveRoomFor([{ message: { namespace }, client }], 5_000)
+    const [{ id }] = pendingOf(node)
+    while (node.mempool.get(id) !== undefined) await node.finalize()
+    assert.equal(hasRoom(node, 'quiet', 'flooder'), false)
+    for (const each of [node, await aPoolNode({ chain: node.chain })])
+      assert.deepEqual([hasRoom(each, 'flood'), hasRoom(each, 'quiet')], [false, true])
   })
 
   test('a client’s own expiry is not extended', async () => {

@@ -58,6 +58,8 @@ test('while the backlog is too long, clients are asked to retry; known messages 
   const submit = (from?: 'node') => submissions.submit([messageOf(count++)], from)
   const first = await submit()
   assert.ok(first.kind === 'accepted')
+  // The namespace is above its share of the backlog.
+  while (count * 50_000 <= MiB) await submit()
   // Half a mebibyte a second of this node's own messages.
   const block = (waitingBytes: number) => {
     nowMs += 100

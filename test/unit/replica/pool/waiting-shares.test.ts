@@ -18,15 +18,12 @@ test('a namespace has room until it has an equal share of what may wait', () => 
   const shares = new WaitingShares()
   shares.add(aBatch('1', ['busy'], 2_900), [pending('busy')])
   shares.add(aBatch('2', ['quiet', 'busy'], 400), [pending('quiet'), pending('busy')])
-  assert.equal(shares.haveRoomFor([pending('busy')], { maxBytes: 6_000, pinnedBytes: 6_000 }), false)
-  assert.equal(shares.haveRoomFor([pending('quiet')], { maxBytes: 6_000, pinnedBytes: 6_000 }), true)
-  assert.equal(shares.haveRoomFor([pending(undefined)], { maxBytes: 6_000, pinnedBytes: 6_000 }), true)
-  assert.equal(
-    shares.haveRoomFor([pending('quiet'), pending('busy')], { maxBytes: 6_000, pinnedBytes: 6_000 }),
-    false,
-  )
+  assert.equal(shares.haveRoomFor([pending('busy')], 6_000), false)
+  assert.equal(shares.haveRoomFor([pending('quiet')], 6_000), true)
+  assert.equal(shares.haveRoomFor([pending(undefined)], 6_000), true)
+  assert.equal(shares.haveRoomFor([pending('quiet'), pending('busy')], 6_000), false)
   shares.settle((id) => id === '2')
-  assert.equal(shares.haveRoomFor([pending('busy')], { maxBytes: 6_000, pinnedBytes: 6_000 }), true)
+  assert.equal(shares.haveRoomFor([pending('busy')], 6_000), true)
 })
 
 test('a client that invents a namespace for each message has one share, and others still find room', () => {
@@ -35,12 +32,12 @@ test('a client that invents a namespace for each message has one share, and othe
   const from = (client: string, namespace: string) => ({ ...pending(namespace), client })
   for (const name of flood) shares.add(aBatch(name, [name], 100), [from('flooder', name)])
   shares.add(aBatch('other', ['other'], 100), [from('somebody', 'other')])
-  const waiting = { maxBytes: 6_000, pinnedBytes: 6_000 }
-  assert.equal(shares.haveRoomFor([from('flooder', 'one more')], waiting), false)
-  assert.equal(shares.haveRoomFor([from('newcomer', 'quiet')], waiting), true)
-  assert.equal(shares.haveRoomFor([from('somebody', 'quiet')], waiting), true)
+  const maxBytes = 6_000
+  assert.equal(shares.haveRoomFor([from('flooder', 'one more')], maxBytes), false)
+  assert.equal(shares.haveRoomFor([from('newcomer', 'quiet')], maxBytes), true)
+  assert.equal(shares.haveRoomFor([from('somebody', 'quiet')], maxBytes), true)
   shares.settle(() => false)
-  assert.equal(shares.haveRoomFor([from('flooder', 'one more')], { ...waiting, pinnedBytes: 0 }), true)
+  assert.equal(shares.haveRoomFor([from('flooder', 'one more')], maxBytes), true)
 })
 
 test('namespaces share a batch only if they have few bytes and similar backlogs, and a group stays whole', () => {
