@@ -145,6 +145,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
     submissions: plannedChanges.some((plan) => plan.limits !== undefined)
       ? [...submissions, ...oversizedSubmissions(rising, { nodes, healMs })].sort((a, b) => a.atMs - b.atMs)
       : submissions,
+    mayBeVacuous: true,
     healMs,
     // Scales with the run, because all messages must fit into blocks that may be small.
     settleMs: 240_000 * longer,

@@ -6,6 +6,8 @@ import type { FaultKind } from './scenario.ts'
 export interface RunReport {
   readonly seed: number
   readonly violation: Violation | undefined
+  /** The run proves little, because some check was never evaluated. */
+  readonly isVacuous: boolean
   readonly heights: number
   /** Two blocks became final at one height, and only Byzantine validators signed both. Possible only if the delay bound
    *  is violated. */

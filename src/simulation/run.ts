@@ -82,6 +82,7 @@ class Run {
   readonly #resuming: Resuming | undefined
   readonly #fork: ForkChoice | undefined
   #violation: Violation | undefined
+  #isVacuous = false
 
   constructor(scenario: Scenario, options: RunOptions) {
     const { seed, settings, distance, standbys = [], signers = [] } = scenario
@@ -211,7 +212,11 @@ class Run {
     for (const { node, lies: names } of scenario.byzantine)
       if (names.includes(copiedHomeBehaviour)) this.#checkCopiedHome(node)
     if (this.#violation === undefined && scenario.isOverdue !== true)
-      this.#checks.onEnd((text) => this.#violate('vacuous', text))
+      this.#checks.onEnd((text) => {
+        this.#isVacuous = true
+        if (scenario.mayBeVacuous === true) this.#trace(`the run is vacuous: ${text}`)
+        else this.#violate('vacuous', text)
+      })
     for (const node of this.#nodes) node.crash({ losesPower: false })
     const { seed, longRangeVictims: victims = 0 } = scenario
     if (this.#violation === undefined && victims > 0)
@@ -433,6 +438,7 @@ class Run {
     return {
       seed: this.#scenario.seed,
       violation: this.#violation,
+      isVacuous: this.#isVacuous,
       isForked: this.#checks.agreement.isForked,
       ...this.#checks.summary(),
       faults: this.#faults.counts,

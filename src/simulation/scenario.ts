@@ -160,6 +160,9 @@ export interface Scenario {
   readonly links?: readonly (readonly number[])[]
   /** After `healMs`, only load delays a message, so every wait is bounded (checks/waits.ts). */
   readonly checksWaits?: boolean
+  /** Random faults may leave nothing to check, as when every client meets a crashed node. In a script that is an
+   *  error. */
+  readonly mayBeVacuous?: boolean
   /** After the run, this many nodes meet an adversary with the keys of all former validators (former-keys/). */
   readonly longRangeVictims?: number
   readonly byzantine: readonly ByzantineValidator[]

@@ -35,6 +35,7 @@ export class Tally {
   #heightsUnderFaults = 0
   #messages = 0
   #violations = 0
+  #vacuous = 0
   readonly #injected = new Map<string, number>()
   readonly #marks = new Map<Mark, number>(marks.map((mark) => [mark, 0]))
 
@@ -45,6 +46,7 @@ export class Tally {
     this.#heightsUnderFaults += report.heightsUnderFaults
     this.#messages += report.messages
     if (report.violation !== undefined) this.#violations += 1
+    if (report.isVacuous) this.#vacuous += 1
     for (const [kind, count] of Object.entries(report.faults)) this.#inject(kind, count)
     for (const behaviour of report.lies) this.#inject(`${behaviourPrefix}${behaviour}`, 1)
     for (const mark of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + (report.marks[mark] ?? 0))
@@ -60,7 +62,8 @@ export class Tally {
     const faults = [...groups]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([group, count]) => `${count} ${group}`)
-    return `${this.#seeds} seeds, ${this.#heightsWithMessages} heights with messages (${this.#heightsUnderFaults} under a fault), faults injected: ${faults.join(', ') || 'none'}, violations ${this.#violations}`
+    const vacuous = this.#vacuous === 0 ? '' : ` (${this.#vacuous} vacuous)`
+    return `${this.#seeds} seeds${vacuous}, ${this.#heightsWithMessages} heights with messages (${this.#heightsUnderFaults} under a fault), faults injected: ${faults.join(', ') || 'none'}, violations ${this.#violations}`
   }
 
   /** One line per fault kind, with its count. */
@@ -84,6 +87,7 @@ export class Tally {
   summary() {
     return {
       seeds: this.#seeds,
+      vacuous: this.#vacuous,
       heights: this.#heights,
       heightsWithMessages: this.#heightsWithMessages,
       heightsUnderFaults: this.#heightsUnderFaults,

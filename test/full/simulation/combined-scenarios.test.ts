@@ -83,7 +83,8 @@ for (const [at, given] of signingCases().entries()) {
   const { event, faultModel = 'byzantine', powers, isBusy, trouble } = given
   const seed = testSeed + at
   test(`${event}: ${faultModel}, powers ${powers}, ${isBusy ? 'busy' : 'idle'}, trouble ${trouble}, seed ${seed}`, async () => {
-    const { violation } = await run(withSigningCase(generateScenario({ seed, faults: [] }), given))
+    const { violation, isVacuous } = await run(withSigningCase(generateScenario({ seed, faults: [] }), given))
     assert.equal(violation, undefined, violation?.text)
+    assert.equal(isVacuous, false)
   })
 }
