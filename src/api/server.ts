@@ -39,6 +39,7 @@ import { PendingReaders } from './stream/pending.ts'
 import { StreamReaders } from './stream/readers.ts'
 import { compileSchema } from './validator.ts'
 import { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
+import { withholdChain } from './withholding.ts'
 
 /** Interval at which connections are checked for header and request timeouts. */
 const connectionsCheckMs = 5_000
@@ -144,6 +145,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     if (request.is404 || paths.lacksMethod(request)) replyNotFound(paths, request, reply)
     else done()
   })
+  withholdChain(app, ports)
   app.setErrorHandler(replyWithError)
   app.setNotFoundHandler((request, reply) => replyNotFound(paths, request, reply))
   app.addHook('onResponse', (request, reply, done) => {

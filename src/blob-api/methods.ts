@@ -51,10 +51,12 @@ export class Methods implements CallHandler {
   }
 
   channel(call: Call): AsyncIterable<unknown> | undefined {
-    return this.#subscriptions.channel(call)
+    return this.#ports.withheld?.() === undefined ? this.#subscriptions.channel(call) : undefined
   }
 
   async answer(call: Call): Promise<unknown> {
+    const withheld = this.#ports.withheld?.()
+    if (withheld !== undefined) throw new RpcError(withheld)
     const method = this.#methods.get(call.method)
     if (method !== undefined) return method(call)
     if (isSubscription(call.method))

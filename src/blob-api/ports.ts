@@ -19,4 +19,5 @@ export type BlobPorts = Pick<
   | 'submitMessages'
   | 'tipHeight'
   | 'validatorSet'
+  | 'withheld'
 >

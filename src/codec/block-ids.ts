@@ -26,7 +26,8 @@ export interface IdsRequest {
 export const maxRequestedIds = 4096
 /** Size limit of a reply. The block that reaches the limit is still included, as the last one. */
 export const maxIdsReplyBytes = 4 * 1024 * 1024
-const maxHeaderBytes = 1024
+export const maxRequestedHeaders = 1024
+export const maxHeaderBytes = 1024
 const maxBlockMessages = Math.floor(maxConfigurableBytes / minMessageBytes)
 const maxBlockBatches = Math.floor(maxConfigurableBytes / batchOverheadBytes)
 /** Upper bound on the size of one block's record. */

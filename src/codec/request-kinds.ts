@@ -23,7 +23,9 @@ import {
   encodeIdsRequest,
   type HeaderWithIds,
   type IdsRequest,
+  maxHeaderBytes,
   maxHeaderWithIdsBytes,
+  maxRequestedHeaders,
 } from './block-ids.ts'
 import {
   decodeFinalBlock,
@@ -200,6 +202,13 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       records: (kept: BindingsAndLists) => [encodeBindingsAndLists(kept)],
       read: (record: Uint8Array) => decodeBindingsAndLists(record),
     },
+    ...chainRowsOf(genesis, context),
+  }
+}
+
+/** Requests for ranges of final blocks. */
+function chainRowsOf(genesis: Genesis, context: FrameContext) {
+  return {
     /** Headers and ids of consecutive blocks, descending from a height; fewer if the peer runs out. The requester
      *  verifies them. */
     ids: {
@@ -214,6 +223,20 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       records: (encoded: Records) => encoded,
       read: decodeHeaderWithIds,
       isAskedFor: (_: HeaderWithIds, { count }: IdsRequest, index: number) => index < count,
+    },
+    /** Consecutive headers, descending from a height; fewer if the peer runs out. The requester verifies them. */
+    headers: {
+      requestMaxBytes: 10,
+      recordMaxBytes: 4 + maxRequestedHeaders * (4 + maxHeaderBytes),
+      timeoutMs: 10_000,
+      slowLinkMaxMs: sequentialMaxMs,
+      inboundPerPeer: 2,
+      inboundMax: 8,
+      encode: encodeIdsRequest,
+      decode: decodeIdsRequest,
+      records: (headers: readonly Uint8Array[]) => [encodeFrames(headers)],
+      read: decodeFrames,
+      answerCostMs: (headers: readonly Uint8Array[]) => headers.length / 200,
     },
     /** Block sync: consecutive final blocks, ascending from a height; fewer if the peer runs out. The requester
      *  verifies them. */

@@ -1,6 +1,7 @@
 // Node lifecycle: opens the node's home directory and the chain, starts all components and serves the APIs.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ApiServer } from '../api/index.ts'
+import { HomeError } from '../home/home-error.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
 import type { Replica } from '../replica/index.ts'
 import { systemClock } from './clock.ts'
@@ -94,7 +95,10 @@ class Node implements RunningNode {
       parts: this.#parts,
       fail: (error) => this.#fail(error),
     })
-    const chain = await openChain(home)
+    const chain = await openChain(home).catch((error: Error & { code?: string }) => {
+      if (error.code !== 'other-history') throw error
+      throw new HomeError('contradiction', `${home.paths.checkpoint}: ${error.message}`)
+    })
     this.#replica = chain.replica
     this.#network = chain.network
     await this.#startAll(home, chain)

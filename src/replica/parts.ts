@@ -15,11 +15,14 @@ import { BlockExecution } from './blocks/execution.ts'
 import type { ReplicaOptions } from './options.ts'
 import { AwaitedBlocks } from './signing/awaited-blocks.ts'
 import { BatchFetcher } from './peers/batch-fetcher.ts'
+import { Anchor } from './sync/anchor.ts'
 import { createBlockRepair } from './sync/block-repair.ts'
 import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
 import { MissingBatches } from './peers/missing-batches.ts'
 import { openSync } from './sync/open-sync.ts'
+import { ownChain } from './sync/own-chain.ts'
+import { PeerSource, unlessEnded } from './sync/peer-source.ts'
 import { createPeerAnswers } from './peers/peer-answers.ts'
 import { PeerHeights } from './peers/peer-heights.ts'
 import { SetLinks } from './peers/set-links.ts'
@@ -81,7 +84,9 @@ export function createParts(options: ReplicaOptions, loaded: Loaded, arrivals: A
  *  holds. */
 function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const { genesis, settings, store, keys, sets, signing, transport, clock, log } = options
-  const { checkpoint, attestingKey, attesterStore, schemes = nativeSchemes } = options
+  const { attestingKey, attesterStore, oldBlocks, schemes = nativeSchemes } = options
+  const headerSource = new PeerSource({ transport, clock, log, roundsMax: Number.POSITIVE_INFINITY })
+  const anchor = new Anchor({ ...options, own: ownChain(store, oldBlocks), source: headerSource })
   const signingGate = new SigningGate({ genesis, signing })
   const selfAt = (height: Height) =>
     signingGate.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined
@@ -96,7 +101,6 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
     genesis,
     store,
     sets,
-    checkpoint,
     mempool,
     batches,
     selfAt,
@@ -109,6 +113,7 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
     genesis,
     sets,
     head,
+    anchor,
     store,
     keys,
     attestingKey,
@@ -119,6 +124,8 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
     log,
   })
   return {
+    anchor,
+    headerSource,
     attesting,
     signingGate,
     selfAt,
@@ -171,7 +178,7 @@ function createBlockParts(
 ) {
   const { genesis, store, sets, transport, clock, log, onFatal } = options
   const { fewestEraBlocks, schemes = nativeSchemes } = options
-  const { core, timers, mempool, batches, head, blockPace, selfAt, verifySigned } = common
+  const { core, timers, mempool, batches, head, anchor, blockPace, selfAt, verifySigned } = common
   const fetcher = new BatchFetcher({ genesis, transport, clock, log, blockPace, onBatch })
   const handover = new Handover({ core, mempool, sets, transport, clock, log, blockPace })
   const missing = new MissingBatches({ store, head, batches, fetcher, onFatal })
@@ -189,6 +196,7 @@ function createBlockParts(
   const work = new BlockWork({
     genesis,
     head,
+    admits: (height, id) => unlessEnded(anchor.admits(height, id)),
     batches,
     execution,
     fetcher,
@@ -209,8 +217,8 @@ function createPeerParts(
   { onFrame, onFork, onSigningChange }: Arrivals,
 ) {
   const { genesis, settings, store, keys, sets, signing, transport, verifier, clock, log, onFatal } = options
-  const { checkpoint, oldBlocks, verifyAhead } = options
-  const { core, inputs, batches, head, attesting, signingGate, selfAt, evidence, work } = parts
+  const { oldBlocks, verifyAhead } = options
+  const { core, inputs, batches, head, anchor, attesting, signingGate, selfAt, evidence, work } = parts
   const { deltaMs } = genesis
   const heights = new PeerHeights(sets)
   const forks = {
@@ -222,7 +230,6 @@ function createPeerParts(
     head,
     work,
     forks,
-    checkpoint,
     oldBlocks,
     transport,
     verifier,
@@ -232,7 +239,17 @@ function createPeerParts(
   })
   const awaited = new AwaitedBlocks({ sets, head, inputs, clock, blocksMax: signsAbove(genesis) })
   const links = new SetLinks({ sets, head, inputs, transport, verifier, clock, log, onFatal })
-  const answers = createPeerAnswers({ genesis, core, head, store, batches, sets, signingGate, attesting })
+  const answers = createPeerAnswers({
+    genesis,
+    core,
+    head,
+    store,
+    batches,
+    sets,
+    signingGate,
+    anchor,
+    attesting,
+  })
   const gossipRepair = new GossipRepair({
     core,
     inputs,
@@ -271,7 +288,7 @@ function createPeerParts(
           onStatus: (peer, status) => gossipRepair.takeStatus(peer, status),
           onChange: onSigningChange,
         })
-  store.repair = createBlockRepair({ genesis, store, transport, verifier, log })
+  store.repair = createBlockRepair({ genesis, store, transport, verifier, clock, log })
   const synchrony: Synchrony | undefined =
     deltaMs === undefined
       ? undefined

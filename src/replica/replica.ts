@@ -16,7 +16,10 @@ import type { ReplicaOptions } from './options.ts'
 import { type Parts, createParts } from './parts.ts'
 import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
+import type { Anchor } from './sync/anchor.ts'
 import { oldBlocksSource } from './sync/old-blocks.ts'
+import { lastSet, type OwnChain, ownChain, requireCheckpoint } from './sync/own-chain.ts'
+import { unlessEnded } from './sync/peer-source.ts'
 import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
@@ -35,9 +38,15 @@ export class Replica {
    *  to the new one, so they may be for a height that the new database has not reached yet. */
   #savedFrames: readonly HeightFrame[] = []
 
-  /** Loads the chain's state from the store. Nothing runs before `start`. */
+  /** Loads the chain's state from the store. Nothing runs before `start`.
+   *  @throws OtherHistory if the stored blocks contradict the checkpoint. */
   static async open(options: ReplicaOptions): Promise<Replica> {
-    const { store, trieSettings, log, openTrie = openStateTrie } = options
+    const { store, sets, checkpoint, oldBlocks, trieSettings, log, openTrie = openStateTrie } = options
+    const own = ownChain(store, oldBlocks)
+    if (checkpoint !== undefined) await requireCheckpoint(own, checkpoint)
+    // Otherwise a node that rebuilds its database would follow links from validators that it has seen leave.
+    const salvaged = own === store ? undefined : await lastSet(own)
+    if (salvaged !== undefined) sets.trust(salvaged)
     const trie = await openTrie({ store, ...trieSettings }, () =>
       log.warn({}, 'trie pages are missing; rebuilding the trie from all blocks, which may take a while'),
     )
@@ -67,6 +76,16 @@ export class Replica {
 
   get head(): ChainHead {
     return this.#parts.head
+  }
+
+  /** The block that this node trusted when it started, and whether its stored blocks are known to lead to it. */
+  get anchor(): Pick<Anchor, 'height' | 'isTied' | 'reachedHeight'> {
+    return this.#parts.anchor
+  }
+
+  /** The blocks that this node has verified. */
+  get ownChain(): OwnChain {
+    return ownChain(this.#options.store, this.#options.oldBlocks)
   }
 
   get mempool(): Mempool {
@@ -182,6 +201,8 @@ export class Replica {
     for (const id of this.#parts.renewal.renewIfDue()) this.#parts.pendingWrites.forget(id)
     evidence.restore(await store.loadEvidence())
     log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'loaded the chain')
+    // Ties the stored blocks to the anchor, without waiting for the next block.
+    unlessEnded(this.#parts.anchor.idAt(height)).catch(this.#options.onFatal)
     if (synchrony?.fork !== undefined || this.sets.isOutdated) return this.#halt()
     poolWork.notify()
     driver.start(this.#sendable(restored))
@@ -196,7 +217,6 @@ export class Replica {
   async stop(): Promise<void> {
     const {
       gossipRepair,
-      sync,
       fetcher,
       handover,
       submissions,
@@ -209,7 +229,8 @@ export class Replica {
     } = this.#parts
     synchrony?.stop()
     recovery?.stop()
-    for (const part of [gossipRepair, sync, fetcher, handover, submissions, own, admission]) part.stop()
+    this.stopSync()
+    for (const part of [gossipRepair, fetcher, handover, submissions, own, admission]) part.stop()
     await driver.stop()
     await work.stop()
     await this.attesting.lists.stop()
@@ -219,6 +240,7 @@ export class Replica {
   /** Stops block sync. Call when state sync takes over and this replica is about to be replaced. */
   stopSync(): void {
     this.#parts.sync.stop()
+    this.#parts.headerSource.stop()
   }
 
   /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
@@ -268,8 +290,10 @@ export class Replica {
 
   /** Handles a verified frame from gossip, a direct stream, a request or a reply. */
   onFrame(frame: VerifiedFrame, from: ConnectedPeer): void {
-    const { core, evidence, missing, unbacked, inputs, synchrony } = this.#parts
+    const { core, anchor, evidence, missing, unbacked, inputs, synchrony } = this.#parts
     this.#options.signing?.notice(frame)
+    // Heights up to the anchor are decided, and former validators could sign anything for them.
+    if (frame.kind !== 'evidence' && (heightOf(frame) ?? Number.POSITIVE_INFINITY) <= anchor.height) return
     if (synchrony?.isOfLeft(frame) === true) return
     // Only the synchronous model accepts frames for heights beyond the next.
     const isDistant = synchrony !== undefined && (heightOf(frame) ?? 0) > core.context.height + 1

@@ -94,9 +94,13 @@ export class ValidatorSets {
     for (const period of this.#periods) this.#noteOutgoing(period)
     this.#forgetOld()
     this.#notePeers()
-    if (checkpoint === undefined) return
-    this.prove(checkpoint.from, checkpoint.set)
-    this.#provenFrom = checkpoint.height + 1
+    if (checkpoint !== undefined) this.trust(checkpoint)
+  }
+
+  /** Takes a block as final, and its set as in force after it, without a proof. */
+  trust({ height, from, set }: Omit<Checkpoint, 'blockId'>): void {
+    this.prove(from, set)
+    this.#provenFrom = Math.max(this.#provenFrom, height + 1)
   }
 
   /** Loads the sets of a stored chain.

@@ -101,7 +101,7 @@ export class SimulatedHistory {
     if (this.keepsEras) new Pruning({ ...options, delay: 2 }).start()
     if (old === undefined) return
     const endRepair = () => {
-      if (replica.head.state.height >= old.tipHeight) void old.remove()
+      if (replica.head.state.height >= old.tip.height) void old.remove()
     }
     endRepair()
     replica.onFinal(endRepair)

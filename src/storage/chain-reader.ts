@@ -39,7 +39,7 @@ import {
 } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
 import { stripChecksum } from './checksummed.ts'
-import { corrupted, isDamage } from './errors.ts'
+import { corrupted, isDamage, StorageError } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
   allOf,
@@ -56,9 +56,11 @@ import {
   decodeNumber,
   decodePoolBatch,
   decodeSkipped,
+  decodeTip,
   type MessagePosition,
   type MessageSpan,
   spanAt,
+  type Tip,
 } from './records.ts'
 import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
 
@@ -250,6 +252,42 @@ export class ChainReader {
     return header === undefined ? undefined : (sha256Hex(header) as BlockId)
   }
 
+  /** The id of the block at a height, by whichever of its records is left: its header, its child's header, or the
+   *  tip. Undefined if none is. Blocks from before checksums may have a corrupt header, so the index decides if the
+   *  records differ. */
+  recordedIdAt(height: Height): BlockId | undefined {
+    const parentOf = (bytes?: Uint8Array) => bytes && expect('header', decodeHeader(bytes)).previousBlockId
+    const idOf = (bytes?: Uint8Array) => bytes && (sha256Hex(bytes) as BlockId)
+    const linked = ifReadable(() => parentOf(this.#headerAt(height + 1)))
+    const own = ifReadable(() => this.blockIdAt(height))
+    if (own !== undefined && own === linked) return own
+    const tip = ifReadable(() => this.readTip())
+    const ids = [
+      tip?.height === height ? tip.blockId : undefined,
+      linked,
+      own,
+      ifReadable(() => parentOf(this.#headerInBlock(height + 1))),
+      ifReadable(() => idOf(this.#headerInBlock(height))),
+    ].filter((id) => id !== undefined)
+    return ids.find((id) => ifReadable(() => this.heightOfBlock(id)) === height) ?? ids[0]
+  }
+
+  /** The stored last block; undefined if there is none. */
+  protected readTip(): Tip | undefined {
+    const stored = this.store.get(metaKeys.tip)
+    return stored && decodeTip(stored)
+  }
+
+  /** Up to `count` encoded headers, descending from `from`. Stops at the first that is not stored. */
+  async readHeadersDown(from: Height, count: number): Promise<Uint8Array[]> {
+    const first = Math.max(1, from - count + 1)
+    const stored = await this.#headersFrom(first, from - first + 1)
+    return stored
+      .slice(stored.lastIndexOf(undefined) + 1)
+      .flatMap((bytes) => bytes ?? [])
+      .reverse()
+  }
+
   async #headersFrom(from: Height, count: number): Promise<(Uint8Array | undefined)[]> {
     const heights = Array.from({ length: count }, (_, offset) => from + offset)
     try {
@@ -264,10 +302,15 @@ export class ChainReader {
     try {
       return this.store.get(heightKey('header', height))
     } catch (error) {
-      const head = this.store.get(heightKey('blockHead', height))
-      if (head === undefined) throw error
-      return headerBytesOf(headPiecesOf(height, head).block)
+      const copy = this.#headerInBlock(height)
+      if (copy === undefined) throw error
+      return copy
     }
+  }
+
+  #headerInBlock(height: Height): Uint8Array | undefined {
+    const head = this.store.get(heightKey('blockHead', height))
+    return head && headerBytesOf(headPiecesOf(height, head).block)
   }
 
   /** Height of a final block; undefined if it is not in the chain. Excludes genesis. */
@@ -407,6 +450,24 @@ export class ChainReader {
  *  messages have expired. */
 function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height
+}
+
+/** Undefined if the data is corrupt or unreadable, or the database is closed. */
+function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof StorageError) return undefined
+    throw error
+  }
+}
+
+/** Like `ifReadable`, for an asynchronous read. */
+export function unlessUnreadable<T>(read: () => Promise<T>): Promise<T | undefined> {
+  return read().catch((error: unknown) => {
+    if (error instanceof StorageError) return undefined
+    throw error
+  })
 }
 
 function finalizationOf(height: Height, bytes: Uint8Array): Finalization {

@@ -37,7 +37,6 @@ import { deleteOlder, operationsToBegin } from './pruning.ts'
 import {
   decodeNumber,
   decodePoolBatch,
-  decodeTip,
   encodeNumber,
   encodePoolBatch,
   encodeTip,
@@ -112,8 +111,7 @@ export class ChainStore extends ChainReader {
   ) {
     const { store, genesis } = options
     super(store, genesis)
-    const tip = checked(store).get(metaKeys.tip)
-    this.#tip = tip === undefined ? { height: 0, blockId: genesis.hash as BlockId } : decodeTip(tip)
+    this.#tip = this.readTip() ?? { height: 0, blockId: genesis.hash as BlockId }
     this.#signingNumber = readSigningNumber(store)
     this.#refusals = logs.refusals
     this.#evidence = logs.evidence
@@ -224,7 +222,7 @@ export class ChainStore extends ChainReader {
     this.#refusals.added(refusals)
   }
 
-  /** Rewrites the entries of a corrupt block. The caller has verified that the block is final. The message index is
+  /** Rewrites the entries of a corrupt block. The caller has tied the block to the tip by hash links. The message index is
    *  left unchanged and determines which messages the block skips.
    *  @returns false if the index is corrupt too. */
   async restoreBlock(final: FinalBlock): Promise<boolean> {

@@ -6,8 +6,8 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
-import type { Evidence, Genesis, Height } from '../types/index.ts'
-import { ChainReader } from './chain-reader.ts'
+import type { BlockId, Evidence, Genesis, Height } from '../types/index.ts'
+import { ChainReader, unlessUnreadable } from './chain-reader.ts'
 import { type ChainStore, type PoolBatch, readSigningNumber } from './chain-store.ts'
 import { stripChecksum } from './checksummed.ts'
 import { likelyCause, StorageError } from './errors.ts'
@@ -17,7 +17,7 @@ import type { KeyValueStore } from './key-value.ts'
 import { allOf } from './keys.ts'
 import { LevelStore } from './level.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
-import { decodePoolBatch } from './records.ts'
+import { decodePoolBatch, type Tip } from './records.ts'
 import { lastStoredHeight } from './stored-block.ts'
 
 /** Marker file: LevelDB's repair, which is slow and needed only once, has completed. */
@@ -27,10 +27,12 @@ const batchesPerWrite = 256
 export class OldDatabase extends ChainReader {
   readonly #remove: () => Promise<void>
   #tipHeight: Height = 0
+  #tip: Tip
 
   private constructor(store: KeyValueStore, genesis: Genesis, remove: () => Promise<void>) {
     super(store, genesis)
     this.#remove = remove
+    this.#tip = { height: 0, blockId: genesis.hash as BlockId }
   }
 
   /** @param options.remove deletes the store's data; called after the store is closed. */
@@ -72,6 +74,11 @@ export class OldDatabase extends ChainReader {
     return this.#tipHeight
   }
 
+  /** The last block whose id is still recorded. It may be above the last readable one. */
+  get tip(): Tip {
+    return this.#tip
+  }
+
   /** The signing number: the sequence number of this validator's last known signature. Every signature rewrites the
    *  number, so a database with blocks but no number belongs to a node that never signed. Returns 1 if corruption may
    *  have destroyed the number. With 0, a node that also lacks its signing record would look new and sign
@@ -96,6 +103,12 @@ export class OldDatabase extends ChainReader {
     let height = await lastStoredHeight(this.store, this.context)
     while (height > 0 && (await this.blockAt(height)) === undefined) height -= 1
     this.#tipHeight = height
+    const stored = await unlessUnreadable(async () => this.readTip())
+    for (height = Math.max(1, height, stored?.height ?? 0); ; height += 1) {
+      const blockId = this.recordedIdAt(height)
+      if (blockId === undefined) return
+      this.#tip = { height, blockId }
+    }
   }
 
   /** Copies what no peer can supply: pending messages, evidence, and the blocks and certificates that the last votes
@@ -150,14 +163,4 @@ function repairLevel(directory: string): Promise<void> {
 function isDamage(error: unknown): boolean {
   const { code } = (error ?? {}) as { code?: unknown }
   return code === 'corrupted' || code === 'LEVEL_CORRUPTION'
-}
-
-async function unlessUnreadable<T>(read: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await read()
-  } catch (error) {
-    if (error instanceof StorageError && (error.code === 'corrupted' || error.code === 'read-failed'))
-      return undefined
-    throw error
-  }
 }

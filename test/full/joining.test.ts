@@ -1,5 +1,7 @@
 // Nodes that join late, with the genesis file and one address.
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import {
   assertOneSequence,
@@ -42,6 +44,29 @@ test('a node that is no validator joins through one address, learns the others, 
   await network.finalize('one more', follower)
   assert.ok((await heightOf(follower)) > tip)
   assert.deepEqual(await follower.json(`/v1/blocks/${tip}`), last)
+})
+
+test('a node serves none of its blocks until a peer has tied them to a later checkpoint', async (t) => {
+  const network = await TestNetwork.running(t, { powers: [1] })
+  const [validator, follower] = [network.node(0), await network.addFollower(network.node(0))]
+  await follower.start()
+  await network.finalize('one')
+  await follower.stop()
+  for (const text of ['two', 'three']) await network.finalize(text)
+  const { out } = await diseq(['checkpoint', '--node', validator.url])
+  await validator.stop()
+  writeFileSync(join(follower.home, 'checkpoint.json'), out)
+  await follower.start()
+  for (const path of ['/v1/blocks/1', '/get/block/1', '/v1/headers?from=1', '/v1/stream?from=1'])
+    assert.equal((await follower.get(path)).status, 503, path)
+  assert.match(
+    (await follower.get('/health/ready')).text,
+    /needs a peer that has the chain of its trusted block/,
+  )
+  assert.equal((await follower.get('/v1/status')).status, 200)
+  await validator.start()
+  await waitFor('it has the chain', async () => (await heightOf(follower)) >= JSON.parse(out).height)
+  assert.equal((await follower.get('/v1/blocks/1')).status, 200)
 })
 
 test('a node joins by the checkpoint of another operator, and stops at a block that this does not name', async (t) => {

@@ -13,8 +13,13 @@ import { MemoryStore } from './memory-store.ts'
 const peer = 'p' as PeerId
 const noKey = '00'.repeat(32) as PublicKey
 
-/** Starts it, and tells it the height of its peer. @param options in place of its own. */
-export async function aFollower(chain: ChainBuilder, options: Partial<ReplicaOptions> = {}) {
+/** Starts it, and tells it the height of its peer. @param options in place of its own.
+ *  @param hears whether it learns that height. */
+export async function aFollower(
+  chain: ChainBuilder,
+  options: Partial<ReplicaOptions> = {},
+  { hears = true } = {},
+) {
   const { genesis } = chain
   const store = options.store ?? (await ChainStore.open({ store: new MemoryStore(), genesis }))
   const failures: unknown[] = []
@@ -51,6 +56,7 @@ export async function aFollower(chain: ChainBuilder, options: Partial<ReplicaOpt
     ...options,
   })
   await replica.start()
+  if (!hears) return { replica, failures, reports }
   const { height, blockId } = chain.state
   replica.onPeerStatus(peer, {
     genesisHash: genesis.hash,

@@ -3,9 +3,7 @@
 // keys.
 import { HomeError } from '../../home/home-error.ts'
 import { readSentFile } from '../../home/sent-json.ts'
-import { isThere } from '../../home/text.ts'
 import { trustCheckpoint, trustGenesis } from '../../proofs/index.ts'
-import type { ChainStore } from '../../storage/index.ts'
 import type { Checkpoint } from '../../types/index.ts'
 
 /** Reads a checkpoint and verifies that it belongs to this genesis.
@@ -27,21 +25,4 @@ export function readCheckpoint(path: string, genesisText: string): Checkpoint {
   if (height === 0 && id !== (genesis.hash as string))
     throw wrong('the id of block 0 must be the genesis hash')
   return { height, blockId: id, from: first.from, set: first.set }
-}
-
-/** Returns the home's checkpoint, if any.
- *  @throws HomeError `wrong-file`; `contradiction` if the local chain has a different block at that height. */
-export function checkpointOf(
-  { path, genesisText }: { readonly path: string; readonly genesisText: string },
-  store: Pick<ChainStore, 'blockIdAt'>,
-): Checkpoint | undefined {
-  if (!isThere(path)) return undefined
-  const checkpoint = readCheckpoint(path, genesisText)
-  const { height, blockId } = checkpoint
-  const own = store.blockIdAt(height)
-  if (own === undefined || own === blockId) return checkpoint
-  throw new HomeError(
-    'contradiction',
-    `${path}: the checkpoint has block ${blockId} at height ${height}, but the local chain has ${own}; confirm the correct block with a trusted operator, then remove this file or the "database" directory`,
-  )
 }

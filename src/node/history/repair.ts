@@ -100,16 +100,16 @@ export function endRepairWhenDone(
 ): void {
   const finish = () => {
     old.remove().then(
-      () => log.info({ height: old.tipHeight }, 'database repaired'),
+      () => log.info({ height: old.tip.height }, 'database repaired'),
       (error: unknown) => log.warn({ error }, 'could not remove the corrupted database; delete it manually'),
     )
   }
-  if (replica.head.state.height >= old.tipHeight) {
+  if (replica.head.state.height >= old.tip.height) {
     finish()
     return
   }
   const end = replica.onFinal(({ height }) => {
-    if (height < old.tipHeight) return
+    if (height < old.tip.height) return
     end()
     finish()
   })

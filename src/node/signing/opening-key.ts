@@ -11,11 +11,15 @@ export type OpeningKey = (
   requests: readonly (Points & { readonly call: Uint8Array })[],
 ) => Promise<readonly (SharesOrComplaint | null)[]>
 
-/** @param mayOpen an additional check of the deadline. */
+/** Block time may be this far ahead of the local clock without delaying sealed messages. */
+const clockSkewMaxMs = 2_000
+
+/** @param mayOpen checks the deadline against the local clock, so that neither a forged block nor, at a remote signer, a
+ *  compromised node can open a message long before it. */
 export function deriveOpeningKey(
   votingSeed: Uint8Array,
   hash: Hash,
-  mayOpen: (opensAt: number) => boolean = () => true,
+  mayOpen: (opensAt: number) => boolean = (opensAt) => opensAt <= Date.now() + clockSkewMaxMs,
 ): OpeningKey {
   const trust = { genesis: { hash }, sha256, verifySignature, x25519 }
   const { sign } = createSigner(votingSeed)

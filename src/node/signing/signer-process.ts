@@ -37,8 +37,6 @@ import { exportedElsewhere } from './own-keys.ts'
 const delegationMs = 86_400_000
 /** Maximum number of rejected nodes to log. Each is logged once, because they retry four times per second. */
 const untrustedMax = 100
-/** Block time may be this far ahead of the signer's clock without delaying sealed messages. */
-const clockSkewMaxMs = 2_000
 
 export interface SignerOptions {
   readonly home: string
@@ -116,9 +114,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       votingKey,
       vrfKey: vrf.publicKey,
       ...(options.attests === true ? { attestingKey: deriveAttestingKey(votingSeed, genesisHash) } : {}),
-      // The signer has no blocks, so it checks deadlines against its own clock. This stops a compromised node from
-      // opening sealed messages long before their deadline.
-      open: deriveOpeningKey(votingSeed, genesisHash, (opensAt) => opensAt <= Date.now() + clockSkewMaxMs),
+      open: deriveOpeningKey(votingSeed, genesisHash),
       prove: (alpha) => vrf.prove(alpha),
       vouch: (peer) => {
         const until = Date.now() + delegationMs

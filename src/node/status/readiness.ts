@@ -11,7 +11,10 @@ import type { Presence } from './presence.ts'
 
 interface ReadinessSources {
   /** `sets`: the newest set is used, since a lagging node's current set may contain only former validators. */
-  readonly replica: Pick<Replica, 'sets' | 'bestKnownHeight' | 'head' | 'synchrony' | 'claimedHeights'>
+  readonly replica: Pick<
+    Replica,
+    'sets' | 'anchor' | 'bestKnownHeight' | 'head' | 'synchrony' | 'claimedHeights'
+  >
   readonly network: Pick<Network, 'peers'>
   readonly presence: Pick<Presence, 'relayed'>
   readonly lag: Pick<LagWatch, 'stuckMs'>
@@ -26,6 +29,8 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   if (fork !== undefined) return notReady('forked', forkedAt(fork.height))
   const outdated = releaseProblem(replica.sets)
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
+  const unanchored = anchorProblem(replica)
+  if (unanchored !== undefined) return notReady('catching-up', unanchored)
   const heard = heardValidators(sources)
   const { powers, thresholds } = replica.sets.newest
   const power = powerOf(powers, new Set(validator === undefined ? heard : [...heard, validator]))
@@ -53,6 +58,12 @@ export function readinessOf(sources: ReadinessSources): Readiness {
     )
   const reached = `connected to ${power} of ${thresholds.powerTotal} voting power${included}`
   return notReady('no-quorum', `${reached}; a quorum needs ${thresholds.quorum}`)
+}
+
+/** Defined while the node follows the hash links from its anchor, the block that it trusts (protocol R2). */
+function anchorProblem({ anchor, head }: Pick<Replica, 'anchor' | 'head'>): string | undefined {
+  if (anchor.isTied && anchor.reachedHeight <= head.state.height + 1) return undefined
+  return `catching up: needs a peer that has the chain of its trusted block ${anchor.height}, to verify the headers from block ${anchor.reachedHeight} down`
 }
 
 /** Online validators whose heights this node learns, directly or through its peers. */

@@ -9,6 +9,8 @@ export interface AttestingOptions {
   readonly genesis: Genesis
   readonly sets: Pick<ValidatorSets, 'indexOf' | 'members' | 'at' | 'newest' | 'leftAt'>
   readonly head: { readonly state: { readonly height: Height } }
+  /** Nothing is signed until the stored blocks are tied to the anchor. */
+  readonly anchor: { readonly isTied: boolean }
   readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'readHeaders' | 'readMessages' | 'readSets'>
   readonly keys: Pick<Keys, 'votingKey'>
   /** Undefined if the node does not sign for contracts. */

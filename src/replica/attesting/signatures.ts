@@ -45,9 +45,9 @@ export class Signatures {
    *  still trust an older list that includes this validator. Undefined if the node does not attest or its signer is
    *  offline. */
   async sign({ kind, bytes }: Statement): Promise<Attestation | undefined> {
-    const { attestingKey: key, sets, keys, clock, log } = this.#options
+    const { attestingKey: key, sets, keys, anchor, clock, log } = this.#options
     const validator = sets.indexOf(keys.votingKey)
-    if (key === undefined || validator === undefined) return undefined
+    if (key === undefined || validator === undefined || !anchor.isTied) return undefined
     const name = `${kind} ${bytesToHex(bytes)}`
     let signature = this.#signed.touch(name)
     if (signature === undefined) {

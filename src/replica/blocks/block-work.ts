@@ -38,6 +38,8 @@ export interface BatchSource {
 
 export interface BlockWorkOptions {
   readonly head: ChainHead
+  /** The rule of trust, which every block passes before it is appended. Undefined once the node is stopping. */
+  readonly admits: (height: Height, id: BlockId) => Promise<boolean | undefined>
   readonly execution: BlockExecution
   readonly batches: HeldBatches
   readonly fetcher: BatchSource
@@ -162,6 +164,7 @@ export class BlockWork {
 
   /** Appends a final block once its content is available, unless block sync appends the block first (protocol V7). */
   async appendFinal(finalization: Finalization, block: Block): Promise<void> {
+    if ((await this.#admits(block)) !== true) return
     const executed = await this.execute(block)
     if (executed === undefined) return
     if (executed === 'invalid') {
@@ -175,6 +178,9 @@ export class BlockWork {
   async applySynced(final: FinalBlock): Promise<'applied' | 'stale' | { readonly refused: string }> {
     const { head, execution } = this.#options
     const { block } = final
+    const isAdmitted = await this.#admits(block)
+    if (isAdmitted === undefined) return 'stale'
+    if (!isAdmitted) return { refused: 'it is not an ancestor of the block that this node trusts' }
     return this.#exclusively(async () => {
       if (block.header.height <= head.state.height) return 'stale'
       const byId = new Map(final.batches.map((batch) => [batch.id, batch]))
@@ -204,6 +210,12 @@ export class BlockWork {
     this.#isStopped = true
     this.settle()
     await this.#appending
+  }
+
+  /** Undefined if the block is no longer needed. */
+  async #admits({ id, header }: Block): Promise<boolean | undefined> {
+    const { head, admits } = this.#options
+    return header.height <= head.state.height ? undefined : admits(header.height, id)
   }
 
   #keep(executed: Executed): void {

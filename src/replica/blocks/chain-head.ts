@@ -11,7 +11,6 @@ import type { ChainStore } from '../../storage/index.ts'
 import type { StateTrie, TrieWrites } from '../../trie/index.ts'
 import type {
   BatchId,
-  Checkpoint,
   FaultModel,
   Genesis,
   Height,
@@ -24,7 +23,6 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import { HeldBatches } from './held-batches.ts'
 import type { Executed } from './execution.ts'
 import { refusedWith } from './useless-messages.ts'
-import { requireTrusted } from './trusted-block.ts'
 
 /** A final block and its effects, as delivered to the chain's subscribers. */
 export interface FinalEvent {
@@ -47,7 +45,6 @@ export class ChainHead {
   readonly #faultModel: FaultModel
   readonly #selfAt: (height: Height) => ValidatorIndex | undefined
   readonly #trie: StateTrie
-  readonly #checkpoint: Checkpoint | undefined
   #state: ChainState
   #deleting: ReadonlySet<BatchId> = new Set()
 
@@ -68,8 +65,6 @@ export class ChainHead {
     state: ChainState
     /** The trie at the height of `state`. */
     trie: StateTrie
-    /** A block that the operator trusts. No other block may be appended at that height. */
-    checkpoint?: Checkpoint | undefined
   }) {
     this.#store = options.store
     this.#mempool = options.mempool
@@ -80,7 +75,6 @@ export class ChainHead {
     this.#selfAt = options.selfAt ?? (() => undefined)
     this.#state = options.state
     this.#trie = options.trie
-    this.#checkpoint = options.checkpoint
   }
 
   get state(): ChainState {
@@ -118,11 +112,9 @@ export class ChainHead {
     return this.#deleting.has(id)
   }
 
-  /** Appends an executed block at the next height in one atomic, fsynced write (protocol V7). Calls must not overlap.
-   *  @throws OtherHistory if the block conflicts with the checkpoint. */
+  /** Appends an executed block at the next height in one atomic, fsynced write (protocol V7). Calls must not overlap. */
   async append(final: FinalBlock, executed: Executed): Promise<FinalEvent> {
     const { height } = executed.header
-    requireTrusted(this.#checkpoint, { height, id: final.block.id })
     const { content, state } = executed
     const trie = await this.#appendToTrie(executed)
     const messageIds = content.messages.map(({ id }) => id)

@@ -7,14 +7,14 @@ import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { withDisk } from '../sync/disk-source.ts'
 import { EraJoin, type EraJoinOptions } from '../sync/era-join.ts'
-import { SourceEnded } from '../sync/era-source.ts'
+import { SourceEnded } from '../sync/peer-source.ts'
 import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
 
-export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight'> {
+export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own'> {
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
-  readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'sets' | 'stopSync'>
+  readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'stopSync'>
   /** True on a node that prunes (`history: eras`). When far behind, such a node uses state sync even if it could
    *  replay every block from an archive peer. */
   readonly isWanted: boolean
@@ -100,6 +100,7 @@ export class StateSync {
       this.#join = new EraJoin({
         ...this.#options,
         ...(old === undefined ? {} : { transport: withDisk(old, { others: transport, onFault }) }),
+        own: replica.ownChain,
         bestHeight: () => base ?? replica.bestKnownHeight,
       })
       return await this.#join.run(store)

@@ -5,12 +5,23 @@ import { sha256 } from '../../crypto/native/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
 import { batchesHash } from '../../sequencing/index.ts'
 import { StorageError } from '../../storage/index.ts'
-import type { Height, PeerId } from '../../types/index.ts'
-import { OtherHistory } from '../blocks/trusted-block.ts'
+import type { Checkpoint, Height, PeerId } from '../../types/index.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
 
 /** Thrown for a response that no honest peer would send. */
 export class WrongAnswer extends Error {}
+
+/** The node's chain or its checkpoint is wrong, and only the operator can decide which. */
+export class OtherHistory extends Error {
+  override readonly name = 'OtherHistory'
+  readonly code = 'other-history'
+
+  constructor({ height, blockId }: Pick<Checkpoint, 'height' | 'blockId'>, found: string) {
+    super(
+      `the checkpoint has block ${blockId} at height ${height}, but ${found}; confirm it with a trusted operator, then remove the checkpoint if it is wrong, or else this home's "database" directory and any "database.damaged"`,
+    )
+  }
+}
 
 /** Local errors, for which trying another peer does not help. */
 const ownErrors = [StorageError, OtherHistory, InvariantBroken]

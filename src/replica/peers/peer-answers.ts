@@ -11,6 +11,7 @@ import {
   type KeptListsRequest,
   maxAnsweredBatches,
   maxIdsReplyBytes,
+  maxRequestedHeaders,
   type PeerStatus,
   type SetsReply,
   type ViewRequest,
@@ -36,12 +37,15 @@ export interface PeerAnswersOptions {
     | 'readBatches'
     | 'readFinalBytes'
     | 'readFinalization'
+    | 'readHeadersDown'
     | 'readHeaderWithIds'
     | 'readSetLinks'
   >
   readonly batches: Pick<HeldBatches, 'get'>
   readonly sets: Pick<ValidatorSets, 'members'>
   readonly signingGate: { reportedHeight(core: CoreState, head: PeerAnswersOptions['head']): Height }
+  /** Until the stored blocks are tied to the anchor, none of them is served. */
+  readonly anchor: { readonly isTied: boolean }
   readonly attesting: Pick<Attesting, 'answer' | 'lists'>
 }
 
@@ -51,7 +55,7 @@ const batchesReplyMaxBytes = 3 * 1024 * 1024
 export type PeerAnswers = ReturnType<typeof createPeerAnswers>
 
 export function createPeerAnswers(options: PeerAnswersOptions) {
-  const { genesis, core, head, store, batches, sets, signingGate, attesting } = options
+  const { genesis, core, head, store, batches, sets, signingGate, anchor, attesting } = options
   return {
     status: (): PeerStatus => {
       const { height, blockId } = head.state
@@ -95,7 +99,7 @@ export function createPeerAnswers(options: PeerAnswersOptions) {
     /** Links to the validator sets that follow blocks above `after`. */
     sets: async (after: Height): Promise<SetsReply> => ({
       firstBlock: store.firstHeight,
-      links: await store.readSetLinks(after),
+      links: anchor.isTied ? await store.readSetLinks(after) : [],
     }),
 
     /** Signatures for contracts on Ethereum. */
@@ -103,8 +107,12 @@ export function createPeerAnswers(options: PeerAnswersOptions) {
 
     attesters: (request: KeptListsRequest, from: PeerId) => attesting.lists.answer(request, from),
 
+    headers: ({ from, count }: IdsRequest) =>
+      anchor.isTied ? store.readHeadersDown(from, Math.min(count, maxRequestedHeaders)) : [],
+
     /** Stored headers and ids, backwards from a height, as many as fit in one reply. */
     *ids({ from, count }: IdsRequest): Generator<Uint8Array, void> {
+      if (!anchor.isTied) return
       let sizeBytes = 0
       for (let height = from; height > from - count && sizeBytes < maxIdsReplyBytes; height--) {
         const bytes = store.readHeaderWithIds(height)
@@ -116,6 +124,7 @@ export function createPeerAnswers(options: PeerAnswersOptions) {
 
     /** Final blocks in their stored encoding. Stops at the first block that is missing or pruned. */
     async *blocks({ from, count }: BlocksRequest): AsyncGenerator<Uint8Array, void> {
+      if (!anchor.isTied) return
       for (let height = from; height < from + count; height++) {
         if (height < store.firstHeight) mark('a pruned block was asked for')
         const bytes = await store.readFinalBytes(height)

@@ -1,18 +1,20 @@
 // Online block repair: refetches a block that turns out to be corrupt on disk when read for a client or peer. The
-// replacement is verified as in block sync. The replacement's finalization certificate proves that it is the same
-// block, because a height has only one final block.
+// replacement must have the id that the node's own chain leads to (anchor.ts).
 import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
-import type { Log, Transport, Verifier } from '../ports.ts'
+import type { Clock, Log, Transport, Verifier } from '../ports.ts'
 import { storedRules } from '../validator-sets.ts'
-import { askForBlock, askPeer, requireWhole } from '../peers/asking.ts'
+import { askForBlock, askPeer, requireWhole, WrongAnswer } from '../peers/asking.ts'
+import { Anchor } from './anchor.ts'
+import { PeerSource, unlessEnded } from './peer-source.ts'
 
 export interface BlockRepairOptions {
   readonly genesis: Genesis
-  readonly transport: Pick<Transport<'blocks'>, 'peers' | 'ask' | 'reportPeer'>
+  readonly transport: Pick<Transport<'headers' | 'blocks'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyFinalBlock'>
-  readonly store: Pick<ChainStore, 'restoreBlock' | 'readSets'>
+  readonly store: Pick<ChainStore, 'tip' | 'recordedIdAt' | 'restoreBlock' | 'readSets'>
+  readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
 }
 
@@ -47,10 +49,14 @@ class BlockRepair {
     const { genesis, transport, store, log } = this.#options
     // The block's validators may have left the validator set long ago.
     const rules = (await storedRules(genesis, store))(height)
-    for (const { peerId: peer } of transport.peers().slice(0, peersMax)) {
+    const source = new PeerSource({ ...this.#options, roundsMax: 1 })
+    const id = await unlessEnded(new Anchor({ ...this.#options, own: store, source }).idAt(height))
+    for (const { peerId: peer } of id === undefined ? [] : transport.peers().slice(0, peersMax)) {
       const final = await askPeer(this.#options, { peer, what: `block ${height} again` }, async () => {
         const received = await askForBlock(this.#options, { peer, height, rules })
-        if (received !== undefined) requireWhole(received)
+        if (received === undefined) return undefined
+        if (received.block.id !== id) throw new WrongAnswer('it is not the block that this node had')
+        requireWhole(received)
         return received
       })
       if (final === undefined) continue

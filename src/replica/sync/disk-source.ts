@@ -28,11 +28,12 @@ export function withDisk(
       throw new Error('the disk does not have it', { cause: error })
     }
   }
-  const onDisk: RepliesTo<'sets' | 'ids' | 'blocks'> = {
+  const onDisk: RepliesTo<'sets' | 'headers' | 'ids' | 'blocks'> = {
     sets: async (after) => ({
       firstBlock: reader.firstHeight,
       links: await read(() => reader.readSetLinks(after)),
     }),
+    headers: ({ from, count }) => read(() => reader.readHeadersDown(from, count)),
     async *ids({ from, count }) {
       for (let height = from; height > from - count; height -= 1) {
         const bytes = await read(() => reader.readHeaderWithIds(height))

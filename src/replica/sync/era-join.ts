@@ -1,7 +1,7 @@
 // The state sync download: joins a chain at its newest era (epoch), without the history before it (protocol §3.9). It
 // fetches three things from peers:
-// - the validator set changes, each proven by the previous set;
-// - the last block before the era, finalized by the validators of its height;
+// - the validator set changes, each proven by the previous set. They must agree with the node's anchor (anchor.ts);
+// - the last block before the era: an ancestor of the anchor, or else finalized by the validators of its height;
 // - the hash-linked headers below that block, each with the batch and message ids that the header commits to.
 // All of this goes into an empty database. Block sync then executes the era from its first block.
 import { convictedBy } from '../../chain/index.ts'
@@ -17,32 +17,44 @@ import { merkleRootOfIds, sha256, sha256Hex } from '../../crypto/native/index.ts
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
 import { batchesHash, eraStart, isInItsTime, keptFrom, nextSet } from '../../sequencing/index.ts'
-import { EraBase, type KeyValueStore, messagesOf, type ProvenSet, skippedOf } from '../../storage/index.ts'
+import {
+  EraBase,
+  type KeyValueStore,
+  messagesOf,
+  type ProvenSet,
+  skippedOf,
+  unlessUnreadable,
+} from '../../storage/index.ts'
 import type {
   BlockId,
   Checkpoint,
   Genesis,
+  Hash,
   Header,
   Height,
   Message,
+  SetLink,
   ValidatorSet,
 } from '../../types/index.ts'
-import { requireTrusted } from '../blocks/trusted-block.ts'
 import type { Clock, Log, Transport, Verifier } from '../ports.ts'
-import { requireWhole, WrongAnswer } from '../peers/asking.ts'
-import { EraSource, SourceEnded } from './era-source.ts'
+import { OtherHistory, requireWhole, WrongAnswer } from '../peers/asking.ts'
+import { Anchor } from './anchor.ts'
+import { nextTerms, type OwnChain, type Term } from './own-chain.ts'
+import { PeerSource, SourceEnded } from './peer-source.ts'
 import { readLink } from '../peers/set-links.ts'
 
 export interface EraJoinOptions {
   readonly genesis: Genesis
   readonly checkpoint?: Checkpoint | undefined
-  readonly transport: Pick<Transport<'sets' | 'ids' | 'blocks'>, 'peers' | 'ask' | 'reportPeer'>
+  /** The blocks that this node has verified so far. */
+  readonly own?: OwnChain
+  readonly transport: Pick<Transport<'sets' | 'headers' | 'ids' | 'blocks'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy' | 'verifyFinalBlock'>
   /** The highest height known to be final. */
   readonly bestHeight: () => Height
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
-  /** Passed to `EraSource`. */
+  /** Passed to `PeerSource`. */
   readonly roundsMax?: number
   /** Passed to `ChainStore.open`. */
   readonly partMessages?: number
@@ -52,15 +64,21 @@ interface KnownSet extends Omit<ProvenSet, 'link'> {
   readonly link?: ProvenSet['link']
 }
 
+/** Sorted by height, starting at genesis. */
+type SetChain = [KnownSet, ...KnownSet[]]
+
 export class EraJoin {
   readonly #options: EraJoinOptions
-  readonly #source: EraSource
-  /** Sorted by height, starting at genesis. */
-  #sets: [KnownSet, ...KnownSet[]]
+  readonly #source: PeerSource
+  readonly #anchor: Anchor
+  #sets: SetChain
+  /** What the anchor and the headers tied to it say about the sets. Former validators could sign any other links. */
+  #terms: Term[] = []
 
   constructor(options: EraJoinOptions) {
     this.#options = options
-    this.#source = new EraSource(options)
+    this.#source = new PeerSource(options)
+    this.#anchor = new Anchor({ ...options, source: this.#source })
     this.#sets = [{ from: 1, set: setOfGenesis(options.genesis) }]
   }
 
@@ -72,13 +90,18 @@ export class EraJoin {
    *  @returns height of the last block before the era.
    *  @throws SourceEnded if stopped, or if no peer has the blocks any more; OtherHistory; StorageError. */
   async run(store: KeyValueStore): Promise<Height> {
-    const { genesis, bestHeight, log, partMessages } = this.#options
+    const { genesis, checkpoint, own, bestHeight, log, partMessages } = this.#options
     // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
-    await this.#learnSets()
+    if (checkpoint?.height === this.#anchor.height && checkpoint.height > (own?.tip.height ?? 0))
+      this.#terms = [{ from: checkpoint.from, to: checkpoint.height + 1, hash: checkpoint.set.hash }]
+    else if (own !== undefined) this.#terms = await nextTerms(own)
+    const ownSets = await this.#ownSets()
+    this.#sets = [...ownSets]
+    await this.#learnSets(ownSets, () => this.#agrees())
     const start = eraStart(this.#newest.set, best + 1)
     if (start === undefined) throw new SourceEnded('the chain has no era yet')
-    const base = await this.#baseBlock(start - 1)
+    const baseId = await this.#baseId(start - 1)
     const kept = keptFrom(this.#newest.set, start)
     log.info(
       { height: start - 1, ids: kept.ids },
@@ -88,10 +111,11 @@ export class EraJoin {
       genesis,
       ...(partMessages === undefined ? {} : { partMessages }),
     })
-    await this.#learnIds(target, { from: base.block.header, id: base.block.id, to: kept.ids })
-    await this.#learnBlocks(target, { from: kept.whole, to: start - 1 })
+    await this.#learnIds(target, { from: start - 1, id: baseId, to: kept.ids })
+    if (!this.#agrees(target)) await this.#learnSets(ownSets, () => this.#agrees(target))
+    const base = await this.#learnBlocks(target, { from: kept.whole, to: start - 1 })
     await target.complete({
-      base: { height: start - 1, blockId: base.block.id },
+      base: { height: start - 1, blockId: baseId },
       firstIds: kept.ids,
       firstWhole: kept.whole,
       ...this.#setsAfter(base, target.idsOf(start - 1)),
@@ -122,56 +146,76 @@ export class EraJoin {
     return (message) => isInItsTime(set, message, height)
   }
 
-  /** Fetches all validator set changes since genesis. Asks every peer, because a lagging one knows only the earlier
-   *  changes and a Byzantine one may withhold some. */
-  async #learnSets(): Promise<void> {
-    const { transport, genesis, checkpoint } = this.#options
-    await this.#source.askAll('links to the validator sets', async (peer) => {
-      if (!this.#reachesCheckpoint) this.#sets = [{ from: 1, set: setOfGenesis(genesis) }]
-      for (let after = -1; this.#newest.from - 1 > after; ) {
-        after = this.#newest.from - 1
-        const { links } = await transport.ask(peer, 'sets', after)
-        for (const link of links) this.#takeLink(link)
-        if (!this.#reachesCheckpoint && this.#newest.from >= (checkpoint?.from ?? 1))
-          throw new WrongAnswer('they lead past the validators of the checkpoint')
-      }
-      return true
+  /** The sets that the node's own blocks prove, as far as their links are readable. */
+  async #ownSets(): Promise<SetChain> {
+    const { own } = this.#options
+    const sets: SetChain = [this.#sets[0]]
+    await this.#extend(
+      sets,
+      async (after) => (await unlessUnreadable(async () => own?.readSetLinks(after))) ?? [],
+    ).catch((error: unknown) => {
+      if (!(error instanceof WrongAnswer)) throw error
     })
-    if (!this.#reachesCheckpoint) throw new SourceEnded("no peer has links to the checkpoint's validators")
+    return sets
   }
 
-  #takeLink(link: Parameters<typeof readLink>[0]): void {
+  /** Fetches all validator set changes after the node's own. Asks every peer, because a lagging one knows only the
+   *  earlier changes and a Byzantine one may withhold some. Starts over with each peer until the changes agree with the
+   *  anchor. */
+  async #learnSets(ownSets: SetChain, agrees: () => boolean): Promise<void> {
+    const { transport } = this.#options
+    await this.#source.askAll('links to the validator sets that this node trusts', async (peer) => {
+      if (!agrees()) this.#sets = [...ownSets]
+      await this.#extend(this.#sets, async (after) => (await transport.ask(peer, 'sets', after)).links)
+      return agrees() ? true : undefined
+    })
+    if (!agrees()) throw new SourceEnded('no peer has links to the validator sets that this node trusts')
+  }
+
+  /** Appends the sets of valid links. Stops early once the sets contradict the anchor, because a forger could send links
+   *  forever. @throws WrongAnswer */
+  async #extend(sets: SetChain, linksAfter: (height: Height) => Promise<readonly SetLink[]>): Promise<void> {
     const { verifier, genesis } = this.#options
-    const { from, set } = this.#newest
-    const rules = rulesOfSet(set, genesis.faultModel)
-    const read = readLink(link, { newest: rules, newestFrom: from })
-    if (read === 'known') return
-    if (typeof read === 'string') throw new WrongAnswer(read)
-    const verified = verifier.verifyCertificateBy(read.finalization, rules)
-    if (!verified.ok) throw new WrongAnswer(verified.detail)
-    const { header, finalization } = link
-    this.#sets.push({ from: read.from, set: read.set, link: { header, finalization } })
+    const newest = () => sets.at(-1) ?? sets[0]
+    for (let after = -1; newest().from - 1 > after; ) {
+      after = newest().from - 1
+      for (const link of await linksAfter(after)) {
+        const rules = rulesOfSet(newest().set, genesis.faultModel)
+        const read = readLink(link, { newest: rules, newestFrom: newest().from })
+        if (read === 'known') continue
+        if (typeof read === 'string') throw new WrongAnswer(read)
+        const verified = verifier.verifyCertificateBy(read.finalization, rules)
+        if (!verified.ok) throw new WrongAnswer(verified.detail)
+        const { header, finalization } = link
+        sets.push({ from: read.from, set: read.set, link: { header, finalization } })
+      }
+      if (this.#terms.some((term) => term.from <= newest().from && !hasTerm(sets, term)))
+        throw new WrongAnswer('they lead past the validators that this node trusts')
+    }
   }
 
-  /** Guards against a long-range attack: former validators could sign a history that leads away from the checkpoint's
-   *  validators, or never gets to them. Links are worthless until this is true. */
-  get #reachesCheckpoint(): boolean {
-    const { checkpoint } = this.#options
-    return checkpoint === undefined || this.#setAt(checkpoint.height + 1).hash === checkpoint.set.hash
+  /** Whether the sets have every known term, and their links are among the headers tied so far. */
+  #agrees(tied?: Pick<EraBase, 'blockIdAt'>): boolean {
+    const isTied = ({ from, link }: KnownSet) => {
+      const id = tied?.blockIdAt(from - 1)
+      return link === undefined || id === undefined || (sha256Hex(link.header) as string) === id
+    }
+    return this.#terms.every((term) => hasTerm(this.#sets, term)) && this.#sets.every(isTied)
   }
 
-  /** Fetches the last block before the era, finalized by the validators of its height. */
-  #baseBlock(height: Height): Promise<FinalBlock> {
+  /** The id of the last block before the era. */
+  #baseId(height: Height): Promise<BlockId> {
+    if (height <= this.#anchor.height) return this.#anchor.idAt(height)
     return this.#source.ask(`block ${height}`, async (peer) => {
       for await (const final of this.#options.transport.ask(peer, 'blocks', { from: height, count: 1 }))
-        return this.#verified(final, height)
+        return this.#verified(final, height).block.id
       return undefined
     })
   }
 
   #verified(final: FinalBlock, height: Height): FinalBlock {
-    const { verifier, checkpoint } = this.#options
-    const { id, header } = final.block
+    const { verifier } = this.#options
+    const { header } = final.block
     if (header.height !== height) throw new WrongAnswer(`it is of height ${header.height}`)
     // Do not penalize the peer for a validator set that this node has not learned of yet.
     const isOfKnown = header.validatorsHash === this.#setAt(height).hash
@@ -180,25 +224,30 @@ export class EraJoin {
     const verified = verifier.verifyFinalBlock(final, this.#rulesAt(height))
     if (!verified.ok) throw new WrongAnswer(verified.detail)
     requireWhole(final)
-    requireTrusted(checkpoint, { height, id })
     return final
   }
 
   /** Fetches headers and ids, backwards from a verified block. */
   async #learnIds(
     target: EraBase,
-    { from, id, to }: { readonly from: Header; readonly id: BlockId; readonly to: Height },
+    { from, id, to }: { readonly from: Height; readonly id: BlockId; readonly to: Height },
   ): Promise<void> {
-    const { transport, checkpoint } = this.#options
-    let next = { height: from.height, id }
+    const { transport } = this.#options
+    let next = { height: from, id }
     while (next.height >= to)
       await this.#source.ask(`ids of block ${next.height}`, async (peer) => {
         const before = next.height
         const count = Math.min(maxRequestedIds, next.height - to + 1)
         for await (const record of transport.ask(peer, 'ids', { from: next.height, count })) {
           const { height } = next
-          requireTrusted(checkpoint, next)
+          if (height === this.#anchor.height && !(await this.#anchor.admits(height, next.id)))
+            throw new OtherHistory(
+              { height, blockId: await this.#anchor.idAt(height) },
+              `later blocks descend from ${next.id}`,
+            )
           const header = verifiedHeader(record, next)
+          this.#noteTerm(height + 1, header.nextValidatorsHash)
+          this.#noteTerm(height, header.validatorsHash)
           await target.addIds({ height, header: record.header, ids: record })
           next = { height: height - 1, id: header.previousBlockId }
         }
@@ -206,23 +255,33 @@ export class EraJoin {
       })
   }
 
-  /** Fetches the content of blocks whose headers are known. */
+  /** Call with descending heights. */
+  #noteTerm(height: Height, hash: Hash): void {
+    const last = this.#terms.at(-1)
+    if (last?.hash === hash && (last.from === height || last.from === height + 1))
+      this.#terms[this.#terms.length - 1] = { ...last, from: height }
+    else this.#terms.push({ from: height, to: height, hash })
+  }
+
+  /** Fetches the content of blocks whose headers are known. @returns the last one. */
   async #learnBlocks(
     target: EraBase,
     { from, to }: { readonly from: Height; readonly to: Height },
-  ): Promise<void> {
-    let next = from
-    while (next <= to)
-      await this.#source.ask(`block ${next}`, async (peer) => {
-        const before = next
+  ): Promise<FinalBlock> {
+    for (let next = from; ; ) {
+      const last = await this.#source.ask(`block ${next}`, async (peer) => {
+        let received: FinalBlock | undefined
         const request = { from: next, count: to - next + 1 }
         for await (const final of this.#options.transport.ask(peer, 'blocks', request)) {
           if (final.block.id !== target.blockIdAt(next)) throw new WrongAnswer('it is another one')
           await target.addBlock(this.#verified(final, next), this.#isDueAt(next))
+          received = final
           next += 1
         }
-        return next > before ? true : undefined
+        return received
       })
+      if (next > to) return last
+    }
   }
 
   /** Returns the validator sets up to two heights after a block, and all validators convicted of double-signing up to
@@ -240,6 +299,11 @@ export class EraJoin {
     if (next !== current) sets.push({ from: height + 2, set: next, link: undefined })
     return { sets, convicted }
   }
+}
+
+function hasTerm(sets: SetChain, { from, to, hash }: Term): boolean {
+  const last = sets.findLast((each) => each.from <= to)
+  return last !== undefined && last.from <= Math.max(1, from) && last.set.hash === hash
 }
 
 /** Returns the header if it has the expected id and the batch and message ids match the hashes in the header. */

@@ -2,16 +2,16 @@
 // block from disk is verified before block sync sees it, so that no peer is penalized for local corruption.
 import type { FinalBlock } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
-import type { ChainStore } from '../../storage/index.ts'
 import type { SyncPorts } from '../../sync/index.ts'
 import type { Genesis, Height, PeerId } from '../../types/index.ts'
 import type { Verifier } from '../ports.ts'
 import { isWhole } from '../peers/asking.ts'
 import { storedRules } from '../validator-sets.ts'
+import type { OwnChain } from './own-chain.ts'
 
 /** The blocks of the damaged database. */
-export interface OldBlocks extends Pick<ChainStore, 'readSets'> {
-  /** Height of the last block. */
+export interface OldBlocks extends OwnChain {
+  /** Height of the last readable block. */
   readonly tipHeight: Height
   /** Undefined if the block is corrupt. */
   blockAt(height: Height): Promise<FinalBlock | undefined>

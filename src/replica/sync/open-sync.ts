@@ -1,9 +1,8 @@
 // Wires block sync into the replica: where blocks come from, and how they are verified and appended.
 import { BlockSync, type SyncPorts } from '../../sync/index.ts'
-import type { BlockId, Checkpoint, Genesis, Height } from '../../types/index.ts'
+import type { BlockId, Genesis, Height } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
-import { requireSameHistory } from '../blocks/trusted-block.ts'
 import type { Clock, Transport, Verifier } from '../ports.ts'
 import { type OldBlocks, oldBlocksSource, withOldBlocks } from './old-blocks.ts'
 
@@ -14,7 +13,6 @@ export interface OpenSyncOptions {
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'applySynced'>
   readonly clock: Pick<Clock, 'elapsedMs'>
-  readonly checkpoint?: Checkpoint | undefined
   /** Verifies parts of a block ahead of time. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead'] | undefined
   /** Blocks of a database that is being repaired. */
@@ -31,14 +29,13 @@ export interface OpenSyncOptions {
 
 export function openSync(options: OpenSyncOptions): BlockSync {
   const { genesis, transport, verifier, head, work, clock, verifyAhead } = options
-  const { oldBlocks: old, checkpoint, forks, onFatal } = options
+  const { oldBlocks: old, forks, onFatal } = options
   const fromPeer: SyncPorts['downloadBlocks'] = (peer, range) => transport.ask(peer, 'blocks', range)
   return new BlockSync({
     tipHeight: () => head.state.height,
     downloadBlocks: old === undefined ? fromPeer : withOldBlocks({ genesis, old, verifier }, fromPeer),
     applyBlock: async (received) => {
       try {
-        requireSameHistory(checkpoint, received.block, head.state)
         const verified = verifier.verifyFinalBlock(received)
         if (!verified.ok) return { refused: verified.detail }
         const { header, id } = received.block

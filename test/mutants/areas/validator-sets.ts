@@ -66,8 +66,8 @@ export default [
     name: 'state-sync-short-of-checkpoint',
     patch: {
       file: 'replica/sync/era-join.ts',
-      from: 'if (!this.#reachesCheckpoint) throw new SourceEnded',
-      to: 'if (false) throw new SourceEnded',
+      from: 'this.#terms.every((term) => hasTerm(this.#sets, term)) &&',
+      to: '',
     },
     killedBy: 'a history whose validator sets stop short of the checkpoint',
   },

@@ -216,7 +216,7 @@ export class AttestingWorld {
     const ignore = () => undefined
     const warn = (_: object, text: string) => void this.warnings.push(text)
     const attesting = new Attesting({
-      ...{ genesis, sets, store, head: builder },
+      ...{ genesis, sets, store, head: builder, anchor: { isTied: true } },
       keys: { votingKey: genesis.validators[at]?.votingKey ?? ('none' as PublicKey) },
       attestingKey: at === follower ? undefined : this.keyOf(at),
       attesterStore: {

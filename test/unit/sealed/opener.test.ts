@@ -86,6 +86,14 @@ test('a flood of calls is bounded, and another namespace is answered in the firs
   assert.deepEqual(world.counts, { shares: 1, complaint: 0, ignored: 15, dropped: 42 })
 })
 
+test('a key gives no share before the deadline by the local clock, whatever time a block has', async () => {
+  const world = await World.make({ validatorCount: 1 })
+  const { keys, genesis } = world.chain.builder
+  const bid = await world.bid('tomorrow', { opensAt: Date.now() + 86_400_000 })
+  const open = deriveOpeningKey(keys[0].votingSeed, genesis.hash)
+  assert.deepEqual(await open([{ call: encodeCall(bid), first: 1, count: 1 }]), [null])
+})
+
 test("a signer's key gives no share for a deadline that its own clock rules out", async () => {
   const world = await World.make({ validatorCount: 1 })
   const { keys, genesis } = world.chain.builder

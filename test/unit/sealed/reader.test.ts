@@ -122,6 +122,7 @@ test('a bidder cannot bury the calls or answers for its bid by sending them ahea
     const [reply] = await deriveOpeningKey(
       votingSeed,
       genesis.hash,
+      () => true,
     )([{ call: encodeCall(bid), first: validator + 1, count: 1 }])
     for (const blockId of [blockIdAt(1), '00'.repeat(32) as BlockId]) {
       const data = encodeAnswer({

@@ -83,7 +83,7 @@ export class World {
       ({ votingSeed }, index) =>
         new Opener({
           ...{ genesis, replica, store, clock, log, votingKey: publicKeyOf(votingSeed) },
-          open: deriveOpeningKey(votingSeed, genesis.hash),
+          open: deriveOpeningKey(votingSeed, genesis.hash, () => true),
           count: (outcome, count) => {
             if (index === 0) this.counts[outcome] += count
           },

@@ -34,6 +34,7 @@ function readiness(
   const sources = {
     replica: {
       sets: { newest: rules, newerRules: undefined, isOutdated: false },
+      anchor: { height: 0, isTied: true, reachedHeight: 0 },
       bestKnownHeight: height + behind,
       head: { state: { height } },
       claimedHeights: new Map(told.entries()),

@@ -81,6 +81,7 @@ async function aFollowerOf(
   const appended: Height[] = []
   const work = new BlockWork({
     head,
+    admits: async () => true,
     execution,
     batches,
     fetcher: { want: () => {} },

@@ -28,6 +28,7 @@ async function anAnsweringNode({ deltaMs }: { deltaMs?: number } = {}) {
     store,
     batches: pool,
     sets: { members: new Map([['peer 1', 1]]) },
+    anchor: { isTied: true },
     attesting: { answer: async () => [] },
     signingGate: { reportedHeight: () => core.context.height },
   })

@@ -1,4 +1,4 @@
-// Peer selection and retries for state sync: tries peers in turn until one has the requested data. The caller verifies
+// Peer selection and retries for sequential downloads: tries peers in turn until one has the data. The caller verifies
 // each response and throws `WrongAnswer` to have the peer penalized.
 import { mark } from '../../util/marks.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -8,7 +8,15 @@ import { askPeer } from '../peers/asking.ts'
 /** Thrown after `stop`, or when no peer has the requested data any more. */
 export class SourceEnded extends Error {}
 
-export interface EraSourceOptions {
+/** Resolves to undefined instead of rejecting with `SourceEnded`. */
+export function unlessEnded<T>(download: Promise<T>): Promise<T | undefined> {
+  return download.catch((error: unknown) => {
+    if (error instanceof SourceEnded) return undefined
+    throw error
+  })
+}
+
+export interface PeerSourceOptions {
   readonly transport: Pick<Transport, 'peers' | 'reportPeer'>
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log
@@ -19,16 +27,18 @@ export interface EraSourceOptions {
 /** Delay between rounds. */
 const pauseMs = 1_000
 const defaultRounds = 60
+/** A peer that takes longer goes last, so that it cannot slow down every request. */
+const slowMs = 2_000
 
-export class EraSource {
-  readonly #options: EraSourceOptions
-  /** Peers that have delivered, most recent first. */
-  #proven: readonly PeerId[] = []
+export class PeerSource {
+  readonly #options: PeerSourceOptions
+  /** Connected peers, in the order in which they are asked. */
+  #order: readonly PeerId[] = []
   /** The last peer that delivered. */
   #last: PeerId | undefined
   #isStopped = false
 
-  constructor(options: EraSourceOptions) {
+  constructor(options: PeerSourceOptions) {
     this.#options = options
   }
 
@@ -46,7 +56,6 @@ export class EraSource {
         if (answer === undefined) continue
         if (peer !== (this.#last ?? peer)) mark('a joining node asked another peer for the rest')
         this.#last = peer
-        this.#proven = [peer, ...this.#proven.filter((other) => other !== peer)]
         return answer
       }
       return undefined
@@ -54,8 +63,8 @@ export class EraSource {
   }
 
   /** Asks every peer, because each may have only part of the data.
-   *  @throws SourceEnded if stopped, or if no peer responds. */
-  async askAll(what: string, ask: (peer: PeerId) => Promise<true>): Promise<void> {
+   *  @throws SourceEnded if stopped, or if `ask` returns true for no peer. */
+  async askAll(what: string, ask: (peer: PeerId) => Promise<true | undefined>): Promise<void> {
     await this.#inRounds(what, async () => {
       let hasAnswer: true | undefined
       for (const peer of this.#inOrder()) hasAnswer = (await this.#try(what, peer, ask)) ?? hasAnswer
@@ -68,6 +77,7 @@ export class EraSource {
     for (let rounds = 0; rounds < roundsMax; rounds += 1) {
       const answer = await round()
       if (answer !== undefined) return answer
+      if (this.#isStopped || rounds + 1 === roundsMax) break
       await new Promise<void>((resolve) => {
         clock.schedule(pauseMs, resolve)
       })
@@ -82,14 +92,19 @@ export class EraSource {
     ask: (peer: PeerId) => Promise<T | undefined>,
   ): Promise<T | undefined> {
     if (this.#isStopped) throw new SourceEnded('stopped')
-    const answer = await askPeer(this.#options, { peer, what }, () => ask(peer))
-    if (answer === undefined) this.#proven = this.#proven.filter((other) => other !== peer)
+    let isSlow = false
+    const cancel = this.#options.clock.schedule(slowMs, () => {
+      isSlow = true
+    })
+    const answer = await askPeer(this.#options, { peer, what }, () => ask(peer)).finally(cancel)
+    if (answer === undefined || isSlow) this.#order = [...this.#order.filter((other) => other !== peer), peer]
     return answer
   }
 
+  /** New peers go last, because anyone can create them. */
   #inOrder(): readonly PeerId[] {
-    const connected = this.#options.transport.peers().map(({ peerId }) => peerId)
-    const proven = this.#proven.filter((peer) => connected.includes(peer))
-    return [...proven, ...connected.filter((peer) => !proven.includes(peer))]
+    const connected = new Set(this.#options.transport.peers().map(({ peerId }) => peerId))
+    this.#order = [...new Set([...this.#order.filter((peer) => connected.has(peer)), ...connected])]
+    return this.#order
   }
 }

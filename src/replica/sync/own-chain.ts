@@ -1,0 +1,59 @@
+// What a node's own blocks contribute to its anchor (anchor.ts), and the startup check of these blocks against the
+// checkpoint.
+import { type ChainStore, unlessUnreadable } from '../../storage/index.ts'
+import type { Checkpoint, Hash, Height } from '../../types/index.ts'
+import { OtherHistory } from '../peers/asking.ts'
+
+/** The blocks that a node has verified: its database, or the damaged one from which that is being rebuilt. */
+export type OwnChain = Pick<
+  ChainStore,
+  'tip' | 'recordedIdAt' | 'readHeader' | 'readSets' | 'readSetLinks' | 'genesisSet'
+>
+
+/** Heights at which a validator set is known to be in force. */
+export interface Term {
+  readonly from: Height
+  readonly to: Height
+  readonly hash: Hash
+}
+
+export function ownChain(store: OwnChain, damaged: OwnChain | undefined): OwnChain {
+  return damaged !== undefined && damaged.tip.height > store.tip.height ? damaged : store
+}
+
+/** Compares the checkpoint with what the node's own blocks determine. If they end before it, `Anchor` does the rest.
+ *  @throws OtherHistory */
+export async function requireCheckpoint(own: OwnChain, checkpoint: Checkpoint): Promise<void> {
+  const { height, blockId, from, set } = checkpoint
+  const id = height > own.tip.height ? undefined : own.recordedIdAt(height)
+  if (id === blockId) return
+  if (id !== undefined) throw new OtherHistory(checkpoint, `the local chain has ${id}`)
+  // The block is pruned or still to come. Only the checkpoint's validators can have signed blocks in their term.
+  const at = Math.min(Math.max(from, height), own.tip.height + 2)
+  const stored = at < from ? undefined : await unlessUnreadable(() => own.readSets())
+  if (
+    stored !== undefined &&
+    (stored.findLast((each) => each.from <= at)?.set ?? own.genesisSet).hash !== set.hash
+  )
+    throw new OtherHistory(checkpoint, `the local chain has other validators at height ${at}`)
+}
+
+/** The validator sets that must sign the blocks after the node's last readable one. */
+export async function nextTerms(own: OwnChain): Promise<Term[]> {
+  for (let height = own.tip.height; height > 0; height -= 1) {
+    const block = await unlessUnreadable(() => own.readHeader(height))
+    if (block === undefined || block.id !== own.recordedIdAt(height)) continue
+    const decided = (await unlessUnreadable(() => own.readSets()))?.find(({ from }) => from === height + 2)
+    const hashes = [block.header.nextValidatorsHash, ...(decided === undefined ? [] : [decided.set.hash])]
+    return hashes.map((hash, at) => ({ from: height + 1 + at, to: height + 1 + at, hash }))
+  }
+  return []
+}
+
+/** The node's last readable block as a checkpoint, without its id; undefined if the set after it is unreadable. */
+export async function lastSet(own: OwnChain): Promise<Omit<Checkpoint, 'blockId'> | undefined> {
+  const [next] = await nextTerms(own)
+  const sets = [{ from: 1, set: own.genesisSet }, ...((await unlessUnreadable(() => own.readSets())) ?? [])]
+  const found = sets.findLast(({ from }) => from <= (next?.from ?? 0))
+  return next === undefined || found?.set.hash !== next.hash ? undefined : { ...found, height: next.from - 1 }
+}
