@@ -44,7 +44,7 @@ interface Entry {
   /** The peer id, or the address of a bootstrap peer with an unknown id. */
   readonly key: string
   readonly peer?: PeerId
-  readonly isBootstrap: boolean
+  isBootstrap: boolean
   readonly addresses: KnownAddresses
   /** Rounds in which no address responded or the peer rejected this node, since the last stable connection. */
   failures: number
@@ -69,6 +69,14 @@ export class AddressBook {
   addBootstrap({ address, peer }: PeerAddress): void {
     if (peer === this.#options.self) return
     this.#entryOf(peer ?? address, { peer, isBootstrap: true })?.addresses.learn([address], 'configured')
+  }
+
+  /** Removes a bootstrap address. A peer that has no other is from now on treated like any discovered peer. */
+  removeBootstrap(peer: PeerId, address: string): void {
+    const entry = this.#entries.get(peer)
+    if (entry === undefined) return
+    entry.isBootstrap = entry.addresses.unconfigure(address)
+    if (entry.addresses.all().length === 0) this.#entries.delete(peer)
   }
 
   /** Adds addresses of a peer, the most likely first. @returns whether any was new. */

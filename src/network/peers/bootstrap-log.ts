@@ -24,7 +24,7 @@ const graceMs = 2_000
 
 export class BootstrapLog {
   readonly #options: BootstrapLogOptions
-  readonly #configured: Configured[] = []
+  #configured: Configured[] = []
   readonly #unresolved = new Map<string, Configured>()
 
   constructor(options: BootstrapLogOptions) {
@@ -48,6 +48,10 @@ export class BootstrapLog {
     const isTwice = this.#configured.some((known) => known.address === address && known.peer === peer)
     if (!isTwice) this.#configured.push({ address, peer, failingSince: undefined, loggedReasons: new Set() })
     return parsed
+  }
+
+  forget({ address, peer }: PeerAddress): void {
+    this.#configured = this.#configured.filter((known) => known.address !== address || known.peer !== peer)
   }
 
   /** Call when an address led back to this node, which is normal if all nodes share one list. */

@@ -42,8 +42,10 @@ const saveEveryMs = 5_000
 /** A `/dnsaddr/` name is re-resolved at this interval, or sooner while the node has no peers. */
 const resolveEveryMs = 5 * 60_000
 const resolveAloneEveryMs = 5_000
-/** Maximum addresses accepted from DNS during one run. */
+/** Maximum addresses accepted from one name. */
 const resolvedMax = 256
+/** DNS errors which say that a name has no records. After any other, its last records stay in use. */
+const noRecordCodes: readonly unknown[] = ['ENOTFOUND', 'ENODATA']
 /** A peer is reported after this many consecutive rejections. Fewer may just be restarts of the peer. */
 const refusalsReported = 3
 /** After this long without a peer, the node reports the bootstrap peers that it does not allow. */
@@ -72,6 +74,8 @@ export class Dialler {
   readonly #refusals = new Map<PeerId, DialFailure>()
   /** Configured addresses and those resolved from DNS, keyed by their text. */
   readonly #configured = new Map<string, PeerAddress>()
+  /** The current addresses of each `/dnsaddr/` name. */
+  readonly #resolved = new Map<string, readonly string[]>()
   #resolvedAt = Number.NEGATIVE_INFINITY
   #hadPeerAt = 0
   #isBookChanged = false
@@ -156,17 +160,32 @@ export class Dialler {
     for (const name of bootstrap.filter((text) => parseDnsaddr(text) !== undefined)) {
       try {
         const found = await resolveDnsaddr(name)
+        const texts = found.flatMap(({ address, peer }) => (peer === self ? [] : `${address}/p2p/${peer}`))
+        this.#resolved.set(name, texts.slice(0, resolvedMax))
         if (found.length === 0) throw new Error('it has no TXT record of the form dnsaddr=/ip4/…/tcp/…/p2p/…')
-        for (const { address, peer } of found) {
-          const text = `${address}/p2p/${peer}`
-          const hasRoom = this.#configured.size < bootstrap.length + resolvedMax
-          if (hasRoom && peer !== self && !this.#configured.has(text)) this.#configure(text)
-        }
       } catch (error) {
+        if (noRecordCodes.includes((error as NodeJS.ErrnoException).code)) this.#resolved.delete(name)
         bootstrapLog.unresolved(name, dialFailure(error))
       }
+      for (const text of this.#resolved.get(name) ?? [])
+        if (!this.#configured.has(text)) this.#configure(text)
     }
+    const current = new Set([...bootstrap, ...[...this.#resolved.values()].flat()])
+    for (const [text, address] of this.#configured) if (!current.has(text)) this.#unconfigure(text, address)
     this.#resolvedAt = now()
+  }
+
+  /** Call when DNS no longer lists an address. */
+  #unconfigure(text: string, removed: PeerAddress): void {
+    const { book, bootstrapLog } = this.#options
+    this.#configured.delete(text)
+    const isSame = ({ address, peer = removed.peer }: PeerAddress) =>
+      address === removed.address && peer === removed.peer
+    if (removed.peer === undefined || [...this.#configured.values()].some(isSame)) return
+    book.removeBootstrap(removed.peer, removed.address)
+    bootstrapLog.forget(removed)
+    this.#failures.delete(removed.peer)
+    this.#isBookChanged = true
   }
 
   /** While this permissioned node has no peers: the bootstrap peers that it is not allowed to dial. */

@@ -36,6 +36,13 @@ export class KnownAddresses {
     return this.all().some((address) => !before.has(address))
   }
 
+  /** Removes a configured address. @returns whether another remains. */
+  unconfigure(address: string): boolean {
+    this.#kept.configured = this.#kept.configured.filter((each) => each !== address)
+    this.newRound()
+    return this.#kept.configured.length > 0
+  }
+
   /** All addresses, the best first. */
   all(): string[] {
     return [...new Set(origins.flatMap((origin) => this.#kept[origin]))]

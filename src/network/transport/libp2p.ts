@@ -79,10 +79,13 @@ export function isPermissionedAgent(agent = ''): boolean {
   return agent.split(' ').includes('permissioned')
 }
 
-/** The IP address at the other end. The library's `remoteAddr` keeps the DNS name that was dialled. */
+/** The IP address at the other end. The library's `remoteAddr` keeps the DNS name that was dialled.
+ *  @throws if this version of the library hides the socket elsewhere. */
 export function remoteHostOf(connection: Connection): string {
   const { maConn } = connection as { maConn?: { socket?: { remoteAddress?: string } } }
-  return maConn?.socket?.remoteAddress ?? connection.remoteAddr.getComponents()[0]?.value ?? ''
+  if (maConn?.socket === undefined) throw new Error('the connection has no maConn.socket: see libp2p.ts')
+  // A closed socket has no address.
+  return maConn.socket.remoteAddress ?? connection.remoteAddr.getComponents()[0]?.value ?? ''
 }
 
 /** Creates a node that neither listens nor dials until `start()`. @throws if the seed is not 32 bytes or an address is

@@ -6,16 +6,26 @@ import type { TimeBudget } from '../peers/time-budget.ts'
 
 type Connection = Pick<MultiaddrConnection, 'pause' | 'resume' | 'addEventListener'>
 
+const readStatuses = ['readable', 'paused', 'closing', 'closed']
+
 /** Private members of the library's TCP connection. */
 interface Receiving {
-  readonly readStatus: 'readable' | 'paused' | 'closing' | 'closed'
+  readonly readStatus: string
   /** Receives data from the socket. */
   onData(data: Uint8Array): void
 }
 
+/** @throws if this version of the library lacks the members. */
+function receivingOf(connection: Connection): Receiving {
+  const { readStatus = '', onData } = connection as Partial<Receiving>
+  if (!readStatuses.includes(readStatus) || typeof onData !== 'function')
+    throw new Error('the TCP connection has no readStatus or no method onData: see metering.ts')
+  return connection as Connection & Receiving
+}
+
 /** Stops or resumes reading a connection's socket, unless it has closed. */
 export function setReading(connection: Connection, isReading: boolean): void {
-  const { readStatus } = connection as Connection & Receiving
+  const { readStatus } = receivingOf(connection)
   if (isReading && readStatus === 'paused') connection.resume()
   if (!isReading && readStatus === 'readable') connection.pause()
 }
@@ -30,7 +40,7 @@ export function meter(
     onPaused,
   }: { readonly peer: PeerId; readonly budget: TimeBudget; readonly onPaused: () => void },
 ): void {
-  const receiving = connection as Connection & Receiving
+  const receiving = receivingOf(connection)
   const onData = receiving.onData.bind(connection)
   connection.addEventListener('close', budget.connect(peer), { once: true })
   const pay = (timeMs: number) => {

@@ -6,6 +6,8 @@ import { gossipScoreOf } from '../../../../src/network/patches/gossip-score.ts'
 import { forwardAlwaysTo } from '../../../../src/network/patches/listed-peers.ts'
 import { holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 import { readingQuietly } from '../../../../src/network/patches/packet-lengths.ts'
+import { remoteHostOf } from '../../../../src/network/transport/libp2p.ts'
+import { setReading } from '../../../../src/network/transport/metering.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 
 test('the Yamux patch throws if the muxer has no send method', () => {
@@ -15,6 +17,14 @@ test('the Yamux patch throws if the muxer has no send method', () => {
 test('the Noise patch throws if the stream has no length decoder', () => {
   for (const stream of [{}, { decoder: {} }])
     assert.throws(() => readingQuietly(stream as MessageStream), /Noise has no method decoder.lengthDecoder/)
+})
+
+test('pausing a connection and reading its IP address throw if the TCP members are missing', () => {
+  const onData = () => {}
+  for (const connection of [{ onData }, { onData, readStatus: 'open' }, { readStatus: 'readable' }])
+    assert.throws(() => setReading(connection as never, false), /no readStatus or no method onData/)
+  for (const connection of [{}, { maConn: {} }])
+    assert.throws(() => remoteHostOf(connection as never), /no maConn.socket/)
 })
 
 test('the gossipsub patches throw if their methods are missing', () => {

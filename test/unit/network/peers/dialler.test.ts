@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import dns from 'node:dns/promises'
 import { type TestContext, test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
 import { Counters } from '../../../../src/network/counters.ts'
 import { scopes } from '../../../../src/network/peers/address.ts'
 import { AddressBook } from '../../../../src/network/peers/address-book.ts'
@@ -16,7 +18,7 @@ interface Dial {
 }
 
 /** Dials of this network never end by themselves. */
-async function aDialler(t: TestContext, known = others) {
+async function aDialler(t: TestContext, known = others, bootstrap: string[] = []) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const clock = { ms: 0 }
   const now = () => clock.ms
@@ -49,7 +51,7 @@ async function aDialler(t: TestContext, known = others) {
     counters: new Counters(),
     access,
     hasPex: true,
-    bootstrap: [],
+    bootstrap,
     bootstrapLog: new BootstrapLog({ self: self as PeerId, log, now }),
     handler: { loadPeers: async () => [], savePeers: async () => {}, log },
     now,
@@ -60,8 +62,32 @@ async function aDialler(t: TestContext, known = others) {
     t.mock.timers.tick(ms)
     dialler.tick(new Set())
   }
-  return { dialler, dials, addresses, tick }
+  return { book, dialler, dials, addresses, tick }
 }
+
+test('a dnsaddr name is followed as its records change, and an outage of DNS removes nothing', async (t) => {
+  const [moving, fixed] = others as [PeerId, PeerId]
+  const at = (port: number) => `/ip4/192.0.2.1/tcp/${port}`
+  const { book, dialler, tick } = await aDialler(t, [], ['/dnsaddr/seed.test', `${at(1)}/p2p/${fixed}`])
+  let answer: string[] | string = []
+  t.mock.method(dns, 'resolveTxt', async () =>
+    typeof answer === 'string' ? Promise.reject({ code: answer }) : answer.map((text) => [`dnsaddr=${text}`]),
+  )
+  const addressesAfter = async (next: typeof answer) => {
+    answer = next
+    tick(5_000)
+    await turn()
+    return [moving, fixed].map((peer) => book.addressesOf(peer))
+  }
+  await dialler.start()
+  for (let port = 2; port < 300; port++)
+    assert.deepEqual(await addressesAfter([`${at(port)}/p2p/${moving}`, `${at(1)}/p2p/${fixed}`]), [
+      [at(port)],
+      [at(1)],
+    ])
+  assert.deepEqual(await addressesAfter('ETIMEOUT'), [[at(299)], [at(1)]])
+  assert.deepEqual(await addressesAfter('ENODATA'), [[], [at(1)]])
+})
 
 test('a host has four seconds to accept a connection, and then ten for the handshake', async (t) => {
   const { dials, tick } = await aDialler(t)

@@ -22,6 +22,9 @@ function aGate() {
     const connection = Object.assign(new EventTarget(), {
       remoteAddr: multiaddr(`/${host.includes(':') ? 'ip6' : 'ip4'}/${host}/tcp/1`),
       status: 'open',
+      readStatus: 'readable',
+      onData: () => {},
+      pause: () => {},
       state: 'waiting',
       abort: () => {
         connection.state = 'aborted'
