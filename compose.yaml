@@ -48,13 +48,19 @@ services:
     command:
       - |
         cd /homes
-        if [ -e done/network ]; then
-          exit 0
-        fi
-        if [ -n "$$(find . -mindepth 2 -name genesis.json)" ]; then
+        if [ -e done/started ] && [ ! -e done/network ]; then
           echo 'setup was interrupted: run "docker compose down --volumes" and start again' >&2
           exit 1
         fi
+        # Any volume is proof of an earlier start. The others may have been lost.
+        if [ -e done/network ] || [ -n "$$(find . -mindepth 2 -maxdepth 2 -name genesis.json)" ]; then
+          for name in node0 node1 node2 node3 bootstrap; do
+            [ -e "$$name/genesis.json" ] || echo "$$name has lost its volume, and cannot start until it is restored" >&2
+          done
+          touch done/network
+          exit 0
+        fi
+        touch done/started
         diseq keys --home /tmp/bootstrap > /tmp/bootstrap.json
         peer=$$(node -p 'require("/tmp/bootstrap.json").peerId')
         # Nodes need only the bootstrap peer's address to discover each other.

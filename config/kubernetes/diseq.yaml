@@ -51,8 +51,6 @@ spec:
   replicas: 4
   # The default would wait until the first pod is ready, which it cannot be alone.
   podManagementPolicy: Parallel
-  # In a rolling update, lets a validator resume signing before the next one stops.
-  minReadySeconds: 10
   selector:
     matchLabels:
       app.kubernetes.io/name: diseq
@@ -86,12 +84,29 @@ spec:
             - sh
             - -ec
             - |
-              [ ! -e "$DISEQ_HOME/genesis.json" ] || exit 0
-              diseq keys --name "$(POD_NAME)"
+              lost="$DISEQ_HOME.lost"
+              [ ! -e "$DISEQ_HOME/genesis.json" ] || [ -e "$lost" ] || exit 0
+              [ -e /genesis/genesis.json ] || diseq keys --name "$(POD_NAME)"
               until [ -e /genesis/genesis.json ]; do sleep 2; done
+              # The voting key of the validator with this pod's name. Only the network knows those that joined after genesis.
+              lookup="const own = ({ validators }) => validators.find(({ name }) => name === '$(POD_NAME)')?.votingKey
+                const [key, host] = [own(require('/genesis/genesis.json')), process.env.DISEQ_API_SERVICE_HOST]
+                if (key || !host) console.log(key ?? '')
+                else fetch('http://' + (host.includes(':') ? '[' + host + ']' : host) + ':' + process.env.DISEQ_API_SERVICE_PORT + '/v1/validators')
+                  .then((reply) => reply.json()).then((set) => console.log(own(set) ?? ''))
+                  .catch(() => { console.error('waiting for a ready node, to ask whether this pod is a validator'); process.exit(1) })"
+              until key=$(node -e "$lookup"); do sleep 2; done
+              has_key() { [ -s "$DISEQ_HOME/keys/voting.seed" ] && diseq keys 2>/dev/null | grep -qi "$key"; }
+              if [ -n "$key" ] && ! has_key; then
+                touch "$lost"
+                echo "$(POD_NAME) is a validator, but its keys are not on this volume. Restore $DISEQ_HOME/keys from a backup, or delete $lost to continue without them." >&2
+                while [ -e "$lost" ] && ! has_key; do sleep 2; done
+              fi
               peers=$(node -p "require('/genesis/genesis.json').validators
                 .map(({ name, peerId }) => '/dns4/' + name + '.diseq/tcp/9080/p2p/' + peerId).join(' ')")
-              diseq init --genesis /genesis/genesis.json --bootstrap $peers
+              [ -e "$DISEQ_HOME/genesis.json" ] || diseq init --genesis /genesis/genesis.json --bootstrap $peers
+              # The signing record was lost with the volume.
+              [ ! -e "$lost" ] || { diseq signing resume; rm "$lost"; }
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             # The volume's root belongs to root, and has lost+found.
@@ -130,6 +145,8 @@ spec:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
+            # Lets a validator resume signing before an update or an eviction stops the next one.
+            successThreshold: 3
           resources:
             requests: { cpu: '1', memory: 1Gi }
             limits: { memory: 2Gi }

@@ -7,7 +7,7 @@ import { parseAllDocuments } from 'yaml'
 import { commandFile } from '../support/command.ts'
 import type { NodeProcess } from '../support/node-process.ts'
 import { type TestScope, tempDir } from '../support/scope.ts'
-import { childEnvironment, spawn } from '../support/spawn.ts'
+import { type Child, childEnvironment, spawn } from '../support/spawn.ts'
 import { run } from './command.ts'
 
 interface Container {
@@ -19,6 +19,9 @@ const manifest = readFileSync(new URL('../../config/kubernetes/diseq.yaml', impo
 const statefulSet = parseAllDocuments(manifest).find((each) => each.get('kind') === 'StatefulSet')
 const spec: Record<'initContainers' | 'containers', [Container]> = statefulSet?.toJS().spec.template.spec
 
+/** The image's commands, as shell functions. */
+export const shellCommands = `node() { "${process.execPath}" "$@"; }\ndiseq() { node "${commandFile}" "$@"; }`
+
 /** The node container's variables, except for its home. */
 export function podEnvironment(pod: string): NodeJS.ProcessEnv {
   const given = spec.containers[0].env.filter(({ name }) => name !== 'DISEQ_HOME')
@@ -27,16 +30,23 @@ export function podEnvironment(pod: string): NodeJS.ProcessEnv {
   )
 }
 
+/** Starts a pod's init container. @param folder stands for the mount of the genesis file. */
+export function startInit(
+  scope: TestScope,
+  { name, home, folder, env }: { name: string; home: string; folder: string; env?: NodeJS.ProcessEnv },
+): Child {
+  const [shell, flags, script] = spec.initContainers[0].command
+  const own = script.replaceAll('$(POD_NAME)', name).replaceAll('/genesis/', `${folder}/`)
+  return spawn(scope, shell, [flags, `${shellCommands}\n${own}`], {
+    env: { ...childEnvironment, ...env, DISEQ_HOME: home },
+  })
+}
+
 /** Runs the init containers, while an operator makes the genesis file as the manifest's header says. */
 export async function initPods(scope: TestScope, pods: readonly NodeProcess[]): Promise<void> {
   const folder = tempDir(scope)
-  const [shell, flags, script] = spec.initContainers[0].command
   const diseq = (...args: string[]) => run(process.execPath, [commandFile, ...args])
-  const containers = pods.map(({ name, home }) => {
-    const own = script.replaceAll('$(POD_NAME)', name).replaceAll('/genesis/', `${folder}/`)
-    const text = `node() { "${process.execPath}" "$@"; }\ndiseq() { node "${commandFile}" "$@"; }\n${own}`
-    return spawn(scope, shell, [flags, text], { env: { ...childEnvironment, DISEQ_HOME: home } })
-  })
+  const containers = pods.map(({ name, home }) => startInit(scope, { name, home, folder }))
   // They end at once in pods that have a home.
   const isWaiting = await Promise.all(
     containers.map((each) => each.waitForOutput(/votingKey/).then(Boolean, () => false)),

@@ -33,7 +33,10 @@ export function addStartCommand(program: Command, context: Context): void {
 async function runNode(options: Options, context: Context): Promise<void> {
   const { home } = options
   const { terminal } = context
-  requireHome(home, `; create one with "diseq init --home ${shellWord(home)} --genesis FILE"`)
+  requireHome(
+    home,
+    `; create one with "diseq init --home ${shellWord(home)} --genesis FILE", or if this node has run before, mount its disk or restore its keys from a backup`,
+  )
   const config = loadConfig({ home, flags: flagsGiven(options), env: terminal.env })
   const log = createLogger(config)
   const { config: configPath } = homePaths(home)
