@@ -34,6 +34,7 @@ import { rebuildBase } from './check-base.ts'
 import { faultOfBatch, type Network, networkOf, Replay } from './check-chain.ts'
 import { checkSigningRecord } from './check-signing.ts'
 import { checkTrie } from './check-trie.ts'
+import { withWritable } from './snapshot.ts'
 
 /** Called periodically with the replayed height and the last stored height. */
 type OnProgress = (height: number, total: number) => void
@@ -69,11 +70,11 @@ export async function checkHome({
   let databaseNumber: number | undefined
   // Opening the database would create one.
   if (existsSync(paths.database)) {
-    await found.guard(async () => {
-      const stored = await LevelStore.open(paths.database)
+    const check = async (directory: string) => {
+      const stored = await LevelStore.open(directory)
       try {
         await requireOwnChain(stored, network)
-        const rebuild = () => openScratch(`${paths.database}.check`)
+        const rebuild = () => openScratch(`${directory}.check`)
         const checked = await checkStores({ network, stored, rebuild, onProgress, found })
         height = checked.height
         network = checked.network
@@ -81,7 +82,8 @@ export async function checkHome({
       } finally {
         await stored.close()
       }
-    })
+    }
+    await found.guard(() => withWritable(paths.database, check))
   }
   // A remote signer holds the key and the record.
   if (loadConfig({ home, flags: {}, env: {} }).signer === undefined) {

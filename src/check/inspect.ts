@@ -21,6 +21,7 @@ import {
   signatureCount,
 } from '../storage/index.ts'
 import type { Genesis, Height, SequencedMessage, ValidatorIndex } from '../types/index.ts'
+import { withWritable } from './snapshot.ts'
 
 export interface HomeView {
   readonly genesis: Genesis
@@ -117,12 +118,14 @@ async function withStore<T>(
   if (!existsSync(database)) {
     throw new HomeError('missing', `${database}: no database yet; the node has never run`)
   }
-  const level = await LevelStore.open(database)
-  try {
-    return await visit(await ChainStore.open({ store: level, genesis, isReadOnly: true }), genesis, level)
-  } finally {
-    await level.close()
-  }
+  return withWritable(database, async (directory) => {
+    const level = await LevelStore.open(directory)
+    try {
+      return await visit(await ChainStore.open({ store: level, genesis, isReadOnly: true }), genesis, level)
+    } finally {
+      await level.close()
+    }
+  })
 }
 
 async function recordView(

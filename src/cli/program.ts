@@ -5,6 +5,7 @@ import { type Context, defaultNode } from './command.ts'
 import { addCredentialOptions, forgetCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
+import { keepOwner } from './home-owner.ts'
 import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
 import { TerminalCommand } from './terminal-command.ts'
@@ -95,6 +96,8 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   // Servers keep running when the reader of their output goes away.
   program.hook('preAction', (_, command) => {
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
+    const home: unknown = command.getOptionValue('home')
+    if (typeof home === 'string') terminal.onExit?.(keepOwner(home))
     return loadCredentials(command, terminal.env, () => defaultNode(terminal.env))
   })
   const all = Object.entries(commands)

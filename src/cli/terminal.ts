@@ -1,4 +1,5 @@
 // A command's interface to standard I/O, the environment and signals. Tests substitute their own.
+import { constants } from 'node:os'
 import { watchReader } from './reader-watch.ts'
 import { hasTerminal, outlivesTerminal, untilAbandoned } from './starters.ts'
 
@@ -24,6 +25,10 @@ export interface Terminal {
   endSoon?(): void
   /** Exits as soon as standard output has no reader, even if there is nothing to print. */
   endWithReader?(): void
+  /** Runs `action` when the process exits. */
+  onExit?(action: () => void): void
+  /** Makes Ctrl-C and SIGTERM exit the process instead of killing it, so that exit handlers run. */
+  exitOnSignal?(): void
 }
 
 // Ctrl-C reaches the terminal's whole process group, and npm and our start script forward it again. Signals within
@@ -98,5 +103,10 @@ export function processTerminal(): Terminal {
     // Otherwise, unread output would keep the process alive.
     endSoon: () => void setTimeout(() => process.exit(), lastLinesMs).unref(),
     endWithReader: () => watchReader(endQuietly),
+    onExit: (action) => void process.once('exit', action),
+    exitOnSignal() {
+      for (const name of ['SIGINT', 'SIGTERM', ...(isKept ? [] : ['SIGHUP' as const])] as const)
+        process.once(name, () => process.exit(128 + constants.signals[name]))
+    },
   }
 }

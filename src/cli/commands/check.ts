@@ -25,6 +25,7 @@ export function addCheckCommand(program: Command, context: Context): void {
 async function check({ home, json }: Options, context: Context): Promise<void> {
   const { terminal } = context
   requireHome(home)
+  terminal.exitOnSignal?.()
   const { checkHome } = await import('../../check/check.ts')
   const { problems, height } = await checkHome({
     home,

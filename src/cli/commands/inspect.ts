@@ -24,6 +24,7 @@ export function addInspectCommand(program: Command, context: Context): void {
 
 async function inspect({ home, block, json }: Options, { terminal }: Context): Promise<void> {
   requireHome(home)
+  terminal.exitOnSignal?.()
   if (block !== undefined) return printBlock(home, block, json === true, terminal)
   const { inspectHome } = await import('../../check/inspect.ts')
   const view = await inspectHome(home)
