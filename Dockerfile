@@ -30,6 +30,7 @@ COPY --from=build /app/node_modules /app/node_modules
 COPY --from=build /app/dist /app/dist
 COPY contracts /app/contracts
 COPY python /app/python
+COPY spec /app/spec
 COPY LICENSE /app/
 RUN ln -s /app/dist/cli/main.js /usr/local/bin/diseq \
     # The node's home. A new volume mounted here inherits its owner.

@@ -1,6 +1,7 @@
 // The signing gate (protocol D6): decides whether this validator may sign, and which height it reports to peers. The
 // signing record is the file of the validator's latest signatures; it has a gap if some of them may be missing.
 
+import type { PeerStatus } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Gap, RecordedSignature, SigningHalt } from '../../storage/index.ts'
 import type { FaultModel, Height } from '../../types/index.ts'
@@ -21,6 +22,11 @@ export interface SigningGateOptions {
         entries(): readonly Pick<RecordedSignature, 'subject'>[]
       }
     | undefined
+}
+
+/** Whether a peer's status, which carries its `reportedHeight`, is that of a witness. */
+export function isWitnessBy({ finalHeight, holding }: PeerStatus): boolean {
+  return holding.height > 0 && holding.height <= finalHeight + 1
 }
 
 export class SigningGate {
@@ -60,7 +66,7 @@ export class SigningGate {
     // did.
     const mayBeBelow = signing.signerState === 'signer-away' || (signing.votedHeight ?? 0) > next
     if (!isBelowVotes && !mayBeBelow) return context.height
-    // With f = 0 no recovery could end without this validator (D8).
+    // With f = 0 no recovery can end without this validator (D8). spec/recovery.spec does not prove this case safe.
     const isNeeded = nextRulesOf(genesis, state).every(({ thresholds }) => thresholds.faultyMax === 0)
     return isNeeded ? context.height : 0
   }

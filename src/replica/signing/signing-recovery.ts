@@ -22,7 +22,7 @@ import {
 } from './recovery-decision.ts'
 import type { PeerAnswers } from '../peers/peer-answers.ts'
 import type { PeerHeights } from '../peers/peer-heights.ts'
-import type { SigningGate } from './signing-gate.ts'
+import { isWitnessBy, type SigningGate } from './signing-gate.ts'
 
 export interface SigningRecoveryOptions {
   readonly genesis: Pick<Genesis, 'faultModel'>
@@ -185,12 +185,12 @@ export class SigningRecovery {
       for (const frame of frames) onFrame(frame, peer)
       onStatus(peerId, status)
       if (gap !== this.#gap) return
-      const { finalHeight: final, holding: held } = status
+      const final = status.finalHeight
       if (validator === undefined) {
         this.#hasRelay ||= this.#needsRelay && final <= height
         return
       }
-      const isWitness = held.height > 0 && held.height <= final + 1
+      const isWitness = isWitnessBy(status)
       // A peer that is further ahead reports no signatures: they would be for heights that this node cannot accept yet.
       const last = this.#reports.get(validator)
       // A validator may have several nodes. Only a witness (a node with an intact record and the blocks below its
