@@ -17,10 +17,13 @@ testSchedules(300)
 
 describe('random schedules find', () => {
   const mutants: Record<string, { step: CoreStep; error: RegExp }> = {
-    'finalize after nullify': { step: finalizesAfterNullify, error: /signed twice|finalised and nullified/ },
-    'a second notarize in a view': { step: notarizesTwice, error: /signed twice/ },
+    'finalize after nullify': { step: finalizesAfterNullify, error: /rule V2-not-after-nullify/ },
+    'a second notarize in a view': { step: notarizesTwice, error: /rule V1-once/ },
     'a view that is left without a certificate': { step: movesOnWithoutCertificate, error: /./ },
-    'a restart that forgets what was signed': { step: forgetsWhatItSigned, error: /signed twice/ },
+    'a restart that forgets what was signed': {
+      step: forgetsWhatItSigned,
+      error: /rule V1-once|rule V\d-not-after/,
+    },
   }
   for (const [fault, { step, error }] of Object.entries(mutants)) {
     test(fault, (context) => {

@@ -1,7 +1,7 @@
-// Colluding Byzantine validators in the synchronous model. They never send votes. Instead they combine honest votes
-// with their own into every possible certificate, and choose who gets each one and when, mostly near multiples of D,
-// where a rule that waits too briefly breaks. Their proposals are timed the same way, so a twin's two proposals reach
-// different nodes at different times.
+// Colluding Byzantine validators in the synchronous model. They combine honest votes with their own into every possible
+// certificate, and choose who gets each one and when, mostly near multiples of D, where a rule that waits too briefly
+// breaks. They may send its votes one by one, before it or in its place. Their proposals are timed the same way, so a
+// twin's two proposals reach different nodes at different times.
 import { encodeVoteBody, type Frame } from '../../codec/index.ts'
 import type {
   Certificate,
@@ -119,9 +119,13 @@ export const colluder: MakeBehaviour = (tools) => {
         for (const hasAllSigners of tally.body.kind === 'notarize' ? [false, true] : [false]) {
           const certificate = certificateOf(tally, hasAllSigners)
           if (certificate === undefined) continue
+          const whole: Frame = { kind: 'certificate', certificate }
+          const votes = certificate.signatures.map(
+            (signed): Frame => ({ kind: 'vote', vote: { ...tally.body, ...signed } }),
+          )
           for (const to of others)
             if (isDue(`${height}/${key}/${hasAllSigners}/${to}`, tally.body.kind, to))
-              sendFrame(to, { kind: 'certificate', certificate })
+              for (const frame of random.pick([[whole], votes, [...votes, whole]])) sendFrame(to, frame)
         }
   }
   after(deltaMs / 8, sendCertificates)

@@ -38,6 +38,24 @@ export default [
     killedBy: 'unless nullify(v) was sent',
   },
   {
+    name: 'restored-notarize-forgotten',
+    patch: {
+      file: 'consensus/restoring.ts',
+      from: 'else own[vote.kind]',
+      to: "else if (vote.kind === 'finalize') own[vote.kind]",
+    },
+    killedBy: 'does not notarize another block in a view in which it notarized',
+  },
+  {
+    name: 'finalize-without-notarization',
+    patch: {
+      file: voting,
+      from: 'for (const [view, { notarization, own }] of state.views) {',
+      to: 'for (const [view, { own, notarization = own.notarize && { blockId: own.notarize } }] of state.views) {',
+    },
+    killedBy: 'notarize(v, B) is sent at most once a view',
+  },
+  {
     name: 'missing-notarization-justification',
     patch: [
       {

@@ -87,6 +87,15 @@ export default [
     killedBy: 'votes for nothing below the highest notarization',
   },
   {
+    name: 'vote-beside-a-rival',
+    patch: {
+      file: rules,
+      from: 'notarized.size > (notarized.has(block.id) ? 1 : 0)',
+      to: 'notarized.size < 0',
+    },
+    killedBy: 'votes for no block of a view in which another one is notarized',
+  },
+  {
     name: 'silence-of-one-delay',
     patch: [
       { file: waits, from: 'return enteredMs + 2 * deltaMs', to: 'return enteredMs + deltaMs' },

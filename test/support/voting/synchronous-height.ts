@@ -13,6 +13,7 @@ import {
 } from '../../../src/consensus/index.ts'
 import { isSynchronous } from '../../../src/consensus/state.ts'
 import { isQuorum, isStrong, powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
+import { RuleCheck } from '../../../src/simulation/checks/rules.ts'
 import type { Block, BlockId, Certificate, PoolCommitment, Verified, Vote } from '../../../src/types/index.ts'
 import { aBlock, aPoolCommitment, nameOf, verified } from '../consensus.ts'
 import { EventHeap } from './event-heap.ts'
@@ -29,7 +30,7 @@ export interface SynchronousHeightOptions {
   readonly slowness?: number
   /** Validators that pause, notice it and come back. */
   readonly pauses?: number
-  /** Looks for this broken promise alone: agreement, progress or content. */
+  /** Looks for this broken promise alone: agreement, progress, content, or the name of a rule of spec/. */
   readonly promise?: string
   readonly trace?: ((line: string) => void) | undefined
 }
@@ -75,6 +76,7 @@ export class SynchronousHeight {
   broken: string | undefined
   nowMs = 2 * deltaMs + 1
   finalId: string | undefined
+  readonly #rules = new RuleCheck((text, rule) => this.break(rule, text))
   readonly #events = new EventHeap()
   /** Whether frames of a kind reach a validator at once. */
   readonly #quick = new Map()
@@ -129,7 +131,9 @@ export class SynchronousHeight {
 
   give(node: SynchronousNode, input: Input): void {
     if (node.isPaused) return void node.waiting.push(input)
-    for (const output of step(node.core, input, this.nowMs)) this.#perform(node, output)
+    const outputs = step(node.core, input, this.nowMs)
+    this.#rules.onStep(input, outputs, node.core)
+    for (const output of outputs) this.#perform(node, output)
     const { view, context } = node.core
     if (context.height === 0 || node.view === view) return
     if (node.view >= 0) this.#checkLeft(node, node.view)

@@ -1,7 +1,7 @@
 // The liars of a timed height, which act as one, know every honest vote and every wait, and plan a run with random moments.
-// They put together any certificate that can exist, with whichever signers they like, and propose two blocks in a view or an
-// old one again. A frame is shown to a validator at once or at any moment, or kept for an ambush: right before a wait of that
-// validator ends, or right after, while its timer is late. In most runs they have one of two aims.
+// They put together any certificate that can exist, with whichever signers they like, and may show its votes one by one before
+// it or in its place. They propose two blocks in a view or an old one again. A frame is shown to a validator at once or at
+// any moment, or kept for an ambush: right before a wait of that validator ends, or right after, while its timer is late. In most runs they have one of two aims.
 //
 // Fork: one validator, the victim, finalizes a block that the others leave. It gets one proposal, the bait, and the others a
 // rival. Of the bait's notarizations only the victim hears, when it is too late for the rest.
@@ -18,6 +18,7 @@ export const deltaMs = 1_000
 const height = 1
 const none = new Uint8Array()
 const certificateKinds = { notarize: 'notarization', finalize: 'finalization' } as const
+const voteKinds = { notarization: 'notarize', nullification: 'nullify', finalization: 'finalize' } as const
 
 /** How often each kind of frame is shown at once, and at any moment of the next 5D; otherwise it is kept. */
 const manners = {
@@ -194,8 +195,11 @@ export class SynchronousPlotters {
   #give(node: SynchronousNode, make: Make): void {
     const input = make()
     if (input === undefined) return
-    this.#world.trace(() => `liars show ${node.self} ${nameOfInput(input)}`)
-    this.#world.give(node, input)
+    const votes = input.kind === 'certificate' && this.#random.chance(0.5) ? votesOf(input.certificate) : []
+    for (const each of votes.length > 0 && this.#random.chance(0.3) ? votes : [...votes, input]) {
+      this.#world.trace(() => `liars show ${node.self} ${nameOfInput(each)}`)
+      this.#world.give(node, each)
+    }
   }
 
   #keep(node: SynchronousNode, make: Make): void {
@@ -295,6 +299,11 @@ export class SynchronousPlotters {
   }
 }
 
+function votesOf({ kind, signatures, ...subject }: Certificate): Input[] {
+  const body = { ...subject, kind: voteKinds[kind] }
+  return signatures.map((signed) => ({ kind: 'vote', vote: verified({ ...body, ...signed } as Vote) }))
+}
+
 function blockIdIn(statement: Vote | Certificate | Proposal): BlockId | '' {
   return 'blockId' in statement ? statement.blockId : ''
 }
@@ -308,7 +317,7 @@ function nameOfInput(input: Input): string {
     case 'pool-commitment':
       return `${input.kind} ${input.commitment.validator}`
     case 'vote':
-      return `${input.kind} ${subject(input.vote)}`
+      return `${input.vote.kind} ${subject(input.vote)} of ${input.vote.validator}`
     case 'proposal':
       return `${input.kind} ${subject(input.proposal)}`
     case 'certificate': {

@@ -2,8 +2,9 @@
 // Afterwards the network can become timely, to see the height end. There is no clock: in the chaotic phase timers end
 // at random, and in a timely network only when nothing else is left to do.
 import assert from 'node:assert/strict'
-import type { HeightContext, Output } from '../../../src/consensus/index.ts'
+import { type HeightContext, type Output, step } from '../../../src/consensus/index.ts'
 import { thresholdsOf } from '../../../src/quorum/index.ts'
+import { RuleCheck } from '../../../src/simulation/checks/rules.ts'
 import type { Block, BlockId, FaultModel, Height, ValidatorIndex, View } from '../../../src/types/index.ts'
 import { aBlock } from '../consensus.ts'
 import { Ledger } from './ledger.ts'
@@ -61,6 +62,7 @@ export class VotingWorld {
   readonly #random: Random
   readonly #contexts = new Map<Height, OrderOfLeaders>()
   readonly #network: { from: ValidatorIndex; to: ValidatorIndex; message: Message }[] = []
+  readonly #rules = new RuleCheck((text) => assert.fail(text))
   #isolated: ValidatorIndex | undefined
   #blockCount = 0
   /** Builds fail only while the network is not timely. */
@@ -81,7 +83,11 @@ export class VotingWorld {
     this.nodes.push(
       new VotingNode({
         voters,
-        ...(this.#options.step === undefined ? {} : { step: this.#options.step }),
+        step: (core, input) => {
+          const outputs = (this.#options.step ?? step)(core, input)
+          this.#rules.onStep(input, outputs, core)
+          return outputs
+        },
         surroundings: {
           contextOf: (height) => this.contextOf(height),
           send: (from, message) => this.#broadcast(from, message),

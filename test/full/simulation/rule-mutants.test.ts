@@ -1,0 +1,53 @@
+// For each voting rule of spec/, random schedules report that rule when the code has a bug that breaks it.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { parseSpec, readSpec } from '../../../src/simulation/checks/specification.ts'
+import { mutants } from '../../mutants/index.ts'
+import { patchedEnvironment } from '../../mutants/patch.ts'
+
+/** Mutants by file and rule. */
+const breaking = {
+  voting: {
+    'V1-once': ['restored-notarize-forgotten'],
+    'V1-justified': ['missing-notarization-justification', 'missing-nullification-justification'],
+    'V2-notarized': ['finalize-without-notarization'],
+    'V2-not-after-nullify': ['finalize-after-nullify'],
+    'V3-not-after-finalize': ['nullify-after-finalize'],
+  },
+  synchronous: {
+    'V8s-N': ['notarizations-not-passed-on'],
+    'V8s-strong': ['strong-ones-not-passed-on'],
+    'V8s-U': ['nullifications-not-passed-on'],
+    'V8s-proposal': ['proposals-not-passed-on'],
+    V6s: ['view-left-after-one-delay'],
+    'V1s-wait': ['silence-of-one-delay'],
+    'V1s-lock': ['vote-without-lock'],
+    'V1s-strong-lock': ['strong-does-not-outrank-plain'],
+    'V1s-no-rival': ['vote-beside-a-rival'],
+    V2s: ['finalize-after-one-delay', 'second-proposal-ignored', 'first-notarization-processed'],
+    'V2s-current-view': ['finalize-in-views-left-behind'],
+  },
+}
+const program = join(import.meta.dirname, '../../support/voting/broken-rule.ts')
+
+for (const [file, rules] of Object.entries(breaking))
+  for (const [rule, names] of Object.entries(rules))
+    for (const name of names)
+      test(`${name} breaks rule ${rule}`, (t) => {
+        const { patch } =
+          mutants.find((each) => each.name === name) ?? assert.fail(`no mutant is called ${name}`)
+        const env = { ...process.env, ...patchedEnvironment(patch) }
+        const found = execFileSync(process.execPath, [program, file, rule], { encoding: 'utf8', env })
+        assert.notEqual(found, '', 'no schedule breaks the rule')
+        t.diagnostic(found.trim())
+      })
+
+test('every voting rule has a mutant', () => {
+  const rules = parseSpec(readSpec('synchronous')).claims.filter(({ kind }) => kind === 'rule')
+  assert.deepEqual(
+    rules.map(({ name }) => name),
+    Object.values(breaking).flatMap(Object.keys),
+  )
+})
