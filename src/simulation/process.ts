@@ -51,6 +51,7 @@ export interface ProcessEvents {
   readonly peers: () => readonly ConnectedPeer[]
   readonly carry: (request: CarriedRequest) => void
   readonly onSeen: (frame: Frame) => void
+  readonly onStep: NonNullable<ReplicaOptions['observe']>
   readonly onBlamed: (peer: PeerId, reason: string) => void
   /** Height up to which the run knows the chain. */
   readonly reportedHeight: () => number
@@ -213,6 +214,7 @@ export class SimulatedProcess {
       },
       schemes,
       fewestEraBlocks,
+      observe: events.onStep,
       clock,
       log,
       onFatal,

@@ -275,6 +275,7 @@ class Run {
         peers: () => this.#links.peersOf(node),
         carry: (request) => this.#links.carry(node, request),
         onSeen: (frame) => this.#checks.onFrame(frame, number),
+        onStep: (input, outputs, core) => this.#checks.rules.onStep(input, outputs, core),
         onBlamed: (peer, reason) => this.#onBlamed(node, peer, reason),
         reportedHeight: () => this.#checks.agreement.height,
         onFinal: (event) => {

@@ -48,6 +48,11 @@ test('the package installs fewer than 40 packages, and has the command but no so
   assert.match(run(process.execPath, [main, 'testnet', '--output', 'net'], app).stdout, /^Created 4 nodes/)
 })
 
+test('the installed simulator finds the specification', { skip }, () => {
+  const main = join(shipped, 'dist', 'cli', 'main.js')
+  assert.match(run(process.execPath, [main, 'simulate', '--faults', 'none'], app).stdout, /violations 0/)
+})
+
 test('the Python verifier is installed as a command', { skip: skip || lacksPython() }, () => {
   assert.match(
     run(join(app, 'node_modules', '.bin', 'diseq-verify'), ['audit', '--help'], app).stdout,

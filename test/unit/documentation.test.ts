@@ -7,7 +7,17 @@ import { fileURLToPath } from 'node:url'
 import { callsTo } from '../support/api-calls.ts'
 
 const repository = fileURLToPath(new URL('../..', import.meta.url))
-const folders = ['.', 'docs', 'docs/run', 'bootstrap', 'examples', 'src/api', 'src/network', 'src/trie']
+const folders = [
+  '.',
+  'docs',
+  'docs/run',
+  'bootstrap',
+  'examples',
+  'spec',
+  'src/api',
+  'src/network',
+  'src/trie',
+]
 const pages = folders.flatMap((folder) =>
   readdirSync(join(repository, folder))
     .filter((name) => name.endsWith('.md'))

@@ -6,7 +6,7 @@ import { isQuorum, powerOf } from '../../quorum/index.ts'
 import type { Genesis, Height, ValidatorIndex, ValidatorSet } from '../../types/index.ts'
 
 /** Voting powers and thresholds of the next two heights. If they differ, every condition must hold under both. */
-export type NextRules = readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
+type NextRules = readonly Pick<NetworkRules, 'powers' | 'thresholds'>[]
 
 export function nextRulesOf(
   { faultModel }: Pick<Genesis, 'faultModel'>,

@@ -11,6 +11,7 @@ import { JustificationCheck } from './justification.ts'
 import { OrderCheck } from './order.ts'
 import { DeliveryCheck } from './delivery.ts'
 import type { ClientRequest } from './requests.ts'
+import { RuleCheck } from './rules.ts'
 import { SetTracker } from './set-tracker.ts'
 import { SignatureCheck } from './signatures.ts'
 import { ViewsCheck } from './views.ts'
@@ -36,6 +37,7 @@ const optionalChecks: ReadonlySet<string> = new Set([
 export class Checks {
   readonly agreement: AgreementCheck
   readonly promises: DeliveryCheck
+  readonly rules: RuleCheck
   readonly #order: OrderCheck
   readonly #waits: WaitCheck | undefined
   readonly #signatures: SignatureCheck
@@ -63,6 +65,7 @@ export class Checks {
     this.#bounds = new BoundsCheck(context)
     this.#views = new ViewsCheck(context)
     this.promises = new DeliveryCheck(context)
+    this.rules = new RuleCheck((text) => context.report('rules', text))
     this.#order = new OrderCheck(context)
     this.#waits = waitsFromMs === undefined ? undefined : new WaitCheck(context, waitsFromMs)
   }
@@ -182,6 +185,7 @@ export class Checks {
       checks: {
         agreement: this.agreement.checkedCount,
         signatures: this.#signatures.checkedCount,
+        rules: this.rules.checkedCount,
         content: blocks,
         inclusion: inclusions,
         justification: this.#justification.checkedCount,

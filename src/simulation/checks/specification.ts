@@ -28,7 +28,7 @@ export interface Spec {
 }
 
 export type Value = boolean | number
-export type Values = Readonly<Record<string, number>>
+type Values = Readonly<Record<string, number>>
 
 export interface Execution {
   /** The size of each sort, whose elements are 0, 1, 2 … */

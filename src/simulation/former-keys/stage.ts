@@ -55,6 +55,7 @@ export class Stage {
       events: {
         ...{ onBroadcast: ignore, carry: ignore, onSeen: ignore, onBlamed: ignore, onFinal: ignore },
         ...{ onStarted: ignore, onJoined: ignore, onDiscarded: ignore, onLog: ignore, onCrashed: ignore },
+        onStep: ignore,
         peers: () => [],
         reportedHeight: () => Number.POSITIVE_INFINITY,
         onFatal: (error) => void Promise.reject(error),

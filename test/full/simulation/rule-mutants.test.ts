@@ -1,6 +1,6 @@
 // For each voting rule of spec/, random schedules report that rule when the code has a bug that breaks it.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseSpec, readSpec } from '../../../src/simulation/checks/specification.ts'
@@ -32,15 +32,20 @@ const breaking = {
 }
 const program = join(import.meta.dirname, '../../support/voting/broken-rule.ts')
 
+/** The output of a program that runs on the sources with a mutant. */
+function runWith(name: string, words: readonly string[]): string {
+  const { patch } = mutants.find((each) => each.name === name) ?? assert.fail(`no mutant is called ${name}`)
+  const env = { ...process.env, ...patchedEnvironment(patch) }
+  const { stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8', env })
+  return stdout + stderr
+}
+
 for (const [file, rules] of Object.entries(breaking))
   for (const [rule, names] of Object.entries(rules))
     for (const name of names)
       test(`${name} breaks rule ${rule}`, (t) => {
-        const { patch } =
-          mutants.find((each) => each.name === name) ?? assert.fail(`no mutant is called ${name}`)
-        const env = { ...process.env, ...patchedEnvironment(patch) }
-        const found = execFileSync(process.execPath, [program, file, rule], { encoding: 'utf8', env })
-        assert.notEqual(found, '', 'no schedule breaks the rule')
+        const found = runWith(name, [program, file, rule])
+        assert.match(found, /^after \d+ schedules/)
         t.diagnostic(found.trim())
       })
 
@@ -49,5 +54,20 @@ test('every voting rule has a mutant', () => {
   assert.deepEqual(
     rules.map(({ name }) => name),
     Object.values(breaking).flatMap(Object.keys),
+  )
+})
+
+test('diseq simulate reports a broken rule in both kinds of model', () => {
+  const simulate = [
+    join(import.meta.dirname, '../../../src/cli/main.ts'),
+    'simulate',
+    '--faults',
+    'none',
+    '--no-shrink',
+  ]
+  assert.match(runWith('finalize-without-notarization', simulate), /breaks rule V2-notarized/)
+  assert.match(
+    runWith('notarizations-not-passed-on', [...simulate, '--fault-model', 'synchronous']),
+    /breaks rule V8s-N/,
   )
 })
