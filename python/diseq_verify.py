@@ -121,7 +121,8 @@ def parse_json(text):
     def number(digits):
         """The number is taken for what it says, not for the nearest that a float can hold."""
         demand(len(digits) <= 100, 'malformed', 'a long number')
-        value = Decimal(digits)
+        # Zero may have any exponent, even one that Decimal cannot hold.
+        value = Decimal(0 if re.fullmatch(r'-?0(\.0+)?[eE].*', digits) else digits)
         demand(abs(value) <= MAX_INTEGER and value == value.to_integral_value(), 'malformed', 'a number')
         return int(value)
 
@@ -367,7 +368,7 @@ class Trust:
 
     def __init__(self, genesis):
         demand_genesis(genesis)
-        self.genesis, self.checkpoint_height = genesis, 0
+        self.genesis, self.checkpoint = genesis, None
         limits = genesis['limits']
         model = {'byzantine': 1, 'crash': 2, 'synchronous': 3}[genesis['faultModel']]
         # Requests may raise the limits, but in the synchronous model.
@@ -395,18 +396,18 @@ class Trust:
         return other
 
     def with_checkpoint(self, checkpoint):
-        """Believes a checkpoint, and nothing from before it."""
+        """Trusts a checkpoint, and no set from before it."""
         kind, genesis, height, block_id, time, start, encoded = fields(
             checkpoint, ['type', 'genesis', 'height', 'id', 'time', 'from', 'set']
         )
         demand(kind == 'diseq/1/checkpoint', 'other-type')
         demand(hex_of(genesis, 32) == self.hash, 'other-chain')
-        integer_of(height, MAX_INTEGER), hex_of(block_id, 32), integer_of(time, MAX_INTEGER)
+        block = {'height': integer_of(height, MAX_INTEGER), 'id': hex_of(block_id, 32), 'time': integer_of(time, MAX_INTEGER)}
         data, first = base64_of(encoded), self.sets[0]
         content = (0, first.validators, first.eras) if H(data) == first.hash else decode_set(data)
         model = self.genesis['faultModel']
         trust = self.with_sets([ValidatorSet(integer_of(start, height + 1), *content, data, model)])
-        trust.checkpoint_height = height
+        trust.checkpoint = block
         return trust
 
     def signed(self, kind, data):
@@ -453,6 +454,30 @@ def path_of(value):
     return [hex_of(each, 32) for each in list_of(value, 64)]
 
 
+# --- The rule of trust --------------------------------------------------------------------------------------------
+# The anchor is the last verified block, or the checkpoint. A later block must be signed by the set that its parent
+# names, and an earlier one is tied to the anchor only by hash links.
+
+
+def demand_child(parent, header):
+    demand(header['height'] == parent['height'] + 1 and header['previousBlockId'] == parent['id'], 'broken-link')
+    demand(header['time'] > parent['time'], 'time-goes-back')
+    is_named = header['validatorsHash'] == parent['nextValidatorsHash']
+    demand(is_named, 'other-validators', 'block %d is not signed by the set that its parent names' % header['height'])
+
+
+def demand_checkpoint(checkpoint, header, reason='not-after-trusted'):
+    """Any list of headers that passes the checkpoint is thereby tied to it."""
+    if checkpoint and 0 <= header['height'] - checkpoint['height'] <= 1:
+        claimed = header['id' if header['height'] == checkpoint['height'] else 'previousBlockId']
+        demand(claimed == checkpoint['id'], reason, "block %d is not the checkpoint's" % checkpoint['height'])
+
+
+def untied(trust, height):
+    """Marks a block that is below the checkpoint, with no hash links to it."""
+    return {'isUntied': True} if trust.checkpoint and height < trust.checkpoint['height'] else {}
+
+
 # --- Final headers ------------------------------------------------------------------------------------------------
 
 
@@ -462,6 +487,7 @@ def read_header(trust, value):
     demand(header['chainId'] == trust.genesis['chainId'], 'other-chain')
     known = trust.set_at(header['height'])
     demand(known is not None and header['validatorsHash'] == known.hash, 'other-validators')
+    demand_checkpoint(trust.checkpoint, header)
     return header
 
 
@@ -497,9 +523,7 @@ def read_headers(trust, value):
     headers = [read_header(trust, each) for each in list_of(value, 10_000)]
     demand(headers, 'malformed', 'no headers')
     for before, after in zip(headers, headers[1:]):
-        follows = after['height'] == before['height'] + 1 and after['previousBlockId'] == before['id']
-        demand(follows, 'broken-link')
-        demand(after['time'] > before['time'], 'time-goes-back')
+        demand_child(before, after)
     return headers
 
 
@@ -518,7 +542,7 @@ def verify_finality(trust, proof):
     finality = read_finality(trust, proof['finalization'], header)
     proven = {
         'id': message['id'].hex(), 'index': index, 'height': header['height'], 'time': header['time'],
-        'signers': finality['signers'], 'power': finality['power'],
+        'signers': finality['signers'], 'power': finality['power'], **untied(trust, header['height']),
     }  # fmt: skip
     if 'liarsNeeded' in finality:
         proven['liarsNeeded'] = finality['liarsNeeded']
@@ -546,7 +570,8 @@ def verify_namespace(trust, proof):
             demand_absent(header, namespace, content)
             shown.append([])
     read_finality(trust, finalization, headers[-1])
-    return {'from': headers[0]['height'], 'to': headers[-1]['height'], 'messages': shown}
+    last = headers[-1]['height']
+    return {'from': headers[0]['height'], 'to': last, 'messages': shown, **untied(trust, last)}
 
 
 def read_present(trust, header, namespace, content):
@@ -602,10 +627,11 @@ def verify_trie(trust, proof):
         demand(end is not None and end[0] == key, 'not-in-trie', 'it ends elsewhere')
         data, heads = end[1].hex(), [head]
     read_finality(trust, finalization, header)
+    proven = {'key': key.hex(), 'data': data, **untied(trust, header['height'])}
     if not is_range:
-        return {'key': key.hex(), 'data': data, 'height': header['height'], 'stateHeight': header['stateHeight']}
+        return {**proven, 'height': header['height'], 'stateHeight': header['stateHeight']}
     first = heads[0].first or trust.set_at(header['height']).era_start(header['stateHeight'])
-    return {'key': key.hex(), 'data': data, 'from': first, 'to': heads[-1].last or header['stateHeight']}
+    return {**proven, 'from': first, 'to': heads[-1].last or header['stateHeight']}
 
 
 # A trie of a forest: its edges from the Root as 0 and 1, and its first and last block. A single trie has none of these.
@@ -737,7 +763,8 @@ def verify_header_chain(trust, proof):
     _, headers, finalization = fields(proof, ['type', 'headers', 'finalization'])
     headers = read_headers(trust, headers)
     read_finality(trust, finalization, headers[-1])
-    return {'from': headers[0]['height'], 'to': headers[-1]['height'], 'id': headers[-1]['id'].hex()}
+    last = headers[-1]
+    return {'from': headers[0]['height'], 'to': last['height'], 'id': last['id'].hex(), **untied(trust, last['height'])}
 
 
 def verify_receipt(trust, proof):
@@ -834,7 +861,7 @@ def follow_links(trust, links, start):
         if 1 <= decode_header(base64_of(encoded))['height'] < start:
             continue
         header, data = read_header(trust, encoded), base64_of(following)
-        demand(header['height'] >= trust.checkpoint_height, 'other-validators', 'before the checkpoint')
+        demand(not untied(trust, header['height']), 'other-validators', 'before the checkpoint')
         demand(trust.set_at(header['height']) is trust.newest, 'other-validators', 'an earlier set')
         demand(header['nextValidatorsHash'] != header['validatorsHash'], 'other-set', 'no change')
         demand(H(data) == header['nextValidatorsHash'], 'other-set')
@@ -955,9 +982,9 @@ class Audit:
         height, due = header['height'], self.last['height'] + 1 if self.last else self.first
         demand(height <= due, 'incomplete', 'block %d is missing' % due)
         demand(height == due, 'out-of-order', 'expected block %d, not %d' % (due, height))
-        demand(not self.last or header['previousBlockId'] == self.last['id'], 'broken-link')
-        if self.checkpoint and self.checkpoint['height'] == height:
-            demand(header['id'].hex() == self.checkpoint['id'], 'other-block', "block %d is not the checkpoint's" % height)
+        if self.last:
+            demand_child(self.last, header)
+        demand_checkpoint(self.checkpoint, header, 'other-block')
         self.last = header
 
     def entry_of(self, item):
@@ -1012,6 +1039,9 @@ def run_audit(arguments):
         notes.append('Skipped as not signed by a listed sender: %d.' % (len(audit.entries) - len(entries)))
     if not checkpoint:
         notes.append('Later blocks may exist: pass --checkpoint to detect a truncated export.')
+        notes.append('Without a checkpoint, this assumes that no quorum of present or former validators signed another history.')
+    elif audit.last['height'] > checkpoint['height']:
+        notes.append('The blocks after the checkpoint, block %d, rest on the signatures of the validators since.' % checkpoint['height'])
     sys.stdout.flush()
     print('\n'.join(notes), file=sys.stderr)
 
@@ -1083,8 +1113,7 @@ def is_checkpoint(value):
 def read_checkpoint(trust, text):
     checkpoint = parse_json(text)
     demand(is_checkpoint(checkpoint), 'other-type', 'expected the output of "diseq checkpoint"')
-    trust.with_checkpoint(checkpoint)
-    return checkpoint
+    return trust.with_checkpoint(checkpoint).checkpoint
 
 
 def run_verify(genesis, *paths):

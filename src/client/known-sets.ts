@@ -1,16 +1,31 @@
 // The client's cache of verified validator sets. When a proof refers to a later set, the client fetches the changes
 // from the node that sent it. Each change is proven by the previous set, so the node need not be trusted.
 import { newestHeaderOf, withLinks } from '../proofs/attach-sets.ts'
-import { type SetChainJson, type SetLinkJson, type Trust, type Verdict, verifySets } from '../proofs/index.ts'
-import { ClientError } from './errors.ts'
+import { hasNextSet, withHeader } from '../proofs/anchor.ts'
+import {
+  type SetChainJson,
+  type SetLinkJson,
+  type Trust,
+  type TrustedBlock,
+  type Verdict,
+  verifySets,
+} from '../proofs/index.ts'
+import { ClientError, requireChain } from './errors.ts'
 import { type HttpOptions, requestJson } from './http.ts'
-import { setsPath } from './paths.ts'
+import { headersPath, setsPath } from './paths.ts'
+
+/** A verified link, with the first height of its set. */
+interface KnownLink {
+  readonly from: number
+  readonly link: SetLinkJson
+}
 
 export class KnownSets {
   #trust: Trust
   readonly #http: HttpOptions
-  /** The verified links, each with the first height of its set. */
-  readonly #links: { readonly from: number; readonly link: SetLinkJson }[] = []
+  readonly #links: KnownLink[] = []
+  /** The latest anchor. It saves a request if a caller passes the same block without its `nextValidatorsHash`. */
+  #anchor: TrustedBlock | undefined
 
   constructor(trust: Trust, http: HttpOptions) {
     this.#trust = trust
@@ -43,22 +58,71 @@ export class KnownSets {
     return this.#trust === before ? verdict : check()
   }
 
-  /** Fetches and verifies a node's changes after the latest known set. Does nothing if it has none or its proof is
-   *  invalid. */
-  async learn(node: string): Promise<void> {
-    for (;;) {
-      const before = this.#trust
-      const from = before.sets.at(-1)?.from ?? 1
-      const proof = await this.#changesAfter(node, from - 1)
-      // A concurrent request may have fetched some of them.
-      if (this.#trust !== before) continue
-      if (proof === undefined) return
-      const verdict = verifySets({ trust: before, proof })
-      if (!verdict.ok) return
-      this.#trust = verdict.trust
-      for (const [at, link] of (proof as SetChainJson).links.entries())
-        this.#links.push({ from: verdict.sets[at]?.from ?? 0, link })
+  /** Makes a block the anchor of a request to a node: learns which set it names for the next block, and that set.
+   *  Undefined if the node does not have the block yet. @throws ClientError if the node fails or contradicts it. */
+  async anchorAt(node: string, block: TrustedBlock): Promise<TrustedBlock | undefined> {
+    const anchor = await this.#withNextSet(node, block)
+    if (anchor === undefined) return undefined
+    if (!hasNextSet(this.#trust, anchor)) await this.learn(node, anchor)
+    if (hasNextSet(this.#trust, anchor)) {
+      this.#anchor = anchor
+      return anchor
     }
+    if ((await this.#headerAt(node, block.height)) === undefined) return undefined
+    throw new ClientError(
+      'bad-proof',
+      `${node} cannot prove the validator set that follows block ${block.height}`,
+      { node },
+    )
+  }
+
+  /** Fetches and verifies a node's changes after the latest known set, up to the first invalid page.
+   *  @param anchor the changes count only if they lead to the set that this block names. */
+  async learn(node: string, anchor?: TrustedBlock): Promise<void> {
+    let [before, trust] = [this.#trust, this.#trust]
+    let links: KnownLink[] = []
+    for (;;) {
+      const proof = await this.#changesAfter(node, (trust.sets.at(-1)?.from ?? 1) - 1)
+      // A concurrent request may have fetched some of them.
+      if (this.#trust !== before) {
+        ;[before, trust, links] = [this.#trust, this.#trust, []]
+        continue
+      }
+      const verdict = proof === undefined ? undefined : verifySets({ trust, proof })
+      if (verdict?.ok !== true) return
+      trust = verdict.trust
+      for (const [at, link] of (proof as SetChainJson).links.entries())
+        links.push({ from: verdict.sets[at]?.from ?? 0, link })
+      if (anchor === undefined || hasNextSet(trust, anchor)) {
+        this.#links.push(...links.splice(0))
+        ;[before, this.#trust] = [trust, trust]
+      } else if ((trust.sets.at(-1)?.from ?? 1) > anchor.height) return
+    }
+  }
+
+  /** Release 0.2.0 stored blocks without `nextValidatorsHash`. The id authenticates the header that has it. */
+  async #withNextSet(node: string, block: TrustedBlock): Promise<TrustedBlock | undefined> {
+    const { height, id } = block
+    if (block.nextValidatorsHash !== undefined || height <= (this.#trust.checkpoint?.height ?? 0))
+      return block
+    if (id === this.#anchor?.id) return this.#anchor
+    const header = await this.#headerAt(node, height)
+    if (header === undefined) return undefined
+    const anchor = withHeader(this.#trust, block, header)
+    if (anchor !== undefined) return anchor
+    throw new ClientError(
+      'bad-proof',
+      `${node} sent an invalid proof: not-after-trusted at height ${height}`,
+      { node },
+    )
+  }
+
+  /** A node's encoded header, unverified; undefined if it has none at that height. */
+  async #headerAt(node: string, from: number): Promise<unknown> {
+    const path = headersPath({ from, limit: 1 })
+    const { status, body, genesisHash } = await requestJson({ ...this.#http, nodes: [node] }, { path })
+    requireChain(node, genesisHash, this.#trust.genesis.hash)
+    return status === 404 ? undefined : ((body as { headers?: unknown[] } | null)?.headers?.[0] ?? null)
   }
 
   /** Undefined if there are none, or if the request fails. */

@@ -3,10 +3,10 @@
 // that none can be skipped.
 import {
   type NamespaceBlock,
-  type ProvenHeader,
   type Refused,
   type Trust,
   type TrustedBlock,
+  trustedBlockOf,
   type Verdict,
   verifyNamespace,
 } from '../proofs/index.ts'
@@ -88,7 +88,7 @@ export class NamespaceSequencer {
       const found = page.blocks.find(({ messages }) => messages.length > 0)
       if (found === undefined) {
         proofs.push(page.proof)
-        trusted = this.#trustedOf(page.block)
+        trusted = trustedBlockOf(this.#options.trust, page.block)
         continue
       }
       // Request a second proof that ends at the batch, because only a proof's last block carries its own finalization.
@@ -116,18 +116,13 @@ export class NamespaceSequencer {
       const first = verdict.blocks.findIndex(({ messages }) => messages.length > 0)
       const block = verdict.blocks[first]
       if (block === undefined) {
-        trusted = this.#trustedOf(verdict.block)
+        trusted = trustedBlockOf(trust, verdict.block)
         continue
       }
       const isEnd = at === batch.proofs.length - 1 && first === verdict.blocks.length - 1
-      return isEnd ? { ok: true, block: this.#trustedOf(block), ...contentOf(block) } : notABatch
+      return isEnd ? { ok: true, block: trustedBlockOf(trust, block), ...contentOf(block) } : notABatch
     }
     return notABatch
-  }
-
-  #trustedOf({ id, header }: ProvenHeader): TrustedBlock {
-    const { hash } = this.#options.trust.genesis
-    return { height: header.height, id, time: header.time, genesisHash: hash }
   }
 }
 

@@ -8,9 +8,11 @@ import {
   type ProvenMessage,
   type ProvenNamespace,
   type ProvenReceipt,
+  type RangeClaim,
   type Refused,
   type Trust,
   type TrustedBlock,
+  trustedBlockOf,
   type Verdict,
   verifyFinality,
   verifyHeaders,
@@ -154,13 +156,8 @@ export class VerifiedClient {
   /** A namespace's complete contents in one or more consecutive blocks starting at `from`; undefined if that block is
    *  not final yet. */
   async namespace(namespace: string, range: VerifiedRange): Promise<Answer<ProvenNamespace> | undefined> {
-    const { from, to, trusted, node } = range
-    this.#requireOwn(trusted)
-    const claim = { namespace, from, trusted }
-    const paths = namespacePaths(namespace, { from, ...limitOf(range) })
-    const check = (proof: unknown) =>
-      unlessShort(to, (last) => verifyNamespace({ trust: this.trust, ...claim, to: last, proof }))
-    return this.#ask(paths, check, node === undefined ? this.nodes : [node])
+    const paths = namespacePaths(namespace, { from: range.from, ...limitOf(range) })
+    return this.#askRange(paths, range, (claim) => verifyNamespace({ ...claim, namespace }))
   }
 
   /** Whether data is in the trie of a final header: the responding node's latest, or the one at `height`, which may be
@@ -176,12 +173,11 @@ export class VerifiedClient {
 
   /** One or more final headers starting at `from`; undefined if that block is not final yet. */
   async headers(range: VerifiedRange): Promise<Answer<ProvenHeaders> | undefined> {
-    const { from, to, trusted, node } = range
-    this.#requireOwn(trusted)
-    const path = headersPath({ from, ...limitOf(range) })
-    const check = (proof: unknown) =>
-      unlessShort(to, (last) => verifyHeaders({ trust: this.trust, from, trusted, to: last, proof }))
-    return this.#ask({ path }, check, node === undefined ? this.nodes : [node])
+    return this.#askRange(
+      { path: headersPath({ from: range.from, ...limitOf(range) }) },
+      range,
+      verifyHeaders,
+    )
   }
 
   /** An `expiresAt` for a signed message: 4,096 above a proven final height. The proof stops a node from inflating the
@@ -271,45 +267,74 @@ export class VerifiedClient {
     return indexes.size === 0 ? answer : { ...answer, duplicates: [...indexes].sort((a, b) => a - b) }
   }
 
-  /** Returns the first valid proof, skipping nodes that fail or send invalid proofs. Returns undefined only after
-   *  trying all nodes. @throws ClientError from the last failed node, if none gave an answer. */
-  async #ask<T extends object>(
+  #askRange<T extends ProvenHeaders | ProvenNamespace>(
     paths: Paths,
-    check: (proof: unknown) => Verdict<T> | undefined,
-    nodes: readonly string[] = this.#http.nodes,
+    { from, to, trusted: given, node: only }: VerifiedRange,
+    verify: (claim: RangeClaim & { readonly trust: Trust; readonly proof: unknown }) => Verdict<T>,
   ): Promise<Answer<T> | undefined> {
-    let failure: ClientError | undefined
-    let hasNothing = false
-    for (const node of nodes) {
-      try {
-        const { status, body, genesisHash } = await requestJson({ ...this.#http, nodes: [node] }, paths)
-        requireChain(node, genesisHash, this.trust.genesis.hash)
-        if (status === 404) {
-          hasNothing = true
-          continue
-        }
-        const verdict = await this.#sets.checkWithUpdates(node, () => (isBare(body) ? check(body) : notBare))
-        if (verdict === undefined) {
-          hasNothing = true
-          continue
-        }
-        if (verdict.ok)
-          return { ...verdict, servedBy: node, proof: this.#withSets ? this.#sets.attachTo(body) : body }
-        failure = new ClientError(
-          'bad-proof',
-          `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}`,
-          {
-            node,
-          },
-        )
-      } catch (error) {
-        if (!(error instanceof ClientError)) throw error
-        failure = moreSevere(failure, error)
-      }
-    }
-    if (failure === undefined || (hasNothing && !isPruned(failure))) return undefined
-    throw failure
+    this.#requireOwn(given)
+    return firstAnswer(only === undefined ? this.nodes : [only], async (node) => {
+      const trusted = given && (await this.#sets.anchorAt(node, given))
+      if (given !== undefined && trusted === undefined) return undefined
+      return this.#askNode(node, paths, (proof) =>
+        unlessShort(to, (last) => verify({ trust: this.trust, from, to: last, trusted, proof })),
+      )
+    })
   }
+
+  #ask<T extends OfBlock>(paths: Paths, check: Check<T>): Promise<Answer<T> | undefined> {
+    return firstAnswer(this.nodes, (node) => this.#askNode(node, paths, check))
+  }
+
+  /** One node's verified answer; undefined if it has none. Afterwards `trust` has the set that the answer's block
+   *  names, so that outgoing validators cannot sign the next one. @throws ClientError */
+  async #askNode<T extends OfBlock>(
+    node: string,
+    paths: Paths,
+    check: Check<T>,
+  ): Promise<Answer<T> | undefined> {
+    const { status, body, genesisHash } = await requestJson({ ...this.#http, nodes: [node] }, paths)
+    requireChain(node, genesisHash, this.trust.genesis.hash)
+    if (status === 404) return undefined
+    const verdict = await this.#sets.checkWithUpdates(node, () => (isBare(body) ? check(body) : notBare))
+    if (verdict === undefined) return undefined
+    if (!verdict.ok)
+      throw new ClientError(
+        'bad-proof',
+        `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}`,
+        { node },
+      )
+    if ((await this.#sets.anchorAt(node, trustedBlockOf(this.trust, verdict.block))) === undefined)
+      return undefined
+    return { ...verdict, servedBy: node, proof: this.#withSets ? this.#sets.attachTo(body) : body }
+  }
+}
+
+type OfBlock = Pick<ProvenHeaders, 'block'>
+
+/** Verifies a proof; undefined if it is valid but does not answer the request. */
+type Check<T> = (proof: unknown) => Verdict<T> | undefined
+
+/** Returns the first answer, skipping nodes that fail or send invalid proofs. Returns undefined only after trying all
+ *  nodes. @throws ClientError from a failed node, if none gave an answer. */
+async function firstAnswer<T>(
+  nodes: readonly string[],
+  ask: (node: string) => Promise<T | undefined>,
+): Promise<T | undefined> {
+  let failure: ClientError | undefined
+  let hasNothing = false
+  for (const node of nodes) {
+    try {
+      const answer = await ask(node)
+      if (answer !== undefined) return answer
+      hasNothing = true
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      failure = moreSevere(failure, error)
+    }
+  }
+  if (failure === undefined || (hasNothing && !isPruned(failure))) return undefined
+  throw failure
 }
 
 /** Whether a proof has no validator set links; the client never requests them. A proof with links could pass

@@ -16,6 +16,7 @@ import {
   proofTypes,
   type Trust,
   type TrustedBlock,
+  trustedBlockOf,
   verifyFork,
 } from '../proofs/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
@@ -93,7 +94,8 @@ export class LightClient {
     return this.#tip
   }
 
-  /** The tip and the validator set after it, to store or to share as a starting point (`trustCheckpoint`). */
+  /** The tip and the validator set after it, to store or to share as a starting point (`trustCheckpoint`).
+   *  @throws RangeError if the client resumed from a `tip` and has not yet fetched that set. */
   get checkpoint(): CheckpointJson {
     return checkpointAt(this.trust, this.#tip)
   }
@@ -188,9 +190,9 @@ export class LightClient {
   }
 
   #moveTo(blocks: readonly ProvenHeader[], proof: FinalHeaderJson): void {
-    for (const { id, header } of blocks) {
-      this.#tip = { height: header.height, id, time: header.time, genesisHash: this.trust.genesis.hash }
-      this.#recent.set(header.height, id)
+    for (const block of blocks) {
+      this.#tip = trustedBlockOf(this.trust, block)
+      this.#recent.set(block.header.height, block.id)
     }
     this.#tipProof = proof
   }

@@ -1,32 +1,18 @@
 // Verifies headers and their finalizations, the part common to all proofs.
-import { bytesToHex, decodeCertificate, decodeHeader, encodeVoteBody } from '../codec/index.ts'
+import { decodeCertificate, encodeVoteBody } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
-import type {
-  BlockId,
-  Finalization,
-  Header,
-  Height,
-  TimeMs,
-  ValidatorIndex,
-  ValidatorSet,
-  View,
-} from '../types/index.ts'
+import type { Finalization, Height, TimeMs, ValidatorIndex, ValidatorSet, View } from '../types/index.ts'
+import { requireCheckpoint, requireChild, trustedBlockOf, untiedOf } from './anchor.ts'
+import { decodedHeader, type ProvenHeader } from './header.ts'
 import { base64Of, fieldsOf, listOf } from './json.ts'
 import { ensure } from './refusals.ts'
 import { newestOf, setAt, type Trust, type TrustedBlock } from './trust.ts'
 
-/** Larger than any header or certificate of a valid genesis. */
-const maxHeaderBytes = 1024
+/** Larger than any certificate of a valid genesis. */
 const maxFinalizationBytes = 64 * 1024
 /** Maximum headers in a proof. Nodes send fewer at a time. */
 export const maxHeaders = 10_000
-
-/** A header whose bytes hash to `id`. */
-export interface ProvenHeader {
-  readonly id: BlockId
-  readonly header: Header
-}
 
 /** View and signers of a finalization. */
 export interface ProvenFinality {
@@ -43,6 +29,9 @@ export interface ProvenFinality {
 export interface FinalBlockHeader extends ProvenHeader {
   readonly time: TimeMs
   readonly finality: ProvenFinality
+  /** Present if the block is older than the checkpoint. No hash links tie it to the checkpoint, so the verdict assumes
+   *  that the checkpoint's validators have signed no other history. */
+  readonly isUntied?: true
 }
 
 /** Reads a header with its finalization. */
@@ -54,7 +43,8 @@ export function readFinalHeader(trust: Trust, value: unknown, at: string): Final
 /** Verifies the finalization for an already validated header. This costs a quorum of signature checks, so callers check
  *  the rest of the proof first. */
 export function finalised(trust: Trust, proven: ProvenHeader, finalization: unknown): FinalBlockHeader {
-  return { ...proven, time: proven.header.time, finality: readFinality(trust, finalization, proven) }
+  const finality = readFinality(trust, finalization, proven)
+  return { ...proven, time: proven.header.time, finality, ...untiedOf(trust, proven) }
 }
 
 /** Reads one or more consecutive headers, each the parent of the next. */
@@ -63,10 +53,7 @@ export function readHeaders(trust: Trust, value: unknown): readonly [ProvenHeade
   ensure(first !== undefined, 'malformed', 'headers is empty')
   let previous = first
   for (const next of others) {
-    const { height, time, previousBlockId } = next.header
-    const isNext = height === previous.header.height + 1 && previousBlockId === previous.id
-    ensure(isNext, 'broken-link', `height ${height}`)
-    ensure(time > previous.header.time, 'time-goes-back', `height ${height}`)
+    requireChild(trustedBlockOf(trust, previous), next, 'broken-link')
     previous = next
   }
   return [first, ...others]
@@ -87,15 +74,8 @@ export function requireRange(headers: readonly ProvenHeader[], { from, to, trust
   ensure(from === undefined || from === first, 'other-range', `it starts with ${first}`)
   const last = headers.at(-1)?.header.height
   ensure(to === undefined || to === last, 'other-range', `it ends with ${last}`)
-  if (trusted !== undefined && headers[0] !== undefined) requireAfter(trusted, headers[0])
-}
-
-/** Requires that `first` is the block after the trusted one. */
-function requireAfter(trusted: TrustedBlock, first: ProvenHeader): void {
-  const { height, previousBlockId } = first.header
-  const isNext = height === trusted.height + 1 && previousBlockId === trusted.id
-  ensure(isNext, 'not-after-trusted', `height ${height} after ${trusted.height}`)
-  ensure(first.header.time > trusted.time, 'time-goes-back', `height ${height}`)
+  if (trusted !== undefined && headers[0] !== undefined)
+    requireChild(trusted, headers[0], 'not-after-trusted')
 }
 
 /** Reads a header of this chain and checks that it names the trusted validator set for its height. Its id is the hash
@@ -104,18 +84,8 @@ export function readHeader(trust: Trust, value: unknown): ProvenHeader {
   const proven = decodedHeader(trust, value)
   const { height, validatorsHash } = proven.header
   ensure(validatorsHash === setAt(trust, height)?.set.hash, 'other-validators', `height ${height}`)
+  requireCheckpoint(trust, proven)
   return proven
-}
-
-/** Reads a header of this chain without checking its validator set. */
-export function decodedHeader(trust: Trust, value: unknown): ProvenHeader {
-  const bytes = base64Of(value, maxHeaderBytes, 'header')
-  const decoded = decodeHeader(bytes)
-  ensure(decoded.ok, 'bad-header', decoded.ok ? undefined : decoded.reason)
-  const header = decoded.value
-  ensure(header.height >= 1, 'bad-header', 'genesis has no header')
-  ensure(header.chainId === trust.genesis.chainId, 'other-chain', header.chainId)
-  return { id: bytesToHex(trust.sha256(bytes)) as BlockId, header }
 }
 
 /** Checks that a quorum voted to finalize this block and that every signature is valid. Cheap checks come first. */

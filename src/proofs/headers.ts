@@ -5,11 +5,11 @@ import {
   requireRange,
   type FinalBlockHeader,
   finalised,
-  type ProvenHeader,
   type RangeClaim,
   readFinalHeader,
   readHeaders,
 } from './final-header.ts'
+import type { ProvenHeader } from './header.ts'
 import { verdictOn } from './carried-sets.ts'
 import { proofTypes } from './formats.ts'
 import { fieldsOf } from './json.ts'

@@ -1,7 +1,9 @@
 // `diseq/verify`: verifies proofs in Node and browsers, with nothing but a genesis file.
+export { trustedBlockOf } from './anchor.ts'
 export { trustOfProof } from './carried-sets.ts'
 export type { ProvenEvidence } from './evidence.ts'
-export type { FinalBlockHeader, ProvenFinality, ProvenHeader, RangeClaim } from './final-header.ts'
+export type { FinalBlockHeader, ProvenFinality, RangeClaim } from './final-header.ts'
+export type { ProvenHeader } from './header.ts'
 export { type ProvenMessage, verifyFinality } from './finality.ts'
 export * from './formats.ts'
 export { type ProvenFork, type ProvenHeaders, verifyFork, verifyHeaders } from './headers.ts'

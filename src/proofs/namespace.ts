@@ -10,10 +10,10 @@ import {
   requireRange,
   type FinalBlockHeader,
   finalised,
-  type ProvenHeader,
   type RangeClaim,
   readHeaders,
 } from './final-header.ts'
+import type { ProvenHeader } from './header.ts'
 import { verdictOn } from './carried-sets.ts'
 import { pathOf, readMessage } from './finality.ts'
 import { proofTypes } from './formats.ts'

@@ -2,7 +2,9 @@
 // alternative root of trust.
 import { bytesToHex, decodeSet, maxSetBytes, maxSetLinks, setOfGenesis } from '../codec/index.ts'
 import type { BlockId, Hash, ValidatorSet } from '../types/index.ts'
-import { decodedHeader, finalised, readHeader } from './final-header.ts'
+import { hasNextSet } from './anchor.ts'
+import { finalised, readHeader } from './final-header.ts'
+import { decodedHeader } from './header.ts'
 import { type CheckpointJson, checkpointType, proofTypes } from './formats.ts'
 import { base64Of, fieldsOf, hexOf, integerOf, jsonOf, listOf, toBase64 } from './json.ts'
 import { ensure, type Verdict, verdictOf } from './refusals.ts'
@@ -89,9 +91,13 @@ export function trustCheckpoint({
   })
 }
 
-/** Creates a checkpoint at a verified block, to store or share. */
-export function checkpointAt(trust: Trust, { height, id, time }: TrustedBlock): CheckpointJson {
+/** Creates a checkpoint at a verified block, to store or share.
+ *  @throws RangeError if the block names a next validator set that `trust` lacks. */
+export function checkpointAt(trust: Trust, trusted: TrustedBlock): CheckpointJson {
+  const { height, id, time } = trusted
   const { from, set } = setAt(trust, height + 1) ?? newestOf(trust)
+  if (!hasNextSet(trust, trusted))
+    throw new RangeError(`the validator set after block ${height} is not known yet`)
   const block = { genesis: trust.genesis.hash, height, id, time }
   return { type: checkpointType, ...block, from, set: toBase64(set.bytes) }
 }

@@ -34,7 +34,7 @@ export interface Trust {
   /** Powers and thresholds of the newest set. */
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
-  /** The block at which trust starts, if not genesis. Nothing before it can be verified. */
+  /** The block at which trust starts, if not genesis. Nothing before its set's term can be verified. */
   readonly checkpoint?: TrustedBlock
   readonly sha256: Sha256
   readonly verifySignature: (signed: SignedBytes) => boolean
@@ -47,6 +47,9 @@ export interface TrustedBlock {
   readonly time: TimeMs
   /** Identifies the block's chain; undefined if the block was stored without it. */
   readonly genesisHash?: Hash
+  /** From the block's header: the set that must sign the next block. Without it, a client first fetches the header, and
+   *  an offline check accepts the set that `trust` has for that height. */
+  readonly nextValidatorsHash?: Hash
 }
 
 /** Faster implementations that a Node program may supply. They must give identical results. */

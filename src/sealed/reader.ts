@@ -7,6 +7,7 @@ import {
   type NamespaceBlock,
   type Trust,
   type TrustedBlock,
+  trustedBlockOf,
   trustOfProof,
   type Verdict,
   verifyNamespace,
@@ -128,15 +129,19 @@ export function verifyAuction({
   const auctions = new Auctions({ counts: (time) => time === opensAt, senders }, 0)
   auctions.expect(requireTime('opensAt', opensAt))
   let from = Math.max(1, options.from)
+  let trusted: TrustedBlock | undefined
   for (const [at, proof] of proofs.entries()) {
     const ensure = <T extends object>(verdict: Verdict<T>): T => {
       if (verdict.ok) return verdict
       throw new RangeError(`proofs[${at}]: ${verdict.reason} ${verdict.detail ?? ''}`.trim())
     }
-    const { blocks } = ensure(verifyNamespace({ trust: options.trust, proof, namespace, from }))
+    const { blocks, block: last } = ensure(
+      verifyNamespace({ trust: options.trust, proof, namespace, from, trusted }),
+    )
     const { trust } = ensure(trustOfProof({ trust: options.trust, proof }))
     for (const block of blocks) auctions.add({ ...trust, x25519 }, block, 0)
     from += blocks.length
+    trusted = trustedBlockOf(trust, last)
   }
   const round = auctions.takeComplete()
   if (round === undefined) throw pendingOf(auctions)
@@ -209,7 +214,7 @@ function pendingOf({ first }: Auctions): PendingError {
 
 async function blockAt(client: VerifiedClient, height: number): Promise<TrustedBlock | undefined> {
   const block = (await client.headers({ from: height, to: height }))?.block
-  return block && { height, id: block.id, time: block.time }
+  return block && trustedBlockOf(client.trust, block)
 }
 
 /** A proven block from before `time`. Searches backwards from the height that a node reports, doubling the step. */

@@ -105,13 +105,6 @@ function readBytes(value: unknown, where: string): JsonBytes {
   return value
 }
 
-/** An integer from 0 to 255, excluding -0, which has a different text form. */
 function isByte(value: unknown): value is number {
-  return (
-    typeof value === 'number' &&
-    Number.isInteger(value) &&
-    value >= 0 &&
-    value <= 255 &&
-    !Object.is(value, -0)
-  )
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= 255
 }

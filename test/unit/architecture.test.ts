@@ -33,7 +33,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
   sequencing: /^(eras|evidence|header|merkle|order|roots)\.ts$/,
-  proofs: /^(attach-sets|make|refusal-messages)\.ts$/,
+  proofs: /^(anchor|attach-sets|make|refusal-messages)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
 }

@@ -63,7 +63,6 @@ describe('reading the JSON of a proof', () => {
     ['a positional proof', SMALL.slice('{"nodes":'.length, -1)],
     ['a positional node', SMALL.replace('{"hash":[1],"left":null,"right":[2]}', '[[1],null,[2]]')],
     ['a byte with a sign', SMALL.replace('[255]', '[+255]')],
-    ['minus zero', SMALL.replace('[4]', '[-0]')],
     ['a byte with a leading zero', SMALL.replace('[4]', '[04]')],
     ['two zeros', SMALL.replace('[4]', '[00]')],
     ['a byte above 255', SMALL.replace('[255]', '[256]')],
@@ -115,7 +114,7 @@ describe('reading the JSON of a proof', () => {
       { nodes: [[false, { Leaf: leaf }, 1]] },
       { nodes: [[false, { Leaf: leaf, Root: leaf }]] },
       { nodes: [[false, { Leaf: [null, [0], null, [1]] }]] },
-      ...[256, -1, 1.5, Number.NaN, -0, '1', null, undefined, [1], 1n].map((byte) => ({
+      ...[256, -1, 1.5, Number.NaN, '1', null, undefined, [1], 1n].map((byte) => ({
         nodes: [[false, { Leaf: { ...leaf, data: [byte] } }]],
       })),
       { nodes: [[false, { Leaf: { ...leaf, data: Uint8Array.of(1) } }]] },

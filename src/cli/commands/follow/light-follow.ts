@@ -11,6 +11,7 @@ import {
   type Trust,
   type TrustedBlock,
   trustCheckpoint,
+  trustedBlockOf,
 } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
@@ -159,7 +160,7 @@ function checkpointFields(text: string): Partial<TrustedBlock> {
   }
 }
 
-function saveCheckpoint(path: string, { id, header }: ProvenHeader, trust: Trust): void {
-  const checkpoint = checkpointAt(trust, { height: header.height, id, time: header.time })
+function saveCheckpoint(path: string, block: ProvenHeader, trust: Trust): void {
+  const checkpoint = checkpointAt(trust, trustedBlockOf(trust, block))
   replaceFileSync(path, `${JSON.stringify(checkpoint)}\n`)
 }

@@ -139,7 +139,8 @@ function senderOf({ genesis }: Trust, message: Message, height: number): SenderV
   return verifySignedMessage({ trust: senderTrustOf(genesis.hash), message, height })
 }
 
-function blockRows({ id, header, time, finality }: FinalBlockHeader, trust: Trust): [string, string][] {
+function blockRows(block: FinalBlockHeader, trust: Trust): [string, string][] {
+  const { id, header, time, finality } = block
   const { genesis } = trust
   const names = finality.signers.map((validator) => nameOf(validator, trust, header.height)).join(', ')
   const { powerTotal, quorum } = knownAt(trust, header.height).thresholds
@@ -159,8 +160,18 @@ function blockRows({ id, header, time, finality }: FinalBlockHeader, trust: Trus
     ['block', `${header.height}, ${id}`],
     ['time', `${formatTime(time)} (${time})`],
     ['finalized by', `${names}: ${finality.power} of ${powerTotal} voting power (quorum ${quorum})`],
+    ['assumes', assumptionOf(block, trust)],
     ...rest,
   ]
+}
+
+/** What ties a block to the anchor (protocol R1), if hash links do not. */
+function assumptionOf({ header: { height }, isUntied }: FinalBlockHeader, { checkpoint }: Trust): string {
+  if (height === checkpoint?.height) return 'nothing but the checkpoint: this is its block'
+  if (isUntied)
+    return `that the checkpoint's validators signed no other history: no hash links tie this block to the checkpoint at block ${checkpoint?.height}`
+  const anchor = checkpoint === undefined ? 'genesis' : `the checkpoint at block ${checkpoint.height}`
+  return `that no quorum of a validator set since ${anchor}, present or former, signed another history`
 }
 
 /** A validator's name and voting power at a height; by default the latest known. */
