@@ -48,7 +48,6 @@ import { InputQueue } from './voting/input-queue.ts'
 import { LostCommitments, waitingOf } from './voting/lost-commitments.ts'
 import { Outputs } from './voting/outputs.ts'
 import { PoolCommitments } from './voting/pool-commitments.ts'
-import { PendingWrites } from './voting/pending-writes.ts'
 import { UnbackedCommitments } from './voting/unbacked-commitments.ts'
 import { VrfProofs } from './voting/vrf-proofs.ts'
 
@@ -94,20 +93,8 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
   const inputs = new InputQueue()
   const timers = new CoreTimers({ pace: settings, clock, inputs, deltaMs })
   const mempool = openPool({ sets, settings, nextHeight: state.height + 1 })
-  const orphans = new Orphans(mempool)
-  const batches = new HeldBatches(mempool, orphans)
-  const pendingWrites = new PendingWrites({ store, mempool, clock })
-  const head = new ChainHead({
-    genesis,
-    store,
-    sets,
-    mempool,
-    batches,
-    selfAt,
-    state,
-    trie,
-    onDeleted: (id) => pendingWrites.forget(id),
-  })
+  const batches = new HeldBatches({ mempool, store, clock })
+  const head = new ChainHead({ genesis, store, sets, mempool, batches, selfAt, state, trie })
   const verifySigned = createSignedVerifier(genesis, schemes)
   const attesting = new Attesting({
     genesis,
@@ -132,9 +119,7 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
     inputs,
     timers,
     mempool,
-    orphans,
     batches,
-    pendingWrites,
     head,
     blockPace: new BlockPace(),
     core: createState(head.context().voters, deltaMs),
@@ -145,13 +130,14 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
 /** First stage: this node batches a client's message, adds the batch to the pool and persists it. */
 function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const { genesis, settings, store, keys, transport, clock, log, fewestEraBlocks, onFatal } = options
-  const { core, inputs, mempool, orphans, batches, pendingWrites, head, blockPace, verifySigned } = common
+  const { core, inputs, mempool, batches, head, blockPace, verifySigned } = common
   const validation = { genesis, head, store, clock, verifySigned, fewestEraBlocks }
   const poolWork = new PoolWork({ mempool, inputs })
+  const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
   const own = new OwnBatches({ keys, mempool, lease, head, clock, transport })
-  const renewal = new Renewal({ ...validation, mempool, batches, admission, own, lease, onFatal })
+  const renewal = new Renewal({ head, store, mempool, admission, own, lease })
   const submissions = new Submissions({
     ...validation,
     keys,
@@ -160,7 +146,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     onFatal,
     own,
     admission,
-    pendingWrites,
+    batches,
     isBlockUnderWay: () => core.context.voters.self !== undefined && core.commitments.size > 0,
     maxDelayMs: settings.batchMaxDelayMs,
     maxBytes: settings.batchMaxBytes,
@@ -323,7 +309,7 @@ function createVotingParts(
 ) {
   const { genesis, store, keys, sets, signing, transport, clock, log, observe, onFatal } = options
   const { core, inputs, timers, mempool, batches, head } = parts
-  const { pendingWrites, admission, submissions, evidence } = parts
+  const { admission, submissions, evidence } = parts
   const { fetcher, work, heights, gossipRepair, synchrony } = parts
   const lost =
     signing === undefined
@@ -345,7 +331,6 @@ function createVotingParts(
     head,
     mempool,
     batches,
-    pendingWrites,
     heights,
     work,
     lost,
@@ -360,7 +345,7 @@ function createVotingParts(
     signing,
     transport,
     onFatal,
-    pendingWrites,
+    batches,
     commitments,
     unbacked,
     proofs,
@@ -379,7 +364,6 @@ function createVotingParts(
     signing,
     observe,
     onFatal,
-    pendingWrites,
     proofs,
     outputs,
     run: synchrony && ((loop) => runAtOnce({ ...loop, clock, transport, timers, synchrony })),

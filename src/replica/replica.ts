@@ -197,8 +197,7 @@ export class Replica {
     const pooled = await store.loadPool()
     this.#savedFrames = await store.loadFrames(height + 1)
     const { restored, listed } = heightFrom(this.#options, height + 1, this.#savedFrames)
-    await restorePool({ ...this.#parts, store, pooled, commitments: listed })
-    for (const id of this.#parts.renewal.renewIfDue()) this.#parts.pendingWrites.forget(id)
+    await restorePool({ ...this.#parts, pooled, commitments: listed, frames: this.#savedFrames })
     evidence.restore(await store.loadEvidence())
     log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'loaded the chain')
     // Ties the stored blocks to the anchor, without waiting for the next block.
@@ -233,6 +232,8 @@ export class Replica {
     for (const part of [gossipRepair, fetcher, handover, submissions, own, admission]) part.stop()
     await driver.stop()
     await work.stop()
+    // Whoever started a write reports its failure.
+    await this.#parts.batches.save().catch(() => undefined)
     await this.attesting.lists.stop()
     await this.trie.close()
   }
@@ -360,9 +361,10 @@ export class Replica {
 
   /** Advances every component to the next height. */
   #onFinal(appended: FinalEvent): void {
-    const { signing, clock } = this.#options
-    const { renewal, admission, own, handover } = this.#parts
+    const { signing, clock, onFatal } = this.#options
+    const { renewal, batches, admission, own, handover } = this.#parts
     const event = { ...appended, removedBatches: [...appended.removedBatches, ...renewal.renewIfDue()] }
+    batches.collect().catch(onFatal)
     const { blockPace, fetcher, missing, links, awaited, driver, submissions, evidence, poolWork } =
       this.#parts
     const batchIds = event.final.batches.map(({ id }) => id)
@@ -371,7 +373,7 @@ export class Replica {
     fetcher.settle(event.height, batchIds)
     missing.settle(event.height)
     if (this.sets.isOutdated) this.#halt()
-    else driver.onFinal([...event.removedBatches, ...batchIds], this.#signedEarlier(event.height + 1))
+    else driver.onFinal(this.#signedEarlier(event.height + 1))
     awaited.poll()
     links.onHeight()
     this.attesting.lists.onFinal()

@@ -39,7 +39,6 @@ import { ValidatorSets, storedRules } from './validator-sets.ts'
 import { nativeSchemes, type Schemes } from './signature-schemes.ts'
 import { statementOf } from './signing/own-statements.ts'
 import type { AnySigning } from './signing/signing.ts'
-import type { PendingWrites } from './voting/pending-writes.ts'
 
 /** Rebuilds the chain state at the tip from the most recent blocks, and replays the trie up to the tip. */
 export async function loadChain(options: {
@@ -169,41 +168,32 @@ export function heightFrom(
   }
 }
 
-/** Restores the saved pool and the batches listed in this validator's pool commitments. Deletes batches that no block
- *  can use any more. */
+/** Restores the saved pool, and the batches that this validator's signatures depend on. Deletes the others. */
 export async function restorePool(options: {
   readonly pooled: readonly PoolBatch[]
   /** This validator's commitments, from `loadHeight`, whose batches others may still request. */
   readonly commitments: readonly PoolCommitment[]
-  readonly batches: Pick<HeldBatches, 'list' | 'isListed'>
+  /** The saved frames. A block's batches are among those that its commitments list. */
+  readonly frames?: readonly HeightFrame[]
+  readonly batches: Pick<HeldBatches, 'restore' | 'get' | 'keep' | 'collect'>
   readonly admission: Pick<PoolAdmission, 'offer'>
-  readonly renewal: Pick<Renewal, 'restore'>
-  readonly store: Pick<ChainStore, 'saveStep'>
-  /** Tracks which batches are on disk. */
-  readonly pendingWrites: Pick<PendingWrites, 'markStored'>
+  readonly renewal: Pick<Renewal, 'restore' | 'renewIfDue'>
 }): Promise<void> {
-  const { commitments, batches, admission, renewal, store, pendingWrites } = options
-  const saved = new Map(options.pooled.map(({ batch }) => [batch.id, batch]))
-  for (const { height, entries } of commitments)
-    batches.list(
-      height,
-      entries.flatMap(({ batchId }) => saved.get(batchId) ?? []),
-    )
+  const { commitments, frames = [], batches, admission, renewal } = options
+  batches.restore(options.pooled)
+  const ofBlocks = frames.flatMap((frame) => (frame.kind === 'block' ? frame.block.commitments : []))
+  for (const { height, entries } of [...commitments, ...ofBlocks])
+    for (const batch of entries.flatMap(({ batchId }) => batches.get(batchId) ?? []))
+      batches.keep(batch, height)
   const pooled = await renewal.restore(predecessorsFirst(options.pooled))
   const from = { kind: 'restored' } as const
-  const offers = pooled.map(({ batch, receivedAt, pinned }) =>
-    admission.offer({ batch, from, isPinned: pinned, receivedAt }),
+  await Promise.all(
+    pooled.map(({ batch, receivedAt, pinned }) =>
+      admission.offer({ batch, from, isPinned: pinned, receivedAt }),
+    ),
   )
-  const results = await Promise.all(offers)
-  const refused = pooled.filter(
-    (_, at) => results[at]?.kind === 'refused' || results[at]?.kind === 'in-chain',
-  )
-  const useless = refused.map(({ batch }) => batch.id).filter((id) => !batches.isListed(id))
-  // Mark only the batches that stay on disk. If a later block contains a deleted batch, that batch must be written
-  // again before this validator votes for the block (D1).
-  const gone = new Set(useless)
-  for (const { batch } of pooled) if (!gone.has(batch.id)) pendingWrites.markStored(batch.id)
-  if (useless.length > 0) await store.saveStep({ removedPoolBatches: useless })
+  renewal.renewIfDue()
+  await batches.collect()
 }
 
 /** Stable topological sort: each batch comes after the earlier batches that it names as predecessors. Receive times do

@@ -58,17 +58,18 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     nextHeight: head.state.height + 1,
     lastHeightOf: (message) => lastHeightOf(head.state.nextSet, message),
   })
-  const orphans = new Orphans(mempool)
+  const clock = aClock(head.state.time + 1)
+  const batches = new HeldBatches({ mempool, store, clock })
   const published: Batch[] = []
   const base = {
     genesis,
     store,
     head,
     mempool,
-    orphans,
-    batches: new HeldBatches(mempool, orphans),
+    orphans: new Orphans({ mempool, batches }),
+    batches,
     core: { commitments: new Map() },
-    clock: aClock(head.state.time + 1),
+    clock,
     keys: {
       votingKey: '' as PublicKey,
       nodeKey: signer.publicKey,
@@ -82,7 +83,6 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     maxBytes: 100_000,
     verifySigned: () => false,
     transport: { publish: (frame: Frame) => frame.kind === 'batch' && published.push(frame.batch) },
-    pendingWrites: { markStored: () => {} },
     poolWork: { notify: () => {} },
     onFatal: (error: unknown) => assert.fail(String(error)),
     ...overrides,
@@ -94,7 +94,6 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
   const renewal = new Renewal(parts as never)
   const submissions = new Submissions(parts as never)
   await restorePool({ ...parts, renewal, pooled: await store.loadPool(), commitments: [] })
-  renewal.renewIfDue()
   own.start()
 
   /** Makes a block final, and tells the parts as the replica does. */
@@ -107,8 +106,9 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
       nextHeight: event.height + 1,
     })
     if (head.state.nextSet.eraBlocks !== head.state.set.eraBlocks) mempool.redate()
-    await store.saveStep({ removedPoolBatches: removed })
+    batches.settle(event.height)
     renewal.renewIfDue()
+    await batches.collect()
     submissions.onFinal(batchIds.length)
     admission.onFinal([...batchIds, ...removed])
     own.onFinal()

@@ -3,7 +3,7 @@ import { advance, type ChainState, convictedBy, trieRulesAt } from '../../chain/
 import { type FinalBlock, rulesOf } from '../../codec/index.ts'
 import { type HeightContext, leaderOrder, type Voters } from '../../consensus/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
-import type { Mempool, Settlement } from '../../mempool/index.ts'
+import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
 import { absentValidators, type EraPlan, lastHeightOf, nextSet } from '../../sequencing/index.ts'
@@ -20,7 +20,7 @@ import type {
   ValidatorSet,
 } from '../../types/index.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
-import { HeldBatches } from './held-batches.ts'
+import type { HeldBatches } from './held-batches.ts'
 import type { Executed } from './execution.ts'
 import { refusedWith } from './useless-messages.ts'
 
@@ -39,23 +39,18 @@ export interface FinalEvent {
 export class ChainHead {
   readonly #store: ChainStore
   readonly #mempool: Mempool
-  readonly #batches: HeldBatches
-  readonly #onDeleted: ((id: BatchId) => void) | undefined
+  readonly #batches: HeldBatches | undefined
   readonly #sets: Pick<ValidatorSets, 'advance'>
   readonly #faultModel: FaultModel
   readonly #selfAt: (height: Height) => ValidatorIndex | undefined
   readonly #trie: StateTrie
   #state: ChainState
-  #deleting: ReadonlySet<BatchId> = new Set()
 
   constructor(options: {
     store: ChainStore
     mempool: Mempool
-    /** Absent if the node signs nothing. */
+    /** Absent if there is no saved pool. */
     batches?: HeldBatches
-    /** Called for each batch that a block has deleted from the pool on disk. The pool may still hold the batch, if
-     *  another that arrived during the write has made it useful again. */
-    onDeleted?: (id: BatchId) => void
     /** Notified of each new validator set, synchronously with the update of `state`. */
     sets: Pick<ValidatorSets, 'advance'>
     genesis: Pick<Genesis, 'faultModel'>
@@ -68,8 +63,7 @@ export class ChainHead {
   }) {
     this.#store = options.store
     this.#mempool = options.mempool
-    this.#batches = options.batches ?? new HeldBatches(options.mempool)
-    this.#onDeleted = options.onDeleted
+    this.#batches = options.batches
     this.#sets = options.sets
     this.#faultModel = options.genesis.faultModel
     this.#selfAt = options.selfAt ?? (() => undefined)
@@ -107,11 +101,6 @@ export class ChainHead {
     return { powers, thresholds, ...(self === undefined ? {} : { self }) }
   }
 
-  /** Whether the block that is being written deletes this batch from the pool on disk. */
-  isDeleting(id: BatchId): boolean {
-    return this.#deleting.has(id)
-  }
-
   /** Appends an executed block at the next height in one atomic, fsynced write (protocol V7). Calls must not overlap. */
   async append(final: FinalBlock, executed: Executed): Promise<FinalEvent> {
     const { height } = executed.header
@@ -140,16 +129,16 @@ export class ChainHead {
       nextHeight: height + 1,
       invalid: refused.map(({ id }) => id),
     }
-    this.#deleting = new Set([...content.batchIds, ...this.#uselessWith(settlement, height)])
-    const expired = [
-      ...new Set([...expiredIn(executed, this.#state.set), ...this.#mempool.expiredWith(settlement)]),
-    ]
+    // A pending message may have a renewed copy, so the pool decides whether it has expired.
+    const skipped = expiredIn(executed, this.#state.set).filter((id) => !this.#mempool.hasMessage(id))
+    const expired = [...new Set([...skipped, ...this.#mempool.expiredWith(settlement)])]
+    this.#batches?.moveToChain(content.batchIds)
     await this.#store.saveFinal({
       final,
       skipped: content.skipped,
       keepsIds: this.#state.set.eraBlocks > 0,
       trie,
-      removedPoolBatches: [...this.#deleting],
+      removedPoolBatches: content.batchIds,
       convicted,
       ...(changed === current ? {} : { changedSet: changed }),
       refusals: [
@@ -162,10 +151,8 @@ export class ChainHead {
         })),
       ],
     })
-    for (const id of this.#deleting) this.#onDeleted?.(id)
-    this.#deleting = new Set()
     const settled = this.#mempool.settle(settlement)
-    this.#batches.settle(height)
+    this.#batches?.settle(height)
     this.#state = advance(this.#state, {
       block: final.block,
       batchIds: content.batchIds,
@@ -190,15 +177,6 @@ export class ChainHead {
     const written = await this.#trie.append(again)
     assert(written !== undefined, 'a final block that does not follow the trie')
     return written
-  }
-
-  /** The batches to delete from disk when the block at `height` is written: those that leave the pool, and those that
-   *  were kept only because this validator's pool commitment for `height` lists them. A batch stays if a commitment for
-   *  a greater height lists it. */
-  #uselessWith(settlement: Settlement, height: Height): BatchId[] {
-    const leaving = this.#mempool.leavingWith(settlement)
-    const done = this.#batches.doneAt(height).filter((id) => this.#mempool.get(id) === undefined)
-    return [...leaving].filter((id) => !this.#batches.isKeptAt(id, height)).concat(done)
   }
 }
 

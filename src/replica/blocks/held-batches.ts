@@ -1,100 +1,156 @@
-// Single lookup for every batch that this node holds: in the mempool, awaiting admission, needed by a block of the
-// current height, or listed in this validator's pool commitment (its signed list of pending batches).
+// The owner of every batch that is not final, in memory and on disk. Other parts only give reasons to hold a batch; this
+// class alone decides what is written and deleted (protocol D1, D2). A batch is held for as long as
 //
-// Peers may request a listed batch until the commitment's height is final, even if the pool drops the batch before
-// then. The pool may do so when a commitment for the next height is signed in advance: the current height's block may
-// then leave a listed batch with no usable message. The next block still needs that batch if enough validators (more
-// than f voting power) listed it. If they all dropped it, no one could build or verify that block.
+// - it is in the mempool;
+// - it awaits admission to the mempool, in the lookup queue or as an orphan;
+// - a block of the current height needs it; or
+// - a signature of this validator depends on it, and that signature's height is not final. Peers may request a listed
+//   batch until then, even if it has left the mempool. If all its listers dropped it, no one could build the block.
 import type { Mempool } from '../../mempool/index.ts'
+import type { ChainStore, HeightFrame, PoolBatch } from '../../storage/index.ts'
 import type { Batch, BatchId, Height } from '../../types/index.ts'
+import type { Clock } from '../ports.ts'
 
-interface Listed {
-  readonly batch: Batch
-  /** Height of the highest commitment that lists the batch. */
-  readonly height: Height
+interface HeldBatchesOptions {
+  readonly mempool: Pick<Mempool, 'get' | 'held' | 'isPinned'>
+  readonly store: Pick<ChainStore, 'saveStep'>
+  readonly clock: Pick<Clock, 'nowMs'>
 }
 
-interface OrphanLookup {
-  get(id: BatchId): { readonly batch: Batch } | undefined
+interface Entry {
+  readonly batch: Batch
+  /** Calls of `hold` without a `release`. */
+  holds: number
+  /** The highest unfinished height with a signature that depends on the batch; 0 if there is none. */
+  untilHeight: Height
+  /** Where the batch is once all writes so far have completed. `pinned` marks one from this node's clients. */
+  disk: 'absent' | 'saved' | 'pinned' | 'chain'
 }
 
 export class HeldBatches {
-  readonly #mempool: Pick<Mempool, 'get'>
-  readonly #orphans: OrphanLookup | undefined
-  /** Bounded by the entries of two commitments: a validator makes one per height, at most one height ahead. */
-  readonly #listed = new Map<BatchId, Listed>()
-  /** Batches awaiting admission to the pool, which may still reject them. Bounded by `PoolAdmission`. */
-  readonly #offered = new Map<BatchId, Batch>()
-  /** Batches that a block of this height needs, even if the pool rejects them. A value is undefined until its batch
-   *  arrives. Bounded by the block limits. */
-  readonly #needed = new Map<BatchId, Batch | undefined>()
+  readonly #options: HeldBatchesOptions
+  /** A batch that is only in the mempool needs no entry. Each reason has its own bound. */
+  readonly #entries = new Map<BatchId, Entry>()
+  /** The batches that blocks of this height need, whether or not they have arrived. */
+  readonly #needed = new Set<BatchId>()
+  /** The batches that must be on disk after the next write. */
+  readonly #due = new Set<Entry>()
+  /** Resolves when all writes so far have completed. */
+  #written: Promise<void> = Promise.resolve()
+  #deletionCount = 0
 
-  constructor(mempool: Pick<Mempool, 'get'>, orphans?: OrphanLookup) {
-    this.#mempool = mempool
-    this.#orphans = orphans
+  constructor(options: HeldBatchesOptions) {
+    this.#options = options
   }
 
   get(id: BatchId): Batch | undefined {
-    return (
-      this.#mempool.get(id) ??
-      this.#listed.get(id)?.batch ??
-      this.#offered.get(id) ??
-      this.#needed.get(id) ??
-      this.#orphans?.get(id)?.batch
-    )
+    return this.#options.mempool.get(id) ?? this.#entries.get(id)?.batch
   }
 
-  /** Holds a batch until the pool accepts or rejects it. */
-  offer(batch: Batch): void {
-    this.#offered.set(batch.id, batch)
+  /** Call at startup with the saved pool. The next `collect` deletes the batches that have no reason by then. */
+  restore(saved: readonly PoolBatch[]): void {
+    for (const { batch, pinned } of saved) this.#entryOf(batch).disk = pinned ? 'pinned' : 'saved'
   }
 
-  /** Call when the pool has accepted or rejected the batch. */
-  answered(id: BatchId): void {
-    this.#offered.delete(id)
+  /** Holds a batch that awaits admission, until `release`. */
+  hold(batch: Batch): void {
+    this.#entryOf(batch).holds += 1
   }
 
-  /** Notes that a block of this height needs the batch, so that the batch is retained when it arrives. */
+  release(batch: Batch): void {
+    const entry = this.#entryOf(batch)
+    entry.holds -= 1
+    if (entry.disk === 'absent' && !this.#hasReason(entry)) this.#drop(entry)
+  }
+
+  /** Notes that a block of this height needs the batch, so that the batch is held when it arrives. */
   need(id: BatchId): void {
-    if (!this.#needed.has(id)) this.#needed.set(id, undefined)
+    this.#needed.add(id)
   }
 
-  /** Whether a block of this height needs the batch. */
   isNeeded(id: BatchId): boolean {
     return this.#needed.has(id)
   }
 
   /** Call with every verified batch. */
   arrived(batch: Batch): void {
-    if (this.#needed.has(batch.id)) this.#needed.set(batch.id, batch)
+    if (this.#needed.has(batch.id)) this.#entryOf(batch)
   }
 
-  /** Retains the batches listed in a commitment for `height`. */
-  list(height: Height, batches: Iterable<Batch>): void {
-    for (const batch of batches) {
-      const known = this.#listed.get(batch.id)
-      if (known === undefined || known.height < height) this.#listed.set(batch.id, { batch, height })
-    }
+  /** Has the next `save` make a batch durable, because an acknowledgement or a signature will depend on it.
+   *  @param untilHeight the signature's height. */
+  keep(batch: Batch, untilHeight: Height = 0): void {
+    const entry = this.#entryOf(batch)
+    entry.untilHeight = Math.max(entry.untilHeight, untilHeight)
+    this.#due.add(entry)
   }
 
-  isListed(id: BatchId): boolean {
-    return this.#listed.has(id)
+  /** Resolves when these frames and every kept batch are on disk. They share one fsynced write. */
+  save(frames: readonly HeightFrame[] = []): Promise<void> {
+    return this.#write(frames, [])
   }
 
-  /** Whether a listed batch must be retained once `finalHeight` is final. */
-  isKeptAt(id: BatchId, finalHeight: Height): boolean {
-    const listed = this.#listed.get(id)
-    return listed !== undefined && listed.height > finalHeight
+  /** Call before a block's write, which atomically moves its batches from the saved pool to the chain. A batch that is
+   *  not on disk yet cannot rely on that write, which may complete after a signature is sent. */
+  moveToChain(ids: readonly BatchId[]): void {
+    // A write that waits for a deletion may save a batch after the block's write, so `collect` must delete it again.
+    if (this.#deletionCount > 0) return
+    for (const entry of ids.map((id) => this.#entries.get(id)))
+      if (entry !== undefined && entry.disk !== 'absent') entry.disk = 'chain'
   }
 
-  /** Listed batches that peers no longer need once `finalHeight` is final. */
-  doneAt(finalHeight: Height): BatchId[] {
-    return [...this.#listed].filter(([, { height }]) => height <= finalHeight).map(([id]) => id)
-  }
-
-  /** Drops batches that were kept for heights up to `finalHeight`. */
+  /** Ends the reasons that belong to heights up to `finalHeight`. */
   settle(finalHeight: Height): void {
-    for (const id of this.doneAt(finalHeight)) this.#listed.delete(id)
     this.#needed.clear()
+    for (const entry of this.#entries.values()) if (entry.untilHeight <= finalHeight) entry.untilHeight = 0
+  }
+
+  /** Like `save`, and in the same write deletes every batch that has no reason left. Call after each block. */
+  collect(): Promise<void> {
+    const removed: BatchId[] = []
+    for (const entry of this.#entries.values()) {
+      if (this.#hasReason(entry)) continue
+      this.#drop(entry)
+      if (entry.disk === 'saved' || entry.disk === 'pinned') removed.push(entry.batch.id)
+    }
+    return this.#write([], removed)
+  }
+
+  #hasReason({ batch: { id }, holds, untilHeight }: Entry): boolean {
+    return holds > 0 || untilHeight > 0 || this.#needed.has(id) || this.#options.mempool.get(id) !== undefined
+  }
+
+  #entryOf(batch: Batch): Entry {
+    const entry = this.#entries.get(batch.id) ?? { batch, holds: 0, untilHeight: 0, disk: 'absent' }
+    this.#entries.set(batch.id, entry)
+    return entry
+  }
+
+  #drop(entry: Entry): void {
+    this.#entries.delete(entry.batch.id)
+    this.#due.delete(entry)
+  }
+
+  #write(frames: readonly HeightFrame[], removed: readonly BatchId[]): Promise<void> {
+    const { mempool, store, clock } = this.#options
+    const batches: PoolBatch[] = []
+    for (const entry of this.#due) {
+      const { batch, disk } = entry
+      const pinned = mempool.isPinned(batch.id)
+      if (disk !== 'absent' && !(disk === 'saved' && pinned)) continue
+      entry.disk = pinned ? 'pinned' : 'saved'
+      batches.push({ batch, receivedAt: mempool.held().get(batch.id) ?? clock.nowMs(), pinned })
+    }
+    this.#due.clear()
+    if (frames.length + batches.length + removed.length === 0) return this.#written
+    // Writes run concurrently and may land in any order, so none may overlap a deletion.
+    const deletions = Math.sign(removed.length)
+    this.#deletionCount += deletions
+    const write = () => store.saveStep({ frames, batches, removedPoolBatches: removed })
+    const writing = this.#deletionCount > 0 ? this.#written.then(write) : write()
+    this.#written = Promise.all([this.#written, writing]).then(() => {
+      this.#deletionCount -= deletions
+    })
+    return this.#written
   }
 }

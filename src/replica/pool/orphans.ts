@@ -6,6 +6,7 @@
 import { BoundedMap } from '../../util/bounded-map.ts'
 import { chargeOf, type Mempool, type Origin } from '../../mempool/index.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../types/index.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 
 /** Limits of the buffer. Bytes include the pool's overhead for each batch and message (`chargeOf`). */
 const max = { bytes: 32 * 1024 * 1024, batches: 4_096 } as const
@@ -24,13 +25,15 @@ export interface Orphan {
 
 export class Orphans {
   readonly #mempool: Pick<Mempool, 'hasRoomFor'>
+  readonly #batches: Pick<HeldBatches, 'hold' | 'release'>
   /** Oldest first. */
   readonly #orphans = new Map<BatchId, Orphan>()
   readonly #waitingFor = new Map<BatchId, Set<Orphan>>()
   readonly #gone = new BoundedMap<BatchId, true>(max.batches)
   #bytes = 0
 
-  constructor(mempool: Pick<Mempool, 'hasRoomFor'>) {
+  constructor({ mempool, batches }: { readonly mempool: Mempool; readonly batches: HeldBatches }) {
+    this.#batches = batches
     this.#mempool = mempool
   }
 
@@ -51,6 +54,7 @@ export class Orphans {
   add(orphan: Orphan): void {
     this.remove(orphan.batch.id)
     this.#orphans.set(orphan.batch.id, orphan)
+    this.#batches.hold(orphan.batch)
     for (const id of orphan.missing)
       this.#waitingFor.set(id, (this.#waitingFor.get(id) ?? new Set<Orphan>()).add(orphan))
     this.#bytes += chargeOf(orphan.batch)
@@ -64,6 +68,7 @@ export class Orphans {
     const orphan = this.#orphans.get(id)
     if (orphan === undefined) return
     this.#orphans.delete(id)
+    this.#batches.release(orphan.batch)
     this.#bytes -= chargeOf(orphan.batch)
     this.#stopWaiting(orphan)
   }

@@ -44,7 +44,7 @@ export interface PoolAdmissionOptions extends AdmissionContext {
   readonly core: Pick<CoreState, 'commitments'>
   readonly clock: Clock
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
-  readonly batches: Pick<HeldBatches, 'offer' | 'answered'>
+  readonly batches: Pick<HeldBatches, 'hold' | 'release' | 'keep'>
   readonly poolWork: Pick<PoolWork, 'notify'>
   readonly onFatal: (error: unknown) => void
 }
@@ -98,7 +98,7 @@ export class PoolAdmission {
       this.#droppedCount += 1
       return Promise.resolve({ kind: 'refused', reason: 'full' })
     }
-    this.#options.batches.offer(offer.batch)
+    this.#options.batches.hold(offer.batch)
     this.#waitingBytes += offer.batch.bytes.length
     this.#count(offer.batch, 1)
     return new Promise((done) => {
@@ -108,8 +108,8 @@ export class PoolAdmission {
     })
   }
 
-  /** Adds one of this node's batches synchronously, and pins it so that the pool keeps it. None of the batch's messages
-   *  may be in the chain.
+  /** Adds one of this node's batches synchronously, and pins it so that the pool keeps it. The next write saves it.
+   *  None of the batch's messages may be in the chain.
    *  @param renewedFrom when the messages were first accepted, if the batch replaces an earlier one. Quotas then do not
    *  apply. */
   addOwn(batch: Batch, renewedFrom?: TimeMs): AddResult {
@@ -121,6 +121,7 @@ export class PoolAdmission {
       deadMessages: new Set(this.#invalidReserved([batch])),
       isPinned: true,
     })
+    if (result.kind !== 'refused') this.#options.batches.keep(batch)
     if (result.kind === 'added') this.#announce([batch.id])
     return result
   }
@@ -188,7 +189,7 @@ export class PoolAdmission {
     const useless: BatchId[] = []
     for (const offer of offers) {
       const { batch, from, isPinned, isReleased, receivedAt, done } = offer
-      this.#options.batches.answered(batch.id)
+      this.#options.batches.release(batch)
       this.#waitingBytes -= batch.bytes.length
       this.#count(batch, -1)
       orphans.remove(batch.id)

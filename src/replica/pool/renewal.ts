@@ -8,7 +8,6 @@ import { mark } from '../../util/marks.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { ChainStore, PoolBatch } from '../../storage/index.ts'
 import type { BatchId, Height, Message, MessageId } from '../../types/index.ts'
-import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Lease } from './lease.ts'
 import type { OwnBatches } from './own-batches.ts'
@@ -17,13 +16,11 @@ import { fitsBatch, itemsOf, leasedSizeOf, type Pending } from './prepared.ts'
 
 export interface RenewalOptions {
   readonly head: Pick<ChainHead, 'state'>
-  readonly store: ChainStore
+  readonly store: Pick<ChainStore, 'messagePositions'>
   readonly mempool: Mempool
   readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
-  readonly batches: Pick<HeldBatches, 'isListed'>
   readonly lease: Pick<Lease, 'isEnding' | 'reset'>
-  readonly onFatal: (error: unknown) => void
 }
 
 /** Messages in the reserved `diseq/` namespaces have no last height. */
@@ -41,13 +38,13 @@ export class Renewal {
   /** Call at startup, and when a block is final and the pool has been updated. If the lease is ending, replaces all of
    *  this node's batches together, which preserves their order. Returns the batches that left the pool. */
   renewIfDue(): BatchId[] {
-    const { mempool, lease, onFatal } = this.#options
+    const { mempool, lease } = this.#options
     if (!lease.isEnding) return []
     const own = [...mempool.inOrder()].filter(({ batch, isPinned }) => isPinned && hasLease(batch))
     const pending = own.flatMap(({ batch }) => batch.messageIds).filter((id) => mempool.hasMessage(id))
     const ids = own.map(({ batch }) => batch.id)
     for (const id of ids) mempool.remove(id)
-    this.#replace(own, new Set(pending)).catch(onFatal)
+    this.#replace(own, new Set(pending))
     return ids.filter((id) => mempool.get(id) === undefined)
   }
 
@@ -69,31 +66,24 @@ export class Renewal {
       batch.messageIds.filter((_, at) => receivedAt > time || !hasLapsed(batch.messages[at])),
     )
     const positions = await store.messagePositions(ids)
-    await this.#replace(own, new Set(ids.filter((_, at) => positions[at] === undefined)))
+    this.#replace(own, new Set(ids.filter((_, at) => positions[at] === undefined)))
     return saved.filter((each) => !isOwn(each))
   }
 
-  /** Replaces each `old` batch with one that has its `pending` messages: synchronously in the pool, and in one write on
-   *  disk. A batch is never split, because it may be an atomic group. */
-  #replace(old: readonly Pick<PoolBatch, 'batch' | 'receivedAt'>[], pending: Set<MessageId>): Promise<void> {
-    const { store, mempool, admission, own, batches, lease } = this.#options
+  /** Replaces each `old` batch with one that has its `pending` messages. A batch is never split, because it may be an
+   *  atomic group. The next `HeldBatches.collect` makes the change on disk, in one write. */
+  #replace(old: readonly Pick<PoolBatch, 'batch' | 'receivedAt'>[], pending: Set<MessageId>): void {
+    const { admission, own, lease } = this.#options
     const end = lease.reset()
-    const added: PoolBatch[] = []
     for (const { batch: replaced, receivedAt } of old) {
       const items = itemsOf(replaced).filter(({ id }) => pending.delete(id))
       if (items.length === 0) continue
       const batch = own.make(this.#leased(items, end))
       if (admission.addOwn(batch, receivedAt).kind === 'refused') continue
       own.shares.replace(replaced.id, batch.id)
-      added.push({ batch, receivedAt: mempool.held().get(batch.id) ?? receivedAt, pinned: true })
+      own.publish(batch)
     }
-    if (added.length > 0) mark('pending messages got a later last height')
-    for (const { batch } of added) own.publish(batch)
-    const isObsolete = (id: BatchId) => mempool.get(id) === undefined && !batches.isListed(id)
-    return store.saveStep({
-      batches: added,
-      removedPoolBatches: old.map(({ batch }) => batch.id).filter(isObsolete),
-    })
+    if (old.length > 0) mark('pending messages got a later last height')
   }
 
   /** Gives the messages of a batch a new last height. A message or group from before the chain had eras may have no room

@@ -3,8 +3,9 @@
 // commit); batch-timer.ts decides when to flush.
 import type { Mempool } from '../../mempool/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
-import type { ChainStore, MessagePosition, PoolBatch } from '../../storage/index.ts'
-import type { BatchId, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { ChainStore, MessagePosition } from '../../storage/index.ts'
+import type { Batch, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { Backlog } from './backlog.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
@@ -36,8 +37,7 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
    *  `pool-full`. */
   readonly backlogMaxMs: number
   readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
-  /** Tracks which batches are on disk. */
-  readonly pendingWrites: { markStored(id: BatchId): void }
+  readonly batches: Pick<HeldBatches, 'save'>
   readonly onFatal: (error: unknown) => void
 }
 
@@ -262,16 +262,12 @@ export class Submissions {
       }
       if (this.#isStopped) return
       const accepted = this.#addBatches(items)
-      const isSaved = this.#options.store.saveStep({ batches: accepted })
+      const isSaved = this.#options.batches.save()
       // Gossip need not wait for the write. The batch only has to be on disk before this node acknowledges it or lists
       // it in a pool commitment.
-      for (const { batch } of accepted) this.#options.own.publish(batch, withinMs)
+      for (const batch of accepted) this.#options.own.publish(batch, withinMs)
       await isSaved
-      for (const { batch } of accepted) {
-        // A block may have removed the batch from the pool and the disk meanwhile.
-        if (this.#options.mempool.held().has(batch.id)) this.#options.pendingWrites.markStored(batch.id)
-        for (const id of batch.messageIds) this.#answer(id, true)
-      }
+      for (const batch of accepted) for (const id of batch.messageIds) this.#answer(id, true)
     } catch (error) {
       if (!this.#isStopped) this.#options.onFatal(error)
     } finally {
@@ -282,12 +278,12 @@ export class Submissions {
 
   /** Packs the messages into batches and adds those to the pool. For a message that ends up in no batch, answers the
    *  waiting requests immediately. */
-  #addBatches(items: readonly Pending[]): PoolBatch[] {
+  #addBatches(items: readonly Pending[]): Batch[] {
     const { mempool, admission, own } = this.#options
     const isBacklogged =
       this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
     const lists = isBacklogged ? own.shares.separate(items, this.#batchMaxBytes) : [items]
-    const added: PoolBatch[] = []
+    const added: Batch[] = []
     // A rejected request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
     for (const { id, message } of items)
@@ -301,7 +297,7 @@ export class Submissions {
         const batch = own.make(part)
         const result = admission.addOwn(batch)
         if (result.kind !== 'refused') {
-          added.push({ batch, receivedAt: mempool.held().get(batch.id) ?? 0, pinned: true })
+          added.push(batch)
           own.shares.add(batch, part)
           continue
         }

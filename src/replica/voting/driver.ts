@@ -1,12 +1,10 @@
 // The consensus event loop: feeds inputs one at a time to the core (the consensus state machine), and passes the core's
 // outputs to outputs.ts. Contains no protocol logic.
 import { type CoreState, type Input, type Output, type RestoredHeight, step } from '../../consensus/index.ts'
-import type { BatchId } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'
 import type { Outputs } from './outputs.ts'
-import type { PendingWrites } from './pending-writes.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface LoopOptions {
@@ -22,7 +20,6 @@ export interface LoopOptions {
 
 export interface DriverOptions extends Omit<LoopOptions, 'fail'> {
   readonly timers: Pick<CoreTimers, 'cancelAll'>
-  readonly pendingWrites: Pick<PendingWrites, 'onFinal'>
   readonly proofs: Pick<VrfProofs, 'proveAhead'>
   /** Undefined if the node is not a validator. */
   readonly signing: object | undefined
@@ -58,12 +55,10 @@ export class Driver {
   }
 
   /** Call when a block has been appended. The next height starts before any queued input.
-   *  @param goneBatches the block's batches, and the other batches that left the pool when the block was appended.
    *  @param restored signatures that this validator has already made for the next height, and that the core does not
    *  know of. */
-  onFinal(goneBatches: Iterable<BatchId>, restored?: RestoredHeight): void {
-    const { pendingWrites, head, timers, inputs, proofs, signing } = this.#options
-    pendingWrites.onFinal(head.state.height, goneBatches)
+  onFinal(restored?: RestoredHeight): void {
+    const { head, timers, inputs, proofs, signing } = this.#options
     timers.cancelAll()
     const context = head.context()
     inputs.beginHeight(context, restored)

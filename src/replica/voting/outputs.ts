@@ -1,13 +1,14 @@
 // Performs the consensus core's outputs in a fixed order: persist, sign, send, and finally start timers and
-// asynchronous work. The results of that work return to the core as inputs. pending-writes.ts buffers the data to
-// persist before signing, pool-commitments.ts builds pool commitments (signed lists of pending batches), and
-// core-timers.ts sets timers.
+// asynchronous work. The results of that work return to the core as inputs. pool-commitments.ts builds pool commitments
+// (signed lists of pending batches), and core-timers.ts sets timers.
+import { heightOf } from '../../codec/index.ts'
 import type { Output } from '../../consensus/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
-import type { ChainStore } from '../../storage/index.ts'
+import type { ChainStore, HeightFrame } from '../../storage/index.ts'
 import type { Block, BlockId, Statement, ValidatorIndex } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
+import type { HeldBatches } from '../blocks/held-batches.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import { type Transport, trustedFrame } from '../ports.ts'
 import type { CoreTimers } from './core-timers.ts'
@@ -15,14 +16,13 @@ import type { InputQueue } from './input-queue.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
 import type { PoolCommitments } from './pool-commitments.ts'
 import type { AnySigning } from '../signing/signing.ts'
-import type { PendingWrites } from './pending-writes.ts'
 import type { UnbackedCommitments } from './unbacked-commitments.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface OutputsOptions {
   readonly inputs: InputQueue
   readonly timers: Pick<CoreTimers, 'arm'>
-  readonly pendingWrites: PendingWrites
+  readonly batches: Pick<HeldBatches, 'keep' | 'save'>
   readonly commitments: PoolCommitments
   readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable' | 'isReplacement'>
   readonly proofs: VrfProofs
@@ -49,6 +49,8 @@ export interface OutputsOptions {
 
 export class Outputs {
   readonly #options: OutputsOptions
+  /** Blocks and certificates to save before the next signature. */
+  #frames: HeightFrame[] = []
 
   constructor(options: OutputsOptions) {
     this.#options = options
@@ -56,7 +58,7 @@ export class Outputs {
 
   /** Resolves when everything is persisted and sent. Timers and asynchronous work have been started by then. */
   async perform(outputs: readonly Output[]): Promise<void> {
-    const { transport, pendingWrites, commitments, submissions, admission } = this.#options
+    const { transport, head, commitments, submissions, admission } = this.#options
     // Let the pool finish admitting batches, so that the commitment also lists those that arrived with the last votes.
     if (outputs.some(({ kind }) => kind === 'make-commitment')) await admission.settled()
     const unsigned: Unsigned[] = []
@@ -67,7 +69,7 @@ export class Outputs {
           transport.publish({ kind: 'certificate', certificate: output.certificate })
           break
         case 'save-certificate':
-          pendingWrites.addCertificate(output.certificate)
+          this.#frames.push({ kind: 'certificate', certificate: output.certificate })
           break
         case 'save-block':
           this.#saveBlock(output.block)
@@ -88,6 +90,7 @@ export class Outputs {
           later.push(output)
       }
     }
+    this.#frames = this.#frames.filter((frame) => heightOf(frame) > head.state.height)
     await this.#sign(unsigned)
     for (const output of later) this.#performLater(output)
   }
@@ -124,9 +127,9 @@ export class Outputs {
   /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the signing record
    *  (double-sign protection), then send the frames. Only then are the signed statements fed back to the core. */
   async #sign(unsigned: readonly Unsigned[]): Promise<void> {
-    const { signing, pendingWrites, allowed, onFatal } = this.#options
+    const { signing, batches, allowed, onFatal } = this.#options
     if (unsigned.length === 0 || signing === undefined) return
-    if (pendingWrites.isUnsaved) await pendingWrites.save()
+    await batches.save(this.#frames.splice(0))
     const signed = signing.signAll(allowed?.(unsigned) ?? unsigned)
     // Do not wait for a remote signer, which may be offline. The node keeps following the chain, and the core accepts
     // this validator's votes whenever they arrive.
@@ -148,12 +151,14 @@ export class Outputs {
 
   /** D1: the block must be on disk before it is voted for or proposed. */
   #saveBlock(block: Block): void {
-    const { head, work, pendingWrites } = this.#options
+    const { head, work, batches } = this.#options
+    const { height } = block.header
     // No peer will request data for a height that has been finalized in the meantime.
-    if (block.header.height <= head.state.height) return
-    const batches = work.batchesOf(block.id)
-    if (batches === undefined) throw new InvariantBroken(`would sign block ${block.id} without its batches`)
-    pendingWrites.addBlock(block, batches)
+    if (height <= head.state.height) return
+    const content = work.batchesOf(block.id)
+    if (content === undefined) throw new InvariantBroken(`would sign block ${block.id} without its batches`)
+    this.#frames.push({ kind: 'block', block })
+    for (const batch of content) batches.keep(batch, height)
   }
 
   async #check(block: Block): Promise<void> {

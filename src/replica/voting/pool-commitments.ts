@@ -17,14 +17,12 @@ import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import type { LostCommitments } from './lost-commitments.ts'
-import type { PendingWrites } from './pending-writes.ts'
 
 export interface PoolCommitmentsOptions {
   readonly mempool: Mempool
   readonly head: ChainHead
   readonly core: Pick<CoreState, 'blocks' | 'commitments' | 'context'>
-  readonly batches: Pick<HeldBatches, 'get' | 'list'>
-  readonly pendingWrites: PendingWrites
+  readonly batches: Pick<HeldBatches, 'get' | 'keep'>
   readonly clock: Clock
   readonly sets: Pick<ValidatorSets, 'at' | 'newest'>
   /** Provides the highest height known to be final from validators' claims. No commitment is made for that height or
@@ -57,7 +55,7 @@ export class PoolCommitments {
     readonly evenIfEmpty: boolean
   }): Pick<PoolCommitment, 'height' | 'time' | 'entries'> | undefined {
     const { height, assuming, evenIfEmpty } = wanted
-    const { mempool, batches, head, core, pendingWrites, clock, sets, heights } = this.#options
+    const { mempool, batches, head, core, clock, sets, heights } = this.#options
     // K1: one per height. The core asks again if the pool drains and refills before the previous commitment has reached
     // the core.
     if (height <= this.#lastHeight || this.#options.lost?.has(height) === true) return undefined
@@ -87,12 +85,7 @@ export class PoolCommitments {
       now: clock.nowMs(),
     })
     if (listing === undefined || (listing.entries.length === 0 && !evenIfEmpty)) return undefined
-    // Such a batch would not stay on disk (D1). The core asks again once the block is appended.
-    if (listing.batches.some(({ batch }) => head.isDeleting(batch.id))) return undefined
-    for (const { batch, receivedAt } of listing.batches) {
-      pendingWrites.addBatch(batch, receivedAt)
-      batches.list(height, [batch])
-    }
+    for (const { batch } of listing.batches) batches.keep(batch, height)
     this.#lastHeight = height
     return { height, time: listing.time, entries: listing.entries }
   }

@@ -82,14 +82,7 @@ export default [
   },
   {
     name: 'listed-batch-dropped',
-    patch: [
-      { file: 'replica/blocks/held-batches.ts', from: 'this.#listed.get(id)?.batch ??', to: '' },
-      {
-        file: 'replica/blocks/chain-head.ts',
-        from: '.filter((id) => !this.#batches.isKeptAt(id, height))',
-        to: '',
-      },
-    ],
+    patch: { file: 'replica/blocks/held-batches.ts', from: 'untilHeight > 0 || ', to: '' },
     killedBy: 'a listed batch is kept until the height of the last commitment',
   },
   {

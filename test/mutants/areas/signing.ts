@@ -34,18 +34,19 @@ export default [
     killedBy: 'gives the same signature for the same bytes',
   })),
   {
-    name: 'batch-listed-while-deleted',
-    patch: {
-      file: 'replica/blocks/chain-head.ts',
-      from: 'return this.#deleting.has(id)',
-      to: 'return false',
-    },
-    killedBy: 'a batch that returns to the pool while a block deletes it',
+    name: 'write-overlaps-deletion',
+    patch: { file: 'replica/blocks/held-batches.ts', from: 'this.#deletionCount > 0 ?', to: 'false ?' },
+    killedBy: 'a batch that is kept again during its deletion',
+  },
+  {
+    name: 'saved-block-loses-its-batches',
+    patch: { file: 'replica/restart.ts', from: '[...commitments, ...ofBlocks]', to: 'commitments' },
+    killedBy: 'a restart keeps the batches of a saved block',
   },
   {
     name: 'proposal-lost-after-notarize',
     patch: {
-      file: 'replica/voting/pending-writes.ts',
+      file: 'replica/voting/outputs.ts',
       from: "    this.#frames.push({ kind: 'block', block })\n",
       to: '',
     },
@@ -55,7 +56,7 @@ export default [
     name: 'view-certificate-not-persisted',
     patch: {
       file: 'replica/voting/outputs.ts',
-      from: '          pendingWrites.addCertificate(output.certificate)\n',
+      from: "this.#frames.push({ kind: 'certificate', certificate: output.certificate })",
       to: '',
     },
     killedBy: 'the certificate that opened a view is on disk',
@@ -231,8 +232,8 @@ export default [
     name: 'batch-lost-after-commitment',
     patch: {
       file: 'replica/voting/pool-commitments.ts',
-      from: 'pendingWrites.addBatch(batch, receivedAt)',
-      to: '',
+      from: 'batches.keep(batch, height)',
+      to: 'void batch',
     },
     killedBy: 'a batch that clients were answered for is kept as such on disk',
   },

@@ -11,7 +11,6 @@ import { ChainHead } from '../../../../src/replica/blocks/chain-head.ts'
 import { BlockExecution } from '../../../../src/replica/blocks/execution.ts'
 import { openTrie } from '../../../../src/replica/blocks/open-trie.ts'
 import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
-import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
 import { PoolCommitments } from '../../../../src/replica/voting/pool-commitments.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { type CheckpointRule, executionsMax } from '../../../../src/trie/index.ts'
@@ -60,10 +59,9 @@ async function aFollowerOf(
   const store = await ChainStore.open({ store: disk, genesis })
   const mempool = new Mempool({ maxBytes: 1e7, maxBatches: 100, reservedAuthors: [], nextHeight: 1 })
   const trie = openTrie({ store, rule })
-  const batches = new HeldBatches({ get: (id) => held.find((batch) => batch.id === id) })
-  const pendingWrites = new PendingWrites({ store, mempool })
+  const batches = new HeldBatches({ mempool, store, clock: { nowMs: () => 1 } })
+  for (const batch of held) batches.hold(batch)
   const head = new ChainHead({
-    onDeleted: (id) => pendingWrites.forget(id),
     store,
     mempool,
     batches,
@@ -93,18 +91,17 @@ async function aFollowerOf(
     onFinal: ({ height }) => appended.push(height),
     onFatal: (error) => assert.fail(String(error)),
   })
-  return { work, head, appended, store, trie, mempool, batches, pendingWrites }
+  return { work, head, appended, store, trie, mempool, batches }
 }
 
-test('a batch that returns to the pool while a block deletes it is listed only after it is written again', async (t) => {
+test('a batch that returns to the pool while a block is written can be listed, and stays on disk', async (t) => {
   const chain = await ChainBuilder.create()
   await chain.addBlock({ messages: [aMessage('final')] })
-  const { work, head, store, mempool, batches, pendingWrites } = await aFollowerOf(chain)
+  const { work, head, store, mempool, batches } = await aFollowerOf(chain)
   const commitments = new PoolCommitments({
     mempool,
     batches,
     head,
-    pendingWrites,
     clock: { nowMs: () => 1 },
     core: { blocks: new Map(), commitments: new Map(), context: { height: 1 } },
     sets: fixedSets(chain.genesis),
@@ -115,9 +112,8 @@ test('a batch that returns to the pool while a block deletes it is listed only a
   const listed = (assuming?: string) =>
     commitments.make({ height: 2, assuming, evenIfEmpty: true })?.entries.map(({ batchId }) => batchId)
   const batch = chain.batch([aMessage('listed, and then dropped from the pool')])
-  batches.list(1, [batch])
-  pendingWrites.addBatch(batch, 1)
-  await pendingWrites.save()
+  batches.keep(batch, 1)
+  await batches.save()
 
   const saveFinal = store.saveFinal.bind(store)
   const listedDuringWrite: unknown[] = []
@@ -127,11 +123,9 @@ test('a batch that returns to the pool while a block deletes it is listed only a
     return saveFinal(step)
   })
   await work.applySynced(await chain.readFinal(1))
-  assert.deepEqual(listedDuringWrite, [undefined])
-  assert.deepEqual(await store.loadPool(), [])
-
-  assert.deepEqual(listed(), [batch.id])
-  await pendingWrites.save()
+  assert.deepEqual(listedDuringWrite, [[batch.id]])
+  mempool.remove(batch.id)
+  await batches.collect()
   assert.deepEqual(
     (await store.loadPool()).map((each) => each.batch.id),
     [batch.id],

@@ -28,6 +28,14 @@ test('messages that expire while they wait are remembered as expired, like those
   assert.equal(builder.store.refusalOf(inTime as never), undefined)
 })
 
+test('a message is not reported as expired while a renewed copy of it is pending', async () => {
+  const builder = await ChainBuilder.create({ rules: { protocol: 3, eraBlocks: 16 } })
+  const [old, renewed] = [1, 12].map((lastHeight) => pooled(builder, [aMessage('renewed', { lastHeight })]))
+  assert.deepEqual((await builder.addBlock()).expired, [])
+  assert.deepEqual((await builder.addBlock({ batches: [old] })).expired, [])
+  assert.deepEqual((await builder.addBlock({ batches: [renewed] })).messageIds, old.messageIds)
+})
+
 test('evidence against one who is convicted already is refused with that reason, in the pool and in a block', async () => {
   const builder = await ChainBuilder.create()
   const reason = 'evidence against validator 2 is already in the chain'

@@ -13,7 +13,6 @@ test('a batch is announced while it is written, and acknowledged once it is on d
   const { promise: isWritten, resolve: written } = Promise.withResolvers<void>()
   const { submissions, store } = await aPoolNode({
     transport: { publish: () => happened.push('told') },
-    pendingWrites: { markStored: () => happened.push('stored') },
   })
   store.saveStep = async () => {
     happened.push('write begins')
@@ -28,7 +27,7 @@ test('a batch is announced while it is written, and acknowledged once it is on d
   assert.deepEqual(happened, ['write begins', 'told'])
   written()
   await answer
-  assert.deepEqual(happened, ['write begins', 'told', 'written', 'stored', 'accepted'])
+  assert.deepEqual(happened, ['write begins', 'told', 'written', 'accepted'])
 })
 
 test('says which messages add nothing: in the chain, in the pool, being written, or twice in one call', async () => {

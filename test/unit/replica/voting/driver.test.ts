@@ -16,7 +16,6 @@ import { Outputs, type OutputsOptions } from '../../../../src/replica/voting/out
 import type { Unsigned } from '../../../../src/replica/signing/own-statements.ts'
 import { PoolCommitments } from '../../../../src/replica/voting/pool-commitments.ts'
 import type { Signing } from '../../../../src/replica/signing/signing.ts'
-import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
 import { VrfProofs } from '../../../../src/replica/voting/vrf-proofs.ts'
 import { ChainStore } from '../../../../src/storage/index.ts'
 import type { BatchId, PeerId } from '../../../../src/types/index.ts'
@@ -68,7 +67,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
   const { mempool = new Mempool({ maxBytes: 1e7, maxBatches: 100, reservedAuthors: [], nextHeight: 1 }) } =
     options
   const clock = { nowMs: () => 0, elapsedMs: () => 0, schedule: () => () => {} }
-  const head = { state, context, isDeleting: () => false } as unknown as ChainHead
+  const head = { state, context } as unknown as ChainHead
   const core = createState(voters)
   const inputs = new InputQueue()
   const pace = {
@@ -87,7 +86,6 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     appendFinal: async () => {},
     ...options.work,
   }
-  const pendingWrites = new PendingWrites({ store, mempool, clock })
   const shared = {
     genesis,
     sets: fixedSets(genesis),
@@ -96,8 +94,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     mempool,
     head,
     work,
-    pendingWrites,
-    batches: new HeldBatches(mempool),
+    batches: new HeldBatches({ mempool, store, clock }),
   }
   const rest = {
     ...{ ...shared, core, inputs, observe: options.observe },
@@ -117,11 +114,11 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     onFatal: options.onFatal ?? ((error) => assert.fail(String(error))),
   }
   const driver = new Driver({ ...rest, outputs: new Outputs(rest) })
-  const makeFinal = (goneBatches: readonly BatchId[] = [], restored?: RestoredHeight) => {
+  const makeFinal = (restored?: RestoredHeight) => {
     state.height += 1
-    driver.onFinal(goneBatches, restored)
+    driver.onFinal(restored)
   }
-  return { chain, driver, core, inputs, pendingWrites, store, makeFinal }
+  return { chain, driver, core, inputs, store, makeFinal }
 }
 
 test('a commitment made ahead before a restart is that of its height after it', async () => {
@@ -132,7 +129,7 @@ test('a commitment made ahead before a restart is that of its height after it', 
   driver.start(restored)
   await turn()
   assert.deepEqual([core.context.height, core.commitmentAskedFor, core.commitments.get(0)], [7, 8, present])
-  makeFinal([], restored)
+  makeFinal(restored)
   await turn()
   assert.equal(core.context.height, 8)
   assert.equal(core.commitments.get(0), ahead)
@@ -204,18 +201,6 @@ test('no vote is signed for a block whose batches nobody can name', async () => 
   const { asked, failures } = await driverGiven(() => ({ batchesOf: () => undefined }))
   assert.deepEqual(asked, [])
   assert.ok(failures[0] instanceof InvariantBroken)
-})
-
-test('a batch that came with a block and never was in the pool is forgotten with the height', async () => {
-  const { executed, makeFinal, pendingWrites } = await driverGiven(({ content }) => ({
-    batchesOf: () => content.batches,
-  }))
-  assert.equal(pendingWrites.storedCount, executed.content.batches.length)
-  makeFinal()
-  assert.equal(pendingWrites.storedCount, 0)
-  for (const id of executed.content.batchIds) pendingWrites.markStored(id)
-  makeFinal(executed.content.batchIds)
-  assert.equal(pendingWrites.storedCount, 0)
 })
 
 test('a pool that empties and fills again while its commitment is signed does not ask the record for another', async () => {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Output } from '../../../../src/consensus/index.ts'
+import { HeldBatches } from '../../../../src/replica/blocks/held-batches.ts'
 import { Outputs } from '../../../../src/replica/voting/outputs.ts'
-import { PendingWrites } from '../../../../src/replica/voting/pending-writes.ts'
 import { aBlock, aCertificate } from '../../../support/consensus.ts'
 
 const block = aBlock()
@@ -27,7 +27,7 @@ async function effectsOf(...outputs: Output[]): Promise<string[]> {
   }
   await new Outputs({
     store,
-    pendingWrites: new PendingWrites({ store, clock: { nowMs: () => 0 } }),
+    batches: new HeldBatches({ store }),
     signing: { signAll },
     transport: { publish: ({ kind }) => effects.push(`published ${kind}`) },
     head: { state: { height: 0 } },
