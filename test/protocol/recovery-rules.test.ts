@@ -150,7 +150,10 @@ test('a recovery ends exactly when and where the specification allows it', () =>
 })
 
 test('the signing record follows the specification in every short sequence of requests', () => {
-  const rules = ['D3-gate', 'D1-recorded', 'D3-durable', 'D3-three-heights']
+  const rules = ['D3-gate', 'D1-recorded', 'D3-durable', 'D3-three-heights'].map((name) => [
+    name,
+    ruleOf(name),
+  ])
   const [heightCount, steps] = [5, 4]
   const network = networkOf({ honest: [1] }, { height: heightCount, step: steps })
   const requestsAt = (height: number) => [
@@ -180,7 +183,7 @@ test('the signing record follows the specification in every short sequence of re
       // The record prunes votes below `first`, which a witness has reached.
       voted: (_, step) => Math.max(states[step].votedHeight, states[step].first),
     })
-    for (const name of rules)
-      if (!evaluate(spec, execution, ruleOf(name))) assert.fail(`${name}: ${JSON.stringify(states)}`)
+    for (const [name, rule] of rules)
+      if (!evaluate(spec, execution, rule)) assert.fail(`${name}: ${JSON.stringify(states)}`)
   }
 })

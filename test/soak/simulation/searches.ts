@@ -136,7 +136,8 @@ export const searches: Readonly<Record<string, Search>> = {
     nullify-at-once collecting-for-three-delays`,
   ),
   ...each(synchronous('content'), 'commitments-on-votes-not-made no-roll-call early-roll-call'),
-  ...each(synchronous('agreement', 'slow'), 'waits-from-entering early-frames-dropped'),
+  ...each(synchronous('V2s', 'slow'), 'waits-from-entering first-notarization-processed'),
+  'early-frames-dropped': synchronous('agreement', 'slow'),
   'pauses-unnoticed': synchronous('agreement', 'paused'),
   'strong-finalize-without-end': synchronous('agreement', 'late'),
 }

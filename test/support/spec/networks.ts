@@ -22,11 +22,9 @@ export function networkOf(
   change = { from: 0, to: validators },
 ): Network {
   const [before, after] = [rulesOf(validators), rulesOf(change.to)]
-  const quorums = [
-    ...new Map([...before.quorums, ...after.quorums].map((each) => [`${each}`, each])).values(),
-  ]
+  const quorums = [...new Set([...before.quorums, ...after.quorums])]
   const ofHeight: Record<string, (rules: typeof before, index: number) => boolean> = {
-    quorumOf: (rules, index) => rules.quorums.some((each) => `${each}` === `${quorums[index]}`),
+    quorumOf: (rules, index) => rules.quorums.includes(quorums[index] ?? ''),
     validator: ({ honest }, node) => honest[node] !== 0,
     unanimous: ({ faulty }) => faulty === 0,
   }
@@ -35,8 +33,8 @@ export function networkOf(
     lookUp(symbol, args) {
       const [first = 0, second = 0] = args.map(Number)
       if (symbol === 'D') return 1
-      if (symbol === 'member') return quorums[second]?.[first] === 1
-      if (symbol === 'strongMember') return before.strong[second]?.[first] === 1
+      if (symbol === 'member') return quorums[second]?.[first] === '1'
+      if (symbol === 'strongMember') return before.strong[second]?.[first] === '1'
       const holds = ofHeight[symbol]
       if (holds === undefined) return undefined
       const [height = assert.fail(), early, late] = [args.at(-1), holds(before, first), holds(after, first)]
@@ -49,13 +47,15 @@ export function networkOf(
 
 function rulesOf({ honest, byzantine = 0, model = 'byzantine', ...wrong }: Validators) {
   const { quorum, faulty } = thresholdsOfModel([...honest, byzantine], model)
-  /** The minimal groups of nodes that reach a threshold, each with 1 for a member and 0 for another node. */
+  /** The minimal groups of nodes that reach a threshold, such as '101' for nodes 0 and 2. */
   const groupsOf = (threshold: number) =>
-    tuples(honest.map(() => 2)).filter((group) => {
-      const powers = honest.filter((_, node) => group[node] === 1)
-      const total = powers.reduce((sum, power) => sum + power, byzantine)
-      return total >= threshold && powers.every((power) => total - power < threshold)
-    })
+    tuples(honest.map(() => 2))
+      .filter((group) => {
+        const powers = honest.filter((_, node) => group[node] === 1)
+        const total = powers.reduce((sum, power) => sum + power, byzantine)
+        return total >= threshold && powers.every((power) => total - power < threshold)
+      })
+      .map((group) => group.join(''))
   const strong = wrong.strong ?? Math.floor((quorum + 2 * faulty) / 2) + 1
   return { honest, faulty, quorums: groupsOf(wrong.quorum ?? quorum), strong: groupsOf(strong) }
 }
