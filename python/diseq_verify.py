@@ -13,14 +13,16 @@ import copy
 import hashlib
 import io
 import json
+import math
 import re
 import struct
 import sys
 import unicodedata
-from collections import namedtuple
+from collections import Counter, namedtuple
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from decimal import Decimal
+from functools import lru_cache
 
 
 class Refused(Exception):
@@ -89,6 +91,7 @@ def point_decode(data):
 BASE = point_decode((4 * pow(5, P - 2, P) % P).to_bytes(32, 'little'))
 
 
+@lru_cache(maxsize=4096)
 def key_point(key):
     """The point of a key that can verify anything, or None."""
     point = point_decode(key)
@@ -97,8 +100,33 @@ def key_point(key):
     return point
 
 
+@lru_cache(maxsize=None)
+def native_verifier():
+    """Verifies with `cryptography`, which is many times faster; None if that is not installed."""
+    try:
+        from cryptography.exceptions import InvalidSignature
+        from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+
+        Ed25519PublicKey.from_public_bytes(point_encode(BASE))
+    except Exception:  # Also an old or broken installation.
+        return None
+
+    def holds(key, message, signature):
+        try:
+            Ed25519PublicKey.from_public_bytes(key).verify(signature, message)
+            return True
+        except (InvalidSignature, ValueError):
+            return False
+
+    return holds
+
+
 def signature_holds(key, message, signature):
-    point, r, s = key_point(key), signature[:32], int.from_bytes(signature[32:], 'little')
+    r, s = signature[:32], int.from_bytes(signature[32:], 'little')
+    if native_verifier():
+        # OpenSSL checks the same equation, but also accepts keys of small order and with a non-canonical encoding.
+        return s < L and native_verifier()(key, message, signature) and key_point(key) is not None
+    point = key_point(key)
     if point is None or s >= L or point_decode(r) is None:
         return False
     k = int.from_bytes(hashlib.sha512(r + key + message).digest(), 'little') % L
@@ -115,16 +143,22 @@ def parse_json(text):
     demand(len(text) <= 64 * 2**20, 'malformed')
 
     def no_doubles(pairs):
-        demand(len({name for name, _ in pairs}) == len(pairs), 'malformed', 'a field twice')
-        return dict(pairs)
+        value = dict(pairs)
+        if len(value) < len(pairs):
+            ((name, _),) = Counter(name for name, _ in pairs).most_common(1)
+            raise Refused('malformed', 'field %s occurs twice' % quoted(name))
+        for name, each in pairs:
+            if isinstance(each, Decimal):
+                raise Refused('malformed', 'field %s: expected an integer below 2^53' % quoted(name))
+        return value
 
     def number(digits):
         """The number is taken for what it says, not for the nearest that a float can hold."""
         demand(len(digits) <= 100, 'malformed', 'a long number')
         # Zero may have any exponent, even one that Decimal cannot hold.
         value = Decimal(0 if re.fullmatch(r'-?0(\.0+)?[eE].*', digits) else digits)
-        demand(abs(value) <= MAX_INTEGER and value == value.to_integral_value(), 'malformed', 'a number')
-        return int(value)
+        # No check accepts a Decimal.
+        return int(value) if abs(value) <= MAX_INTEGER and value == value.to_integral_value() else value
 
     def never(_):
         raise Refused('malformed', 'a number')
@@ -139,7 +173,10 @@ def parse_json(text):
 
 
 def fields(value, names):
-    demand(isinstance(value, dict) and set(value) == set(names), 'malformed', 'its fields are not %s' % names)
+    demand(isinstance(value, dict), 'malformed', 'expected an object')
+    if value.keys() != set(names):
+        wrong = next(name for name in [*names, *value] if (name in value) != (name in names))
+        raise Refused('malformed', ('unknown field %s' if wrong in value else 'field %s is missing') % quoted(wrong))
     return [value[name] for name in names]
 
 
@@ -174,9 +211,9 @@ def base64_of(value):
 
 
 def namespace_of(value):
-    demand(isinstance(value, str), 'malformed', 'no namespace')
+    demand(isinstance(value, str), 'malformed', 'expected text')
     try:
-        demand(1 <= len(value.encode()) <= 64, 'malformed', 'no namespace')
+        demand(1 <= len(value.encode()) <= 64, 'malformed', 'expected 1 to 64 bytes')
     except UnicodeEncodeError:
         raise Refused('malformed', 'not well-formed') from None
     return value
@@ -274,7 +311,7 @@ BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 
 
 def within(value, least, most):
-    demand(integer_of(value, most) >= least, 'malformed', 'not an integer from %d to %d' % (least, most))
+    demand(is_integer(value, most) and value >= least, 'malformed', 'expected an integer from %d to %d' % (least, most))
     return value
 
 
@@ -294,32 +331,43 @@ def demand_genesis(genesis):
         names.append('deltaMs')
     if isinstance(genesis, dict) and 'protocol' in genesis:
         names.append('protocol')
-        demand(within(genesis['protocol'], 3, 2**16 - 1) <= PROTOCOL, 'malformed', 'its protocol needs a newer verifier')
+        with naming('protocol'):
+            demand(within(genesis['protocol'], 3, 2**16 - 1) <= PROTOCOL, 'malformed', 'it needs a newer verifier')
         if 'eraBlocks' in genesis and not is_synchronous:
             names.append('eraBlocks')
-            within(genesis['eraBlocks'], 8_192, 2**31 - 1)
-    chain_id, time, fault_model, limits, validators, *delta = fields(genesis, names)
+    chain_id, _, fault_model, limits, validators, *_ = fields(genesis, names)
     is_id = isinstance(chain_id, str) and re.fullmatch('[a-z0-9-]{1,32}', chain_id)
-    demand(is_id, 'malformed', 'chainId')
-    integer_of(time, MAX_INTEGER)
-    demand(fault_model in ('byzantine', 'crash', 'synchronous'), 'malformed', 'faultModel')
-    for value, bounds in zip(fields(limits, LIMITS), LIMIT_BOUNDS):
-        within(value, *bounds)
-    if is_synchronous:
-        within(delta[0], 250, 60_000)
-        within(limits['maxCommitmentEntries'], 2, 1_600)
-    fits = limits['maxMessageBytes'] + 36 <= limits['maxBatchBytes'] <= limits['maxBlockBytes']
-    demand(fits, 'malformed', 'limits that do not fit each other')
-    demand(list_of(validators, 256), 'malformed', 'no validators')
-    for each in validators:
-        name, peer_id, power, *keys = fields(each, ['name', 'peerId', 'power'] + KEY_KINDS)
-        keys = [hex_of(key, 32) for key in keys]
-        demand(all(key_point(key) for key in keys), 'malformed', 'not a valid key')
-        demand(peer_id == peer_id_of(keys[2]), 'malformed', 'peerId')
-        demand(name == '' or namespace_of(name), 'malformed', 'name')
-        within(power, 1, 2**32 - 1)
+    demand(is_id, 'malformed', 'chainId: expected 1 to 32 of a-z, 0-9 and -')
+    is_model = fault_model in ('byzantine', 'crash', 'synchronous')
+    demand(is_model, 'malformed', 'faultModel: expected byzantine, crash or synchronous')
+    demand_bounds(genesis, {'time': (0, MAX_INTEGER), 'deltaMs': (250, 60_000), 'eraBlocks': (8_192, 2**31 - 1)})
+    with naming('limits'):
+        fields(limits, LIMITS)
+        demand_bounds(limits, dict(zip(LIMITS, LIMIT_BOUNDS), **{'maxCommitmentEntries': (2, 1_600)} if is_synchronous else {}))
+        fits = limits['maxMessageBytes'] + 36 <= limits['maxBatchBytes'] <= limits['maxBlockBytes']
+        demand(fits, 'malformed', 'expected maxMessageBytes + 36 <= maxBatchBytes <= maxBlockBytes')
+    demand(isinstance(validators, list) and 1 <= len(validators) <= 256, 'malformed', 'validators: expected a list of 1 to 256')
+    for at, each in enumerate(validators):
+        with naming('validators[%d]' % at):
+            demand_validator(each, validators[:at])
+
+
+def demand_bounds(values, bounds):
+    for name in filter(values.__contains__, bounds):
+        with naming(name):
+            within(values[name], *bounds[name])
+
+
+def demand_validator(validator, earlier):
+    name, peer_id, *_ = fields(validator, ['name', 'peerId', 'power'] + KEY_KINDS)
     for kind in KEY_KINDS:
-        demand(len({each[kind] for each in validators}) == len(validators), 'malformed', 'one %s twice' % kind)
+        with naming(kind):
+            demand(key_point(hex_of(validator[kind], 32)), 'malformed', 'not a valid key')
+            demand(all(each[kind] != validator[kind] for each in earlier), 'malformed', 'another validator has this key')
+    demand(peer_id == peer_id_of(bytes.fromhex(validator['nodeKey'])), 'malformed', 'peerId: it does not belong to nodeKey')
+    with naming('name'):
+        demand(name == '' or namespace_of(name), 'malformed')
+    demand_bounds(validator, {'power': (1, 2**32 - 1)})
 
 
 class ValidatorSet:
@@ -937,23 +985,116 @@ def verify_sender(trust, encoded, height):
     return {'sender': sender.hex(), 'content': content.hex()}
 
 
+# --- Lists of senders ---------------------------------------------------------------------------------------------
+# A line is rejected whenever ignoring a part of it could trust too much. test/vectors/senders.json has the cases.
+
+HEX_KEY = re.compile(r'[(\[]?(?<![^\W_])(?:0x)?([0-9a-f]{64})(?![^\W_])[)\]]?', re.I)
+DECORATION = ' \t>*•|,;:="\'`“”„‘’<–—-'
+MARGIN = re.compile(r'^[ \t>|,]*(?:(?:[-*–—]|[0-9]{1,4}[.)])[ \t]+|•[ \t]*)?')
+ENTRY_START = re.compile(r'(?!REM[ \t])(?:\*\*)?["\'`“„‘<(\[]?[\w@]')
+COMMENT_START = re.compile(r'#(?![0-9]{1,9}(?![^\W_]))')
+BOUND = re.compile(r'(?<![^ \t,;|])(from|to)=([0-9]{1,15})(?=[ \t,;|]*(?:$|from=|to=))')
+LIKE_BOUND = re.compile(r'\b(?:from|to|until)[ \t]*[=:]?[ \t]*\d', re.I | re.A)
+LIKE_REVOCATION = re.compile(r'\b(?:revoked|disabled|expired|removed|inactive|compromised|stolen)\b', re.I | re.A)
+
+# `tag` is a comment that is attached to its #, and so may be meant as part of the name.
+Listed = namedtuple('Listed', ['key', 'name', 'first', 'last', 'tag', 'line'])
+
+
 def read_senders(text):
-    """Names by public key, from a list as `diseq follow --senders` reads it."""
-    demand('PRIVATE KEY' not in text, 'malformed', 'this is a secret key; list the public key instead')
-    key_pattern, names = re.compile(r'(?<![^\W_])(?:0x)?([0-9a-f]{64})(?![^\W_])', re.IGNORECASE), {}
-    for number, whole in enumerate(re.split(r'\r\n?|\n', text), 1):
-        line = ''.join(each for each in whole.partition('#')[0] if unicodedata.category(each) != 'Cf')
-        keys = [key.lower() for key in key_pattern.findall(line)]
-        name = ' '.join(key_pattern.sub('', line).split()).strip(' >*•|,;:="\'`“”„‘’<–—-')
-        if not keys and not name:
+    """The lines of a list of senders by public key, in ascending and disjoint ranges."""
+    lines = [''.join(map(plain_character, line)) for line in re.split(r'\r\n?|\n', text)]
+    is_secret = any('PRIVATE KEY' in line for line in lines)
+    demand(not is_secret, 'malformed', 'it contains a secret key; list the public key that "diseq sender-key" prints')
+    entries, has_heights = [], False
+    for number, whole in enumerate(lines, 1):
+        if bare(whole)[:1] in ('', '#'):
             continue
+        line, comment = (COMMENT_START.split(whole, maxsplit=1) + [''])[:2]
+        version = re.fullmatch('version ([0-9]+)', bare(line), re.I)
         with naming('line %d' % number):
-            demand(len(keys) == 1, 'malformed', 'expected one public key of 64 hex digits; start a comment with #')
-            demand(key_point(bytes.fromhex(keys[0])), 'malformed', 'not an Ed25519 public key; check it for typos')
-            demand(keys[0] not in names, 'malformed', 'this key is already listed')
-        names[keys[0]] = name or keys[0]
-    demand(names, 'malformed', 'no sender is listed')
-    return names
+            if version:
+                has_heights = version[1] == '2' and not entries
+                demand(has_heights, 'malformed', 'only "version 2" is supported, and only before the first key')
+            else:
+                entries.append(Listed(*read_listed(MARGIN.sub('', line), comment, has_heights), number))
+    demand(entries, 'malformed', 'it lists no sender; put a public key and a name on each line')
+    senders, last_of_name = {}, {}
+    for each in sorted(entries, key=lambda entry: entry.first):
+        ranges, namesake = senders.setdefault(each.key, []), last_of_name.get(each.name, each)
+        with naming('line %d' % each.line):
+            if ranges and ranges[-1].last >= each.first:
+                raise Refused('malformed', 'this key is already listed for some of these heights, in line %d' % ranges[-1].line)
+            why = 'its name differs from line %d only after #, which starts a comment' % namesake.line
+            demand(namesake.tag == each.tag, 'malformed', why)
+        ranges.append(each)
+        last_of_name[each.name] = each
+    return senders
+
+
+def read_listed(line, comment, has_heights):
+    def require(condition, why):
+        demand(condition, 'malformed', why)
+
+    bounds, text = BOUND.findall(line), BOUND.sub('', line)
+    parts = HEX_KEY.split(text)
+    require(len(parts) > 1, 'expected a public key of 64 hex digits; comments start with #')
+    require(len(parts) == 3, 'several keys; put each on its own line')
+    require(ENTRY_START.match(text), 'expected a key or a name first; comments start with #')
+    key = parts[1].lower()
+    require(key_point(bytes.fromhex(key)), 'not an Ed25519 public key; check it for typos')
+    name, *excess = list(filter(None, map(bare, parts[::2]))) or [key]
+    unquoted = re.sub('"[^"]*"', lambda match: re.sub('[,;|\t]', ' ', match[0]), text)
+    cells = list(filter(None, map(bare, re.split('[,;|\t]', unquoted))))
+    has_extra_column = len(cells) > 2 and any(map(HEX_KEY.fullmatch, cells))
+    require(not excess and not has_extra_column, 'expected only a key and a name; comments start with #')
+    require(not LIKE_REVOCATION.search(name), 'a name cannot revoke a key; use "version 2" and to=HEIGHT, or remove the line')
+    heights = {side: int(digits) for side, digits in bounds}
+    is_stray = '=' in name or LIKE_BOUND.search(name) or re.search(r'\b(?:from|to)=', text + ' ' + comment, re.I | re.A)
+    why = 'expected from=HEIGHT and to=HEIGHT at most once, after the name and before any comment'
+    require(len(heights) == len(bounds) and not is_stray, why)
+    require(has_heights or not bounds, 'a list with heights must begin with the line "version 2"')
+    first, last = heights.get('from', 0), heights.get('to', math.inf)
+    require(first <= last, 'from is above to')
+    return key, name, first, last, re.match('[^ \t]*', comment)[0]
+
+
+def plain_character(character):
+    category = unicodedata.category(character)
+    return '' if category == 'Cf' else ' ' if character != '\t' and category in ('Cc', 'Zs', 'Zl', 'Zp') else character
+
+
+def bare(text):
+    return re.sub('[ \t]+', ' ', text.strip(DECORATION))
+
+
+def judge_sender(trust, senders, encoded, height):
+    """Sender, content and, with a list, the sender's name; or the reason why the message has none."""
+    try:
+        verdict = verify_sender(trust, encoded, height)
+    except Refused as refusal:
+        return {'reason': refusal.args[0]}
+    if senders is None:
+        return verdict
+    for listed in senders.get(verdict['sender'], []):
+        if listed.first <= height <= listed.last:
+            return {**verdict, 'senderName': listed.name}
+    return {'reason': 'outside-validity' if verdict['sender'] in senders else 'unlisted'}
+
+
+SKIP_WORDS = {
+    'not-signed': 'unsigned',
+    'bad-expiry': 'with a bad expiry',
+    'bad-signature': 'with a bad signature',
+    'unlisted': 'from an unlisted key',
+    'outside-validity': 'from a key that is not valid at that height',
+}
+
+
+def count_text(counts):
+    """Such as "3 messages: 1 unsigned, 2 with a bad signature"."""
+    total, parts = sum(counts.values()), ['%d %s' % (counts[reason], words) for reason, words in SKIP_WORDS.items() if counts[reason]]
+    return '%d message%s: %s' % (total, 's' * (total != 1), ', '.join(parts))
 
 
 # --- Audits -------------------------------------------------------------------------------------------------------
@@ -962,9 +1103,9 @@ def read_senders(text):
 class Audit:
     """Follows consecutive proofs of one namespace, as `diseq proof --namespace NAME --to latest` exports them."""
 
-    def __init__(self, trust, namespace, first=1, checkpoint=None):
+    def __init__(self, trust, namespace, first=1, checkpoint=None, senders=None):
         self.trust, self.namespace, self.first, self.checkpoint = trust, namespace, first, checkpoint
-        self.last, self.entries = None, []
+        self.senders, self.last, self.entries, self.reasons = senders, None, [], Counter()
 
     def add(self, text):
         proof = parse_json(text)
@@ -976,7 +1117,8 @@ class Audit:
             self.trust = follow_links(self.trust, proof['sets'], self.trust.newest.start)
         for encoded, content in zip(proof['headers'], proof['blocks']):
             self.add_header(decode_header(base64_of(encoded)))
-            self.entries += [self.entry_of(each) for each in content.get('messages', [])]
+            for each in content.get('messages', []):
+                self.add_entry(each)
 
     def add_header(self, header):
         height, due = header['height'], self.last['height'] + 1 if self.last else self.first
@@ -987,14 +1129,15 @@ class Audit:
         demand_checkpoint(self.checkpoint, header, 'other-block')
         self.last = header
 
-    def entry_of(self, item):
+    def add_entry(self, item):
         encoded, height = base64_of(item['message']), self.last['height']
         message = decode_message(encoded, self.trust.message_bytes)
         entry = {'height': height, 'index': item['index'], 'time': self.last['time'], 'id': message['id'].hex()}
-        try:
-            return {**entry, **verify_sender(self.trust, encoded, height)}
-        except Refused:
-            return {**entry, 'sender': None, 'content': message['data'].hex()}
+        verdict = judge_sender(self.trust, self.senders, encoded, height)
+        if 'reason' in verdict:
+            self.reasons[verdict['reason']] += 1
+        if 'reason' not in verdict or self.senders is None:
+            self.entries.append({**entry, 'sender': None, 'content': message['data'].hex(), **verdict})
 
     def finish(self):
         demand(self.last, 'incomplete', 'the export is empty')
@@ -1017,9 +1160,9 @@ def run_audit(arguments):
     for name in ('genesis', 'senders', 'checkpoint'):
         demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name)
     trust = read_file(options.genesis, read_genesis)
-    names = options.senders and read_file(options.senders, read_senders)
+    senders = options.senders and read_file(options.senders, read_senders)
     checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
-    audit = Audit(trust, options.namespace, options.first, checkpoint)
+    audit = Audit(trust, options.namespace, options.first, checkpoint, senders)
     for path in options.exports:
         with open_text(path) as file:
             for number, line in enumerate(file, 1):
@@ -1028,15 +1171,14 @@ def run_audit(arguments):
                         audit.add(line)
     audit.finish()
 
-    entries = [each for each in audit.entries if not names or each['sender'] in names]
-    for each in entries:
-        name = names[each['sender']] if names else each['sender'] or '(unsigned)'
+    for each in audit.entries:
+        name = each.get('senderName') or each['sender'] or '(%s)' % SKIP_WORDS[each['reason']].replace('with a ', '')
         columns = (time_text(each['time']), each['height'], each['index'], printable(name), content_text(each['content']))
-        print(json.dumps({**each, 'senderName': name} if names else each) if options.json else '%s  %d/%d  %s  %s' % columns)
+        print(json.dumps(each) if options.json else '%s  %d/%d  %s  %s' % columns)
     notes = ['OK: nothing is missing from block %d to block %d (%s). Entries: %d.'
-             % (audit.first, audit.last['height'], time_text(audit.last['time']), len(entries))]  # fmt: skip
-    if len(entries) < len(audit.entries):
-        notes.append('Skipped as not signed by a listed sender: %d.' % (len(audit.entries) - len(entries)))
+             % (audit.first, audit.last['height'], time_text(audit.last['time']), len(audit.entries))]  # fmt: skip
+    if audit.reasons:
+        notes.append(('Skipped %s.' if senders else 'No sender for %s.') % count_text(audit.reasons))
     if not checkpoint:
         notes.append('Later blocks may exist: pass --checkpoint to detect a truncated export.')
         notes.append('Without a checkpoint, this assumes that no quorum of present or former validators signed another history.')
@@ -1103,7 +1245,8 @@ def read_genesis(text):
     try:
         return Trust(parse_json(text))
     except Refused as refusal:
-        raise Refused(refusal.args[0], 'not a valid genesis file', *refusal.args[1:]) from None
+        details = [*getattr(refusal, 'places', []), *refusal.args[1:]]
+        raise Refused(refusal.args[0], 'not a valid genesis file', *details) from None
 
 
 def is_checkpoint(value):

@@ -1,8 +1,19 @@
 // Formats the sender of a signed message. Sender columns and fields are only ever appended, so `data` keeps its
 // meaning.
-import { type Client, type SenderTrust, type SenderVerdict, verifySignedMessage } from '../client/index.ts'
+import {
+  type Client,
+  parseSenders,
+  type Senders,
+  type SenderTrust,
+  type SenderVerdict,
+  type SkipReason,
+  verifyListedMessage,
+  verifySignedMessage,
+} from '../client/index.ts'
 import { decodeEnvelope, senderTrustOf } from '../home/senders.ts'
+import { readTextFile } from '../home/text.ts'
 import type { Hash, Message } from '../types/index.ts'
+import { UsageError } from './errors.ts'
 import { formatData, formatText, plural } from './format.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -52,13 +63,28 @@ export function senderFields(
     : {}
 }
 
+/** @throws UsageError if the file is not a list of senders; also throws read errors. */
+export function readSenders(path: string): Senders {
+  const senders = parseSenders(readTextFile(path))
+  if (!senders.ok) throw new UsageError(`${path}: ${senders.reason}`)
+  return senders.value
+}
+
+const skipWords: Readonly<Record<SkipReason, string>> = {
+  'not-signed': 'unsigned',
+  'bad-expiry': 'with a bad expiry',
+  'bad-signature': 'with a bad signature',
+  unlisted: 'from an unlisted key',
+  'outside-validity': 'from a key that is not valid at that height',
+}
+
 /** Selects the messages that `diseq follow` prints: all of them, or only those from listed senders. */
 export class SenderFilter {
-  readonly #names: ReadonlyMap<string, string> | undefined
-  #skipped = 0
+  readonly senders: Senders | undefined
+  readonly #skipped = new Map<string, number>()
 
-  constructor(names: ReadonlyMap<string, string> | undefined) {
-    this.#names = names
+  constructor(senders: Senders | undefined) {
+    this.senders = senders
   }
 
   /** The columns after a message's namespace, and its extra JSON fields; undefined if it is filtered out. */
@@ -67,22 +93,32 @@ export class SenderFilter {
     message: Message,
     height: number,
   ): { columns: string; fields: object } | undefined {
-    const verdict = verifySignedMessage({ trust, message, height })
-    const fields = senderFields(verdict)
-    if (this.#names === undefined)
-      return { columns: `${formatData(message.data)}${senderColumns(verdict)}`, fields }
-    const senderName = verdict.ok ? this.#names.get(verdict.sender) : undefined
-    if (verdict.ok && senderName !== undefined)
+    const { senders } = this
+    if (senders === undefined) {
+      const verdict = verifySignedMessage({ trust, message, height })
       return {
-        columns: `${formatText(senderName)}  ${formatData(verdict.content)}`,
-        fields: { ...fields, senderName },
+        columns: `${formatData(message.data)}${senderColumns(verdict)}`,
+        fields: senderFields(verdict),
       }
-    this.#skipped += 1
-    return undefined
+    }
+    const verdict = verifyListedMessage({ trust, senders, message, height })
+    if (!verdict.ok) return void this.skip(verdict.reason)
+    const { senderName, content } = verdict
+    return {
+      columns: `${formatText(senderName)}  ${formatData(content)}`,
+      fields: { ...senderFields(verdict), senderName },
+    }
+  }
+
+  skip(reason: SkipReason): void {
+    this.#skipped.set(reason, (this.#skipped.get(reason) ?? 0) + 1)
   }
 
   noteSkipped(terminal: Terminal): void {
-    if (this.#skipped > 0)
-      terminal.note(`Skipped ${plural(this.#skipped, 'message')} not signed by a listed sender.`)
+    const total = [...this.#skipped.values()].reduce((sum, count) => sum + count, 0)
+    const parts = Object.entries(skipWords).flatMap(([reason, words]) =>
+      this.#skipped.has(reason) ? `${this.#skipped.get(reason)} ${words}` : [],
+    )
+    if (total > 0) terminal.note(`Skipped ${plural(total, 'message')}: ${parts.join(', ')}.`)
   }
 }

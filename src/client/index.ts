@@ -32,6 +32,15 @@ export {
   signedLifeBlocks,
   verifySignedMessage,
 } from './sender-verdict.ts'
+export {
+  type ListedSender,
+  type ListedVerdict,
+  parseSenders,
+  senderAt,
+  type Senders,
+  type SkipReason,
+  verifyListedMessage,
+} from './senders.ts'
 export { NamespaceSequencer, type SequencedBatch, type SequencerOptions } from './sequencer.ts'
 export { type MessageSender, senderOfSeed, signMessage } from './signing.ts'
 export { type Answer, VerifiedClient, type VerifiedClientOptions } from './verified.ts'

@@ -40,12 +40,16 @@ test(
   'it agrees on signatures with torsion, small orders and encodings that are not canonical',
   options,
   () => {
-    const { status, output } = python(
-      pythonVectorRunner,
-      '--signatures',
-      path('../vectors/ed25519-strict.json'),
-    )
-    assert.equal(status, 0, output)
+    // Without site packages (-S), the verifier cannot use `cryptography`.
+    for (const flag of ['-B', '-S']) {
+      const { status, output } = python(
+        flag,
+        pythonVectorRunner,
+        '--signatures',
+        path('../vectors/ed25519-strict.json'),
+      )
+      assert.equal(status, 0, output)
+    }
   },
 )
 

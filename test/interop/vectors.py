@@ -4,6 +4,7 @@
     vectors.py --genesis FILE     test/vectors/genesis.json
     vectors.py --signatures FILE  test/vectors/ed25519-strict.json
     vectors.py --senders FILE     test/vectors/signed-messages.json
+    vectors.py --lists FILE       test/vectors/senders.json
     vectors.py --sealed FILE      test/vectors/sealed-messages.json, with a second implementation of docs/protocol.md, section 9
     vectors.py --ethereum FILE    test/vectors/ethereum.json, with a second implementation of docs/ethereum.md
 """
@@ -11,6 +12,7 @@ import hashlib
 import hmac
 import json
 import math
+import re
 import struct
 import sys
 from pathlib import Path
@@ -87,6 +89,25 @@ def check_senders(path):
         if found != vector['result']:
             wrong.append(vector['name'])
     print('%d signed messages; wrong: %s' % (len(content['vectors']), wrong or 'none'))
+    return 1 if wrong else 0
+
+
+def check_lists(path):
+    content, wrong = parse_json(text_of(path)), 0
+    for vector in content['vectors']:
+        try:
+            senders = read_senders(re.sub(r'\$(\w)', lambda match: content['keys'][match[1]], vector['text']))
+            found = [[key, each.name, each.first, each.last] for key, ranges in senders.items() for each in ranges]
+        except Refused as refusal:
+            found = ': '.join([*getattr(refusal, 'places', []), refusal.args[1]])
+        expected = vector.get('refusal') or [
+            [content['keys'][key], name or content['keys'][key], first, math.inf if last is None else last]
+            for key, name, first, last in vector['senders']
+        ]
+        if found != expected:
+            wrong += 1
+            print('%r: %s' % (vector['text'], found))
+    print('%d lists, %d wrong' % (len(content['vectors']), wrong))
     return 1 if wrong else 0
 
 
@@ -282,6 +303,7 @@ CHECKS = {
     '--genesis': check_genesis_files,
     '--signatures': check_signatures,
     '--senders': check_senders,
+    '--lists': check_lists,
     '--sealed': check_sealed,
     '--ethereum': check_ethereum,
 }

@@ -1,7 +1,6 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
 import { type Command, InvalidArgumentError } from 'commander'
 import { Client, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
-import { readSenders } from '../../home/senders.ts'
 import { plainHex } from '../../home/text.ts'
 import {
   type CommonOptions,
@@ -16,7 +15,7 @@ import {
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace } from '../format.ts'
-import { SenderFilter, trustOfNode } from '../senders.ts'
+import { readSenders, SenderFilter, trustOfNode } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
 import { followLight } from './follow/light-follow.ts'

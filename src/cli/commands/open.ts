@@ -1,7 +1,6 @@
 // `diseq open`: waits for an auction's deadline, has the validators open its bids, and prints them.
 import type { Command } from 'commander'
-import { type ClientError, toBase64 } from '../../client/index.ts'
-import { readSenders } from '../../home/senders.ts'
+import { type ClientError, senderAt, toBase64 } from '../../client/index.ts'
 import { type Bid, openAuction, PendingError } from '../../sealed/index.ts'
 import {
   type CommonOptions,
@@ -15,6 +14,7 @@ import {
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
 import { loadSealingTrust } from '../sealing.ts'
+import { readSenders } from '../senders.ts'
 
 interface Options extends CommonOptions {
   readonly node?: readonly string[]
@@ -65,11 +65,11 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
   const size = Buffer.byteLength(namespace)
   if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
   const trust = loadSealingTrust(options)
-  const names = options.senders === undefined ? undefined : readSenders(options.senders)
+  const senders = options.senders === undefined ? undefined : readSenders(options.senders)
   const nodes = options.node ?? [defaultNode(terminal.env)]
   const print = (bids: readonly Bid[]) => {
     for (const bid of bids) {
-      const name = bid.sender === undefined ? undefined : names?.get(bid.sender)
+      const name = senders && senderAt(senders, bid.sender ?? '', bid.height)?.name
       terminal.print(options.json ? jsonOf(bid, name) : lineOf(bid, name))
     }
   }
@@ -88,7 +88,7 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
       from,
       onFailure,
       x25519: trust.x25519,
-      senders: names && ((key) => names.has(key)),
+      senders: senders && ((key, height) => senderAt(senders, key, height) !== undefined),
       waitTimeoutMs: 1_000 * options.waitTimeout,
     })
     print(bids)

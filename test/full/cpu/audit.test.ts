@@ -71,7 +71,10 @@ test(
         String.raw`2023-11-14 22:13:21.000Z  1/1  Acme  "second\n1/0  Bolt  \"forged\u202e\""`,
         '2023-11-14 22:13:25.000Z  5/0  Acme  "last"',
       ])
-      assert.match(stderr, /^OK: nothing is missing from block 1 to block 5 .*\nSkipped .*: 2\.\n$/)
+      assert.match(
+        stderr,
+        /^OK: nothing is missing from block 1 to block 5 .*\nSkipped 2 messages: 1 with a bad expiry, 1 from an unlisted key\.\n$/,
+      )
       assert.equal(status, 0)
     }
     const later = JSON.parse(audit({ export: lines.slice(1).join('\n') }, '--from', '3', '--json').stdout)
@@ -81,6 +84,17 @@ test(
     )
   },
 )
+
+test('an audit skips and counts what a key wrote after it was revoked', options, () => {
+  const { stdout, stderr } = audit({
+    senders: `version 2\n${acme?.publicKey} Acme to=4\n${bolt?.publicKey} Bolt from=1`,
+  })
+  assert.deepEqual(stdout.match(/ \d\/\d /g), [' 1/0 ', ' 1/1 '])
+  assert.match(
+    stderr,
+    /Entries: 2\.\nSkipped 3 messages: .*, 1 from a key that is not valid at that height\./,
+  )
+})
 
 test('a doctored export or a wrong file fails with one sentence, and lists nothing', options, async () => {
   const [first = '', second = '', third = ''] = lines
@@ -100,9 +114,15 @@ test('a doctored export or a wrong file fails with one sentence, and lists nothi
       /block 5 is not the checkpoint's/,
     ],
     [{ genesis: (await chainOf([], { seed: 1 })).genesisText }, /checkpoint: refused: other-chain/],
+    [
+      { genesis: files.genesis.replace(/"power": *1/, '"power": 0') },
+      /not a valid genesis file: validators\[0\]: power: expected an integer from 1 /,
+    ],
+    [{ genesis: files.genesis.replace(/"time": *\d+/, '$&.5') }, /field "time": expected an integer/],
+    [{ genesis: files.genesis.replace('"chainId"', '"chain"') }, /field "chainId" is missing/],
     [{ genesis: files.senders }, /genesis: .*not a valid genesis file/],
-    [{ senders: `Dear auditor,\n${files.senders}` }, /senders: line 1: .*expected one public key/],
-    [{ senders: '-----BEGIN PRIVATE KEY-----' }, /this is a secret key/],
+    [{ senders: `Dear auditor,\n${files.senders}` }, /senders: line 1: .*expected a public key/],
+    [{ senders: '-----BEGIN PRIVATE KEY-----' }, /contains a secret key/],
     [{ senders: Buffer.of(0x80) }, /not a text file/],
     [{}, /--checkpoint: expected a file name/, '--checkpoint', ''],
     [{}, /--senders: expected a file name/, '--senders', ''],

@@ -5,7 +5,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
-import { readSenderKey, readSenders } from '../../../src/home/senders.ts'
+import { readSenderKey } from '../../../src/home/senders.ts'
 import { ChainNode, serverOf } from '../../support/chain-node.ts'
 import { chainOf, there } from '../../support/proven-chain.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -116,7 +116,10 @@ test('follow --senders prints and counts only messages of listed senders', async
   for (const follow of follows) {
     const { out, err } = await run(...follow, '--senders', list, '--count', '1')
     assert.match(out, /^\S+ {2}1\/2 \[orders\] {2}Anna {2}"sell"$/)
-    assert.match(err, /^Skipped [23] messages not signed by a listed sender\.$/)
+    assert.match(
+      err,
+      /^Skipped [23] messages: 1 unsigned, (1 with a bad signature, )?1 from an unlisted key\.$/,
+    )
     const json = JSON.parse((await run(...follow, '--senders', list, '--count', '1', '--json')).out)
     assert.deepEqual(
       [json.data, json.sender, json.senderName, json.content],
@@ -181,29 +184,22 @@ test('a key file is read however it was saved, and any other file is refused wit
     assert.throws(() => readSenderKey(fileOf('wrong.key', content)), cause)
 })
 
-test('a list of senders is read however it was written, or refused with its line', () => {
-  for (const form of [
-    ...savedForms(`# traders\n${anna} Anna Müller\n\n${ben} Ben # since May\n`),
-    `- Anna Müller: 0x${anna.toUpperCase()}\n- Ben <${ben}>`,
-    `"${anna}";"Anna Müller"\n;\n${ben},Ben,`,
-  ])
-    assert.deepEqual(Object.fromEntries(readSenders(fileOf('saved.txt', form))), {
-      [anna]: 'Anna Müller',
-      [ben]: 'Ben',
-    })
-  assert.deepEqual(
-    [...readSenders(fileOf('revoked.txt', `${anna}\n#${ben}\n>#${ben}\n-# ${ben}`))],
-    [[anna, anna]],
-  )
-  for (const [content, cause] of [
-    ['# nobody\n', /lists no sender/],
-    [`${anna} Anna\n${ben.slice(1)} Ben`, /line 2: expected a public key of 64 hex digits/],
-    [`${anna} ${ben}`, /line 1: several keys/],
-    [`${anna} Anna\n${anna} Ben`, /line 2: this key is already listed, as Anna/],
-    ['0'.repeat(64), /line 1: not an Ed25519 public key/],
-    [readFileSync(annaKey), /contains a secret key/],
-  ] as const)
-    assert.throws(() => readSenders(fileOf('wrong.txt', content)), cause)
+test('follow --senders applies the heights of a list in any encoding, and names a line that it rejects', async () => {
+  for (const follow of follows) {
+    const runWith = (list: string | Uint8Array) =>
+      run(...follow, '--to', '1', '--senders', fileOf('list.txt', list))
+    for (const form of savedForms(`version 2\n${anna} Anna to=1\n${ben} Ben from=2\n`)) {
+      const { out, err } = await runWith(form)
+      assert.match(out, /^\S+ {2}1\/2 \[orders\] {2}Anna {2}"sell"$/)
+      assert.equal(
+        err,
+        'Skipped 3 messages: 1 unsigned, 1 with a bad signature, 1 from a key that is not valid at that height.',
+      )
+    }
+    const { code, out, err } = await runWith(`${anna} Anna\n// ${ben} Ben\n`)
+    assert.deepEqual([code, out], [2, ''])
+    assert.match(err, /list\.txt: line 2: .*comments start with #$/)
+  }
 })
 
 test('follow --light ends at --to, and skips blocks before --since', async () => {
