@@ -41,7 +41,7 @@ export interface Description {
 
 /** Codes of errors that every route has, or every one that takes a body. */
 const everywhere = [
-  ...['bad-url', 'rate-limited', 'internal', 'busy', 'invalid-parameter'],
+  ...['bad-url', 'unauthorized', 'forbidden', 'rate-limited', 'internal', 'busy', 'invalid-parameter'],
   ...['invalid-json', 'request-timeout', 'body-too-large', 'unsupported-media-type', 'invalid-body'],
 ]
 const titles: Readonly<Record<string, string>> = { original: 'For clients of the original DISEQ' }
@@ -63,7 +63,7 @@ export function httpReference({ tags, paths, components }: Description): string 
     return `## ${titles[name] ?? capital(name)}\n\n${intro}\n\n${routes.map(routeText).join('\n')}`
   })
   const objects = Object.entries(components.schemas).map(([name, schema]) => objectText(name, schema))
-  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. An error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\nFields marked with \`?\` are optional.\n\n${objects.join('\n')}`
+  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. An error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\nFields marked with \`?\` are optional.\n\n${objects.join('\n')}`
 }
 
 function routeText({ route, operation }: { route: string; operation: Operation }): string {

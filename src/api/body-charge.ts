@@ -40,5 +40,5 @@ export class BodyCharge {
 }
 
 export function rateLimited(retryAfterSeconds: number): ApiError {
-  return new ApiError('rate-limited', 'Too many requests from this address.', { retryAfterSeconds })
+  return new ApiError('rate-limited', 'Too many requests from this address or token.', { retryAfterSeconds })
 }

@@ -20,7 +20,7 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Reader of this request's body; null before a body is read. */
     bodyReader: BodyReader | null
-    /** The client's address, resolved through trusted proxies. */
+    /** The client's address, resolved through trusted proxies, or the key of its token. */
     clientAddress: string
   }
 }

@@ -1,5 +1,6 @@
 // Options of the HTTP server, with their defaults and rationale.
 import type { FastifyBaseLogger } from 'fastify'
+import type { Accounts } from '../accounts/index.ts'
 import { keepAliveTimeoutMs } from './idle-time.ts'
 import type { PageFile } from './page.ts'
 
@@ -76,6 +77,8 @@ export interface ApiOptions {
   readonly maxConnections: number
   /** How long `close` waits for in-flight requests. */
   readonly closeGraceMs: number
+  /** Absent: everybody may read everything. */
+  readonly accounts?: Accounts
   /** The explorer's files (`readPage`); absent if it was not built. */
   readonly page?: ReadonlyMap<string, PageFile>
   /** Called for each response, for metrics. */

@@ -2,7 +2,9 @@
 // message or block logic.
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { type FastifyInstance, fastify, LogController } from 'fastify'
+import { type FastifyError, type FastifyInstance, fastify, LogController } from 'fastify'
+import { Accounts } from '../accounts/index.ts'
+import { deniedOr, enforceRights, nameCallers } from './access.ts'
 import { AllAddresses } from './all-addresses.ts'
 import { BodyBudget } from './body.ts'
 import { rateLimited } from './body-charge.ts'
@@ -138,6 +140,8 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   describeRoutes(app, options.version)
   allowOrigins(app, options.corsOrigins)
   nameClients(app, options)
+  const { accounts = new Accounts() } = options
+  nameCallers(app, accounts)
   limitRate(app, context)
   // Runs early, because fastify rejects some bodies and methods (QUERY) in its own format, whether or not a route
   // matches.
@@ -146,7 +150,10 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     else done()
   })
   withholdChain(app, ports)
-  app.setErrorHandler(replyWithError)
+  enforceRights(app, accounts)
+  app.setErrorHandler<FastifyError>((error, request, reply) =>
+    replyWithError(deniedOr(error, request), request, reply),
+  )
   app.setNotFoundHandler((request, reply) => replyNotFound(paths, request, reply))
   app.addHook('onResponse', (request, reply, done) => {
     request.bodyReader?.release()

@@ -14,7 +14,7 @@ import { type ApiContext, createBodyCharge, createBodyReader } from './context.t
 import { askForBody } from './continuing.ts'
 import { ApiError, errorOfRefusal, sentenceOfValidation } from './errors.ts'
 import { type MessageInput, messageOfInput } from './message-input.ts'
-import type { Accepted, Submission } from './ports.ts'
+import type { Accepted, Submission, Submitter } from './ports.ts'
 import { compileSchema } from './validator.ts'
 
 const maxGroupMessages = 1_000
@@ -55,7 +55,7 @@ class MessageStream {
   readonly ids: MessageId[] = []
   readonly duplicates: number[] = []
   readonly #context: ApiContext
-  readonly #address: string
+  readonly #client: Submitter
   readonly #charge: BodyCharge
   readonly #response: ServerResponse
   #group: Message[] = []
@@ -66,7 +66,7 @@ class MessageStream {
 
   constructor(context: ApiContext, request: FastifyRequest, response: ServerResponse) {
     this.#context = context
-    this.#address = request.clientAddress
+    this.#client = { address: request.clientAddress, caller: request.caller }
     this.#charge = createBodyCharge(context, request)
     this.#response = response
     this.#waitLeftMs = context.options.streamedWaitMaxMs
@@ -147,7 +147,7 @@ class MessageStream {
   }
 
   #offer(group: readonly Message[]): Promise<Submission> {
-    return this.#context.ports.submitMessages(group, { address: this.#address })
+    return this.#context.ports.submitMessages(group, this.#client)
   }
 }
 

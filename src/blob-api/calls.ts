@@ -1,11 +1,10 @@
 // The interface between the server and whatever responds to its calls: a node's chain, or a proxy's upstream nodes.
+import type { Submitter } from '../api/ports.ts'
 import type { Turns } from './turns.ts'
 
-export interface Call {
+export interface Call extends Submitter {
   readonly method: string
   readonly params: readonly unknown[]
-  /** The client's address. */
-  readonly address: string
   /** Aborts when the response is no longer awaited. */
   readonly signal: AbortSignal
   /** Shared by calls whose blobs must stay in order. */

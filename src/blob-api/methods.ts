@@ -1,6 +1,7 @@
 // Implements the blob API's methods on a node. Parameters are positional.
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { maxNamespaces, requireRights, whileAllowed } from './access.ts'
 import type { Call, CallHandler } from './calls.ts'
 import { type Blob, BlobChain } from './chain.ts'
 import { blobNotFound, headerNotFound, noSampling, RpcError, rpcCodes, wrongParams } from './errors.ts'
@@ -13,7 +14,6 @@ import { isSubscription, Subscriptions } from './subscriptions.ts'
 
 type Method = (call: Call) => unknown
 
-const maxNamespaces = 100
 const maxHeaders = 500
 const readinessPollMs = 100
 
@@ -51,14 +51,18 @@ export class Methods implements CallHandler {
   }
 
   channel(call: Call): AsyncIterable<unknown> | undefined {
-    return this.#ports.withheld?.() === undefined ? this.#subscriptions.channel(call) : undefined
+    if (!isSubscription(call.method) || this.#ports.withheld?.() !== undefined) return undefined
+    return whileAllowed(call, (signal) => this.#subscriptions.channel({ ...call, signal }))
   }
 
   async answer(call: Call): Promise<unknown> {
     const withheld = this.#ports.withheld?.()
     if (withheld !== undefined) throw new RpcError(withheld)
     const method = this.#methods.get(call.method)
-    if (method !== undefined) return method(call)
+    if (method !== undefined) {
+      requireRights(call)
+      return method(call)
+    }
     if (isSubscription(call.method))
       throw new RpcError(
         `method '${call.method}' not supported in this mode (no out channel support)`,

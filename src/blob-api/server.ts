@@ -1,8 +1,9 @@
-// The blob API server: JSON-RPC over HTTP POST and WebSocket on any path, as Celestia clients expect. It is meant for
-// the rollup's own machines: auth tokens are ignored, and there is no rate limit other than the mempool's.
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+// The blob API server: JSON-RPC over HTTP POST and WebSocket on any path, as Celestia clients expect. It has no
+// request rate limit. On a node with accounts, a client needs some right to connect; methods.ts checks the rest.
+import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
+import { Accounts, type Caller } from '../accounts/index.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
 import type { CallHandler } from './calls.ts'
 import { noSampling, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
@@ -22,6 +23,12 @@ export interface BlobServerOptions {
    *  visitor's machine. */
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
+  readonly accounts?: Accounts | undefined
+}
+
+interface Client {
+  readonly address: string
+  readonly caller: Caller
 }
 
 const maxCallsPerConnection = 100
@@ -42,6 +49,7 @@ const greeting = `This is the blob API of a DISEQ node. Point a rollup that expe
 export class BlobServer {
   readonly #options: BlobServerOptions
   readonly #methods: CallHandler
+  readonly #accounts: Accounts
   readonly #server: Server
   readonly #sockets: WebSocketServer
   readonly #closing = new AbortController()
@@ -51,6 +59,7 @@ export class BlobServer {
   constructor(methods: CallHandler, options: BlobServerOptions) {
     this.#options = options
     this.#methods = methods
+    this.#accounts = options.accounts ?? new Accounts()
     this.#server = createServer(
       { requestTimeout: requestTimeoutMs, keepAliveTimeout: keepAliveTimeoutMs },
       (request, response) => void this.#answer(request, response),
@@ -61,9 +70,15 @@ export class BlobServer {
     this.#sockets = new WebSocketServer({ noServer: true, maxPayload: frameFactor * options.maxBodyBytes })
     this.#server.on('upgrade', (request, socket, head) => {
       socket.on('error', () => undefined)
-      if (!this.#isAllowed(request))
-        return void socket.end('HTTP/1.1 403 Forbidden\r\nconnection: close\r\n\r\n')
-      this.#sockets.handleUpgrade(request, socket, head, (client) => this.#greet(client, request))
+      const client = this.#clientOf(request)
+      const status = this.#isAllowed(request) ? refusalOf(request, client.caller)?.status : 403
+      if (status !== undefined)
+        return void socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\n\r\n`)
+      socket.once(
+        'close',
+        client.caller.whenDenied('chain', () => socket.destroy()),
+      )
+      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#greet(upgraded, client))
     })
   }
 
@@ -106,10 +121,15 @@ export class BlobServer {
     this.#methods.stop?.()
   }
 
-  #greet(client: WebSocket, request: IncomingMessage): void {
-    new ClientSocket(client, {
+  #clientOf({ headers, socket }: IncomingMessage): Client {
+    const caller = this.#accounts.callerOf(headers.authorization)
+    return { address: caller.key ?? socket.remoteAddress ?? '', caller }
+  }
+
+  #greet(socket: WebSocket, client: Client): void {
+    new ClientSocket(socket, {
       methods: this.#methods,
-      address: request.socket.remoteAddress ?? '',
+      client,
       maxBodyBytes: this.#options.maxBodyBytes,
       maxCalls: maxCallsPerConnection,
       stallTimeoutMs,
@@ -143,13 +163,23 @@ export class BlobServer {
       return void response.writeHead(204, { 'access-control-allow-methods': 'POST' }).end()
     }
     if (request.method !== 'POST') return void send(200, greeting, 'text/plain; charset=utf-8')
+    const client = this.#clientOf(request)
+    const refusal = refusalOf(request, client.caller)
+    if (refusal !== undefined) {
+      if (refusal.status === 401) response.setHeader('www-authenticate', 'Bearer realm="DISEQ"')
+      return void send(refusal.status, errorText(noId, new RpcError(refusal.reason)))
+    }
+    response.once(
+      'close',
+      client.caller.whenDenied('chain', () => response.destroy()),
+    )
     const gone = new AbortController()
     response.once('close', () => gone.abort())
     try {
       const body = await this.#readBody(request)
       if ('refusal' in body) return void send(200, errorText(body.id, body.refusal))
       const signal = AbortSignal.any([gone.signal, this.#closing.signal])
-      const context = { address: request.socket.remoteAddress ?? '', signal, turns: new Turns() }
+      const context = { ...client, signal, turns: new Turns() }
       const { onFailure } = this.#options
       const parsed = parseRequests(body.bytes)
       if ('response' in parsed) return void send(200, parsed.response)
@@ -196,4 +226,20 @@ export class BlobServer {
       this.#bodyBytes -= keptBytes
     }
   }
+}
+
+function refusalOf(
+  { headers }: IncomingMessage,
+  caller: Caller,
+): { status: number; reason: string } | undefined {
+  // A browser attaches a Basic login unasked, and this API needs no preflight.
+  if (
+    caller.key !== undefined &&
+    headers.origin !== undefined &&
+    !/^bearer /i.test(headers.authorization ?? '')
+  )
+    return { status: 403, reason: 'A web page must send its token as a bearer token.' }
+  if (caller.allows('chain')) return undefined
+  const { code, reason } = caller.deny('chain')
+  return { status: code === 'unauthorized' ? 401 : 403, reason }
 }

@@ -3,6 +3,7 @@
 // the request id ends it. Rust clients call `Unsubscribe` with the channel instead. Each value is produced only after
 // the previous one was sent (backpressure), so a slow client costs no memory.
 import type { RawData, WebSocket } from 'ws'
+import type { Submitter } from '../api/ports.ts'
 import type { CallHandler } from './calls.ts'
 import { RpcError, rpcCodes } from './errors.ts'
 import {
@@ -22,7 +23,7 @@ import { Turns } from './turns.ts'
 
 export interface SocketOptions {
   readonly methods: CallHandler
-  readonly address: string
+  readonly client: Submitter
   /** Maximum request size. */
   readonly maxBodyBytes: number
   /** Maximum concurrent calls and subscriptions per connection. */
@@ -78,7 +79,7 @@ export class ClientSocket {
 
   /** @param request undefined for a batch. */
   async #run(value: unknown, request: RpcRequest | undefined): Promise<void> {
-    const { maxCalls, methods, onFailure, address } = this.#options
+    const { maxCalls, methods, onFailure, client } = this.#options
     if (this.#running.size >= maxCalls) {
       const reason = `at most ${maxCalls} concurrent calls are allowed per connection`
       return this.#send(refusalText(value, new RpcError(reason, rpcCodes.request)))
@@ -88,7 +89,7 @@ export class ClientSocket {
     // Some clients reuse an id before its response arrives. Only the first such call can be canceled.
     const key = id === undefined || this.#running.has(id) ? Symbol('call') : id
     this.#running.set(key, running)
-    const call = { address, signal: running.signal, turns: this.#turns }
+    const call = { ...client, signal: running.signal, turns: this.#turns }
     try {
       const values = request && methods.channel({ ...request, ...call })
       if (request === undefined || values === undefined)

@@ -2,6 +2,7 @@
 // its height. Each message gets a unique timestamp, so identical blobs are not deduplicated.
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
 import { commitmentOf } from './commitment.ts'
@@ -33,9 +34,7 @@ interface Cut {
   readonly rest: Uint8Array
 }
 
-interface Wait {
-  /** The client's address. */
-  readonly address: string
+interface Wait extends Submitter {
   readonly end: AbortSignal
   readonly turn?: Turn | undefined
 }
@@ -58,15 +57,12 @@ export class BlobSubmissions {
     this.#waiters.stop()
   }
 
-  /** Returns the height of the block that includes the blobs. Retries until the timeout while the pool is full.
+  /** Returns the height of the block that includes the blobs. Retries until the timeout while the pool is full or
+   *  the quota is used up.
    *  @param blobs as sent by the client. */
   async submit(
     blobs: unknown,
-    {
-      address,
-      signal,
-      turns,
-    }: { readonly address: string; readonly signal: AbortSignal; readonly turns?: Turns },
+    { address, caller, signal, turns }: Submitter & { readonly signal: AbortSignal; readonly turns?: Turns },
   ): Promise<number> {
     const items = listOf(blobs ?? [], 'blobs', Number.POSITIVE_INFINITY)
     if (items.length === 0) throw new RpcError(noBlobs)
@@ -74,7 +70,7 @@ export class BlobSubmissions {
     if (items.length > maxBatchMessages)
       throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
-    const wait = { address, end: AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)]) }
+    const wait = { address, caller, end: AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)]) }
     const cuts = wholes.map((whole) => this.#cut(whole))
     const hasLarge = cuts.some(({ pieces }) => pieces.length > 0)
     const turn = turns?.take(new Set(wholes.map(({ namespace }) => namespace)), hasLarge)
@@ -120,15 +116,15 @@ export class BlobSubmissions {
     return { namespace: lastNamespaceOf(namespace), data: lastMessageOf(places, rest), oldestPiece }
   }
 
-  /** Submits the messages and returns their positions once all are final. Retries while the pool is full. */
+  /** Submits the messages and returns their positions once all are final. */
   async #send(
     parts: readonly Part[],
-    { address, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },
+    { address, caller, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },
   ): Promise<PiecePosition[]> {
     const messages = parts.map(({ namespace, data }) => this.#timed(namespace, data))
     if (!this.#waiters.hasRoomFor(messages.length)) throw new RpcError(timedOut)
     for (;;) {
-      const submission = await this.#ports.submitMessages(messages, { address, isGroup })
+      const submission = await this.#ports.submitMessages(messages, { address, caller, isGroup })
       if (submission.kind === 'accepted') {
         turn?.onAccepted()
         const { ids } = submission
@@ -140,10 +136,12 @@ export class BlobSubmissions {
         })
       }
       if (submission.code === 'too-large') throw new RpcError(overSizeLimit)
-      if (submission.code !== 'pool-full') throw new RpcError(submission.reason)
-      const waitMs = 1_000 * (submission.retryAfterSeconds ?? 1)
+      const isFull = submission.code === 'pool-full'
+      if (!isFull && submission.code !== 'over-quota') throw new RpcError(submission.reason)
+      // The operator may raise a quota at any time.
+      const waitMs = 1_000 * (isFull ? (submission.retryAfterSeconds ?? 1) : 1)
       await pause(waitMs, undefined, { signal: end }).catch(() => {
-        throw new RpcError(timedOut)
+        throw new RpcError(isFull ? timedOut : `${timedOut} (${submission.reason})`)
       })
     }
   }

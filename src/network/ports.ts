@@ -1,6 +1,7 @@
 // The network's interfaces: its options, the plain data that it returns, and the callbacks that it needs from the node
 // (`NetworkHandler`). A frame is the unit that peers exchange: a batch, vote, proposal and so on.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
+import type { Accounts } from '../accounts/index.ts'
 import type { Answers, PeerStatus } from '../codec/index.ts'
 import type {
   Certificate,
@@ -135,6 +136,8 @@ export interface PeerPolicy {
   /** Whether the node takes part in peer exchange; true by default. If false, the node dials only configured
    *  addresses. */
   readonly hasPex?: boolean
+  /** Their peers are allowed too, but not trusted. */
+  readonly accounts?: Accounts
 }
 
 /** A peer that dialled this permissioned node and is not allowed. */

@@ -20,7 +20,7 @@ import type { SimulatedHistory } from './history.ts'
 import type { Identity, SimulatedSchemes } from './schemes.ts'
 import { createVerifier } from './verifier.ts'
 import type { SimulatedDisk } from './world/disk.ts'
-import { Inbound } from './world/inbound.ts'
+import { Inbound, type InboundOptions } from './world/inbound.ts'
 import { LateTrie } from './world/late-trie.ts'
 import type { Random } from './world/random.ts'
 import type { SimulatedRecordFile } from './world/record-disk.ts'
@@ -42,6 +42,8 @@ export interface Common {
   readonly hasImmediateTries: boolean
   /** Standby nodes, each with its validator. */
   readonly delegations: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
+  /** The accounts that a node applies to its peers' batches; called at each of its starts. */
+  readonly accountsOf?: ((node: Identity, now: () => number) => InboundOptions['accounts']) | undefined
 }
 
 /** Events that a process reports to its run. */
@@ -337,7 +339,7 @@ export class SimulatedProcess {
     store: ChainStore
     log: Log
   }): Inbound {
-    const { events, common, accepts } = this.#options
+    const { events, common, accepts, identity } = this.#options
     const onFrame = (frame: VerifiedFrame, peerId: PeerId) => {
       if (!this.#isAlive || !accepts(frame, peerId)) return
       try {
@@ -350,6 +352,7 @@ export class SimulatedProcess {
     return new Inbound({
       ...parts,
       genesis: common.genesis,
+      accounts: common.accountsOf?.(identity, () => common.scheduler.nowMs),
       onSeen: events.onSeen,
       onBlamed: events.onBlamed,
       handler: { log, onFrame, heightWindow, onAhead: () => this.#replica?.onAhead() },

@@ -38,6 +38,7 @@ export interface RunOptions {
   readonly onFinal?: (node: number, atMs: number, event: FinalEvent) => void
   /** Called when a node sends bytes to another: a frame, a request or a response. */
   readonly onCarried?: (from: number, to: number, sizeBytes: number) => void
+  readonly accountsOf?: Common['accountsOf']
 }
 
 /** The interval at which bounds are checked and Byzantine behaviors act. */
@@ -96,6 +97,7 @@ class Run {
       settings,
       schemes,
       delegations,
+      accountsOf: options.accountsOf,
       good: goodSignatures(),
       hasImmediateTries: scenario.hasImmediateTries === true,
       scheduler: this.#scheduler,

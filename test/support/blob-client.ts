@@ -24,14 +24,16 @@ export function requestOf(method: string, params: readonly unknown[], id: number
 
 export class BlobClient {
   readonly #address: string
+  readonly #headers: Record<string, string>
 
-  constructor(address: string) {
+  constructor(address: string, headers: Record<string, string> = {}) {
     this.#address = address
+    this.#headers = headers
   }
 
   /** The result. Rejects with the error's text. */
   async call<T>(method: string, ...params: readonly unknown[]): Promise<T> {
-    const headers = { 'content-type': 'application/json' }
+    const headers = { 'content-type': 'application/json', ...this.#headers }
     const reply = await fetch(this.#address, { method: 'POST', headers, body: requestOf(method, params) })
     const { result, error } = (await reply.json()) as { result?: T; error?: { message: string } }
     if (error !== undefined) throw new Error(error.message)

@@ -94,7 +94,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
   }
   scope.get<{ Params: { height: string } }>(
     '/v1/attestations/:height',
-    { schema },
+    { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const height = heightOf(request.params.height)
       requireKept(ports, height)
@@ -131,17 +131,21 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
     response: { ...refusals, 200: json('Sorted by validator index.', objectOf({ ...facts, ...attested })) },
   }
   type Query = { namespace: string; from: string; to?: string }
-  scope.get<{ Querystring: Query }>('/v1/attestations', { schema }, async ({ query }, reply) => {
-    const { namespace } = query
-    const from = heightOf(query.from)
-    const to = query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(query.to)
-    requireNamespace(namespace)
-    if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it starts.')
-    requireKept(ports, from)
-    const found = requireAnswer(await ports.rangeAttestations({ namespace, from, to }), from)
-    const range = base64Of(encodeRange(found.range))
-    return sendJson(reply, JSON.stringify({ ...found.range, range, ...attestedJson(found) }))
-  })
+  scope.get<{ Querystring: Query }>(
+    '/v1/attestations',
+    { schema, config: { shows: 'namespaces' } },
+    async ({ query }, reply) => {
+      const { namespace } = query
+      const from = heightOf(query.from)
+      const to = query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(query.to)
+      requireNamespace(namespace)
+      if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it starts.')
+      requireKept(ports, from)
+      const found = requireAnswer(await ports.rangeAttestations({ namespace, from, to }), from)
+      const range = base64Of(encodeRange(found.range))
+      return sendJson(reply, JSON.stringify({ ...found.range, range, ...attestedJson(found) }))
+    },
+  )
 }
 
 function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
@@ -173,16 +177,20 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
       ),
     },
   }
-  scope.get<{ Querystring: { after?: string } }>('/v1/attesters', { schema }, async ({ query }, reply) => {
-    const after = heightOf(query.after ?? '0')
-    const { newest, cards, lists } = requireAnswer(await ports.attesters(), after)
-    const later = lists.filter(({ height }) => height > after)
-    const last = later[changesMax - 1]?.height ?? Number.POSITIVE_INFINITY
-    const changes = later.filter(({ height }) => height <= last).map(listJson)
-    const hasMore = changes.length < later.length
-    const body = { newest: newest && listJson(newest), cards: cards.map(cardJson), changes, hasMore }
-    return sendJson(reply, JSON.stringify(body))
-  })
+  scope.get<{ Querystring: { after?: string } }>(
+    '/v1/attesters',
+    { schema, config: { shows: 'chain' } },
+    async ({ query }, reply) => {
+      const after = heightOf(query.after ?? '0')
+      const { newest, cards, lists } = requireAnswer(await ports.attesters(), after)
+      const later = lists.filter(({ height }) => height > after)
+      const last = later[changesMax - 1]?.height ?? Number.POSITIVE_INFINITY
+      const changes = later.filter(({ height }) => height <= last).map(listJson)
+      const hasMore = changes.length < later.length
+      const body = { newest: newest && listJson(newest), cards: cards.map(cardJson), changes, hasMore }
+      return sendJson(reply, JSON.stringify(body))
+    },
+  )
 }
 
 function requireAnswer<T extends object>(found: T | NotAttested, height: number): T {

@@ -37,7 +37,7 @@ export function registerMessageStates(scope: FastifyInstance, context: ApiContex
   }
   scope.post<{ Body: { ids: readonly MessageId[] }; Querystring: { waitMs?: string } }>(
     '/v1/messages/states',
-    { schema },
+    { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const { ids } = request.body
       const timeoutMs = numberOf(request.query.waitMs, { fallback: 0, max: waitFinalTimeoutMs })

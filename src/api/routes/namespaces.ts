@@ -86,7 +86,7 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
   for (const [path, schema] of Object.entries(schemas))
     scope.get<{ Params: { namespace?: string }; Querystring: LogParameters }>(
       path,
-      { schema: { ...common, ...schema } },
+      { schema: { ...common, ...schema }, config: { shows: 'namespaces' } },
       async ({ params, query }, reply) => {
         const found = await ports.readLog(await queryOf(ports, { ...query, ...params }))
         if (found === undefined) throw notIndexed(ports)
@@ -159,7 +159,7 @@ function addList(scope: FastifyInstance, { ports }: ApiContext): void {
     },
   }
   type Route = { Querystring: { prefix?: string; after?: string; limit?: string } }
-  scope.get<Route>('/v1/namespaces', { schema }, async (request, reply) => {
+  scope.get<Route>('/v1/namespaces', { schema, config: { shows: 'prefix' } }, async (request, reply) => {
     const { prefix = '', after = '' } = request.query
     const found = await ports.namespaces({
       prefix,

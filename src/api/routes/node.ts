@@ -1,5 +1,5 @@
 // Read-only routes about the node: status, peers, pool, current height, evidence, genesis and limits.
-import type { FastifyInstance } from 'fastify'
+import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from 'fastify'
 import { bytesToHex, encodeEvidence } from '../../codec/index.ts'
 import type { SignedPayload } from '../../types/index.ts'
 import type { ApiContext } from '../context.ts'
@@ -28,12 +28,14 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
     operationId: 'getStatus',
     summary: "Get the node's identity and status",
     schema: ref('Status'),
-    read: () => {
+    config: { shows: 'chain' },
+    read: ({ caller }) => {
       const { messageCount, sizeBytes, maxBytes } = ports.pool({ limit: 0 })
       const readiness = ports.readiness()
       const why = readiness.isReady ? {} : { reason: readiness.reason, reasonCode: readiness.code }
       const { isReady } = readiness
-      return { ...ports.status(), isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
+      const hidden = caller.allows('all') ? {} : { alarms: [], warnings: [] }
+      return { ...ports.status(), ...hidden, isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
     },
   })
   addView(scope, {
@@ -148,7 +150,7 @@ function addGenesis(scope: FastifyInstance, { ports }: ApiContext): void {
     tags,
     response: { ...plainProblems, 200: json('The file, verbatim.', { type: 'object' }), 304: noContent },
   }
-  scope.get('/v1/genesis', { schema }, (request, reply) => {
+  scope.get('/v1/genesis', { schema, config: { shows: 'chain' } }, (request, reply) => {
     const tag = ports.status().genesisHash
     return sendTagged(request, reply, { tag, cacheControl: revalidate, text: () => ports.genesisText() })
   })
@@ -173,6 +175,7 @@ function addConfig(scope: FastifyInstance, { ports, options }: ApiContext): void
   addView(scope, {
     path: '/v1/config',
     operationId: 'getConfig',
+    config: { shows: 'chain' },
     summary: "Get the chain-wide limits and this server's limits",
     schema: objectOf({
       protocol: objectOf(number(ports.limits())),
@@ -190,17 +193,20 @@ function addView(
     readonly operationId: string
     readonly summary: string
     readonly schema: Schema
-    readonly read: () => object
+    readonly config?: FastifyContextConfig
+    readonly read: (request: FastifyRequest) => object
   },
 ): void {
-  const { operationId, summary } = view
+  const { operationId, summary, config = {} } = view
   const schema = {
     operationId,
     summary,
     tags,
     response: { ...plainProblems, 200: json(summary, view.schema) },
   }
-  scope.get(view.path, { schema }, (_request, reply) => sendJson(reply, JSON.stringify(view.read())))
+  scope.get(view.path, { schema, config }, (request, reply) =>
+    sendJson(reply, JSON.stringify(view.read(request))),
+  )
 }
 
 function payloadToJson({ kind, bytes, signature }: SignedPayload): object {

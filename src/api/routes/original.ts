@@ -33,15 +33,20 @@ function addSchedule(scope: FastifyInstance, { ports }: ApiContext): void {
     description: 'Responds once the message is on this node\'s disk. A duplicate also gets "Ok".',
     body: schemaOfShape(messageShape),
     response: { 200: plain('Accepted.', { pattern: '^\\[Ok\\] Message is being sequenced: Message \\{' }) },
-    refusals: [...bodyProblems, 'message-too-large', 'pool-full', 'not-ready'],
+    refusals: [...bodyProblems, 'message-too-large', 'over-quota', 'no-validator', 'pool-full', 'not-ready'],
   })
-  scope.post('/schedule', route, async (request, reply) => {
-    const read = readJsonBody(request.body as Uint8Array, messageShape, ports.limits().maxMessageBytes)
-    const message = readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
-    const submission = await ports.submitMessages([message], { address: request.clientAddress })
-    if (submission.kind === 'refused') throw errorOfRefusal(submission)
-    return sendText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
-  })
+  scope.post(
+    '/schedule',
+    { ...route, config: { ...route.config, shows: 'write' } },
+    async (request, reply) => {
+      const read = readJsonBody(request.body as Uint8Array, messageShape, ports.limits().maxMessageBytes)
+      const message = readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
+      const { clientAddress: address, caller } = request
+      const submission = await ports.submitMessages([message], { address, caller })
+      if (submission.kind === 'refused') throw errorOfRefusal(submission)
+      return sendText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
+    },
+  )
 }
 
 function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {

@@ -2,9 +2,10 @@
 // and `diseq/verify` verifies them with only the genesis file.
 import { createHash } from 'node:crypto'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
+import { decodeMessage, hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
 import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.ts'
-import type { MessageId } from '../../types/index.ts'
+import type { MessageId, ProtocolLimits } from '../../types/index.ts'
+import { requireRight } from '../access.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { requireKept, sinceKept } from './pruned.ts'
@@ -72,7 +73,7 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
   }
   scope.get<{ Params: { id: string }; Querystring: { trie?: string; height?: string } }>(
     '/v1/messages/:id/proof',
-    { schema },
+    { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const { trie, height } = request.query
       const at = height === undefined ? {} : { height: heightOf(height) }
@@ -80,6 +81,8 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       const options = { withTrie: trie === 'true', ...at }
       const id = request.params.id as MessageId
       const text = await withSets(ports, request, await ports.finalityProof(id, options))
+      if (text !== undefined && !request.caller.allows('all'))
+        requireRight(request, { namespace: namespaceOfProof(text, ports.limits()) })
       const [status] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
       if (status?.state === 'final') requireKept(ports, status.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`
@@ -87,6 +90,12 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(request, reply, text, absent)
     },
   )
+}
+
+function namespaceOfProof(finalityProof: string, limits: ProtocolLimits): string | undefined {
+  const bytes = Buffer.from((JSON.parse(finalityProof) as { message: string }).message, 'base64')
+  const decoded = decodeMessage(bytes, { ...limits, maxMessageBytes: bytes.length })
+  return decoded.ok ? decoded.value.namespace : undefined
 }
 
 /** The namespace can also be passed in the query, because proxies decode `%2F` in paths and a path segment cannot be
@@ -121,17 +130,21 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
         : { type: 'object', properties: { sets } },
       response: fixedProofReply('NamespaceProof', 'A proof for one block.'),
     }
-    scope.get<NamespaceRoute>(`${path}/:height`, { schema }, async (request, reply) => {
-      const { height } = request.params
-      requireKept(ports, heightOf(height))
-      const text = await ports.namespaceProof(namespaceOf(request), { from: heightOf(height), count: 1 })
-      return sendFixedProof(
-        request,
-        reply,
-        await withSets(ports, request, text),
-        `Block ${height} is not final yet.`,
-      )
-    })
+    scope.get<NamespaceRoute>(
+      `${path}/:height`,
+      { schema, config: { shows: 'namespaces' } },
+      async (request, reply) => {
+        const { height } = request.params
+        requireKept(ports, heightOf(height))
+        const text = await ports.namespaceProof(namespaceOf(request), { from: heightOf(height), count: 1 })
+        return sendFixedProof(
+          request,
+          reply,
+          await withSets(ports, request, text),
+          `Block ${height} is not final yet.`,
+        )
+      },
+    )
   }
 }
 
@@ -157,7 +170,7 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
       }),
       response: proofReply('NamespaceProof', 'A proof for the blocks.'),
     }
-    scope.get<NamespaceRoute>(path, { schema }, async (request, reply) => {
+    scope.get<NamespaceRoute>(path, { schema, config: { shows: 'namespaces' } }, async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxNamespaceBlocks })
       const from = heightOf(request.query.from)
       requireKept(ports, from)
@@ -270,7 +283,7 @@ function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
   }
   scope.get<{ Querystring: { from: string; limit?: string } }>(
     '/v1/headers',
-    { schema },
+    { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxHeaders })
       const from = heightOf(request.query.from)

@@ -9,6 +9,7 @@ import { objectOf } from '../schemas/shared.ts'
 import { isTagKnown, plainProblems, revalidate, sendJson } from './replies.ts'
 
 const tags = ['service']
+const config = { shows: 'public' } as const
 
 export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): void {
   const probe = (status: string): object => objectOf({ status: { type: 'string', enum: [status] } }) as object
@@ -17,7 +18,9 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
     tags,
     response: { ...plainProblems, 200: json('The process is running.', { ...probe('live') }) },
   }
-  scope.get('/health/live', { schema: live }, (_request, reply) => sendJson(reply, '{"status":"live"}'))
+  scope.get('/health/live', { schema: live, config }, (_request, reply) =>
+    sendJson(reply, '{"status":"live"}'),
+  )
 
   const ready = {
     summary: 'Readiness check: whether the node is in sync with the chain',
@@ -25,7 +28,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
     tags,
     response: { ...problems(['not-ready']), 200: json('The node is ready.', { ...probe('ready') }) },
   }
-  scope.get('/health/ready', { schema: ready }, (_request, reply) => {
+  scope.get('/health/ready', { schema: ready, config }, (_request, reply) => {
     const readiness = ports.readiness()
     if (!readiness.isReady) throw new ApiError('not-ready', readiness.reason)
     return sendJson(reply, '{"status":"ready"}')
@@ -57,7 +60,7 @@ export function registerDescription(scope: FastifyInstance): void {
     tags,
     response: { ...plainProblems, 200: json('OpenAPI 3.1.', { type: 'object' }) },
   }
-  scope.get('/openapi.json', { schema }, (_request, reply) => {
+  scope.get('/openapi.json', { schema, config }, (_request, reply) => {
     text ??= JSON.stringify(scope.swagger())
     return sendJson(reply, text)
   })

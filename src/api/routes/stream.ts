@@ -72,7 +72,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     },
   }
   const { readers, pending, ports } = context
-  const options = { schema, preValidation: listNamespaces }
+  const options = { schema, preValidation: listNamespaces, config: { shows: 'namespaces' } } as const
   scope.get<{ Querystring: Query }>('/v1/stream', options, async (request, reply) => {
     const { from, since, lastEventId, genesisHash } = request.query
     const namespaces = namespacesOf(request.query)

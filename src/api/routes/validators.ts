@@ -63,11 +63,15 @@ function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
       ),
     },
   }
-  scope.get<{ Querystring: { height?: string } }>('/v1/validators', { schema }, async (request, reply) => {
-    const wanted = request.query.height
-    const height = wanted === undefined ? ports.tipHeight() + 1 : heightOf(wanted)
-    return sendJson(reply, JSON.stringify(await validatorsAt(ports, height)))
-  })
+  scope.get<{ Querystring: { height?: string } }>(
+    '/v1/validators',
+    { schema, config: { shows: 'chain' } },
+    async (request, reply) => {
+      const wanted = request.query.height
+      const height = wanted === undefined ? ports.tipHeight() + 1 : heightOf(wanted)
+      return sendJson(reply, JSON.stringify(await validatorsAt(ports, height)))
+    },
+  )
 }
 
 async function validatorsAt(ports: ApiPorts, height: number): Promise<object> {
@@ -112,11 +116,15 @@ function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
       200: json('At least one change, oldest first. More may follow the last.', ref('SetChain')),
     },
   }
-  scope.get<{ Querystring: { after: string } }>('/v1/validators/sets', { schema }, async (request, reply) => {
-    const after = heightOf(request.query.after)
-    const text = await ports.setChain(after)
-    if (text === undefined)
-      throw new ApiError('not-found', `The validator set has not changed since block ${after}.`)
-    return sendJson(reply, text)
-  })
+  scope.get<{ Querystring: { after: string } }>(
+    '/v1/validators/sets',
+    { schema, config: { shows: 'chain' } },
+    async (request, reply) => {
+      const after = heightOf(request.query.after)
+      const text = await ports.setChain(after)
+      if (text === undefined)
+        throw new ApiError('not-found', `The validator set has not changed since block ${after}.`)
+      return sendJson(reply, text)
+    },
+  )
 }

@@ -32,7 +32,14 @@ export function sentences(codes: readonly ProblemCode[]): Record<number, Schema>
 }
 
 /** Errors that any route may return. */
-const everywhere: readonly ProblemCode[] = ['bad-url', 'rate-limited', 'internal', 'busy']
+const everywhere: readonly ProblemCode[] = [
+  'bad-url',
+  'unauthorized',
+  'forbidden',
+  'rate-limited',
+  'internal',
+  'busy',
+]
 /** Errors that any route with a body may return. */
 export const bodyProblems: readonly ProblemCode[] = [
   'invalid-json',
@@ -44,7 +51,7 @@ export const bodyProblems: readonly ProblemCode[] = [
 
 function refusals(codes: readonly ProblemCode[], mediaType: string, schema: Schema): Record<number, Schema> {
   const byStatus = new Map<number, string[]>()
-  for (const code of [...codes, ...everywhere]) {
+  for (const code of new Set([...codes, ...everywhere])) {
     const status = statusOf(code)
     byStatus.set(status, [...(byStatus.get(status) ?? []), code])
   }

@@ -1,4 +1,5 @@
 // A frame (a batch, vote, proposal and so on) as it arrives from a peer, and what each channel may carry (protocol §4).
+import type { Account } from '../../accounts/index.ts'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { type FrameKind, type GossipChannel, perTopic, rulesOfTopic } from './topics.ts'
@@ -16,6 +17,8 @@ export interface Arrival {
   readonly mustVerify?: boolean
   /** True for a batch that waited in the rate limiter's queue (batch-budget.ts) and has now been released. */
   readonly isPaid?: boolean
+  /** The account whose quota released the batch, if it waited for one (batch-quotas.ts). */
+  readonly allowedBy?: Account
 }
 
 /** Whether a frame counts against its sender's rate limit. A reply does not, because this node asked for it. Nor does a

@@ -21,6 +21,8 @@ interface BudgetLimits {
   readonly debtMax: number
   /** Interval at which queued jobs are checked. */
   readonly tickMs: number
+  /** Decides whether work may start, if the balance is kept elsewhere. */
+  readonly allows?: (cost: number) => boolean
 }
 
 interface Job {
@@ -143,7 +145,7 @@ export class FairBudget<Party> {
 
   /** Work larger than the burst starts once the balance is full, and leaves a debt. */
   #hasBalance(cost: number): boolean {
-    return this.#balance >= Math.min(cost, this.#limits.burst)
+    return this.#limits.allows?.(cost) ?? this.#balance >= Math.min(cost, this.#limits.burst)
   }
 
   #pay(account: Account, cost: number): void {

@@ -21,12 +21,14 @@ import {
   type PeerScoresOptions,
   RequestSlots,
 } from '../../network/inbound.ts'
+import type { NetworkOptions } from '../../network/ports.ts'
 import { type AskingRules, createResponder } from '../../network/requests/asking.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { listOf } from './wire.ts'
 
-interface InboundOptions {
+export interface InboundOptions {
+  readonly accounts?: NetworkOptions['accounts']
   readonly genesis: Genesis
   readonly sets: ValidatorSets
   readonly verifier: FrameVerifier

@@ -98,7 +98,11 @@ export default [
   },
   {
     name: 'leaving-cancels-debts',
-    patch: { file: 'network/peers/time-budget.ts', from: 'this.#budget.charge(peer, cost)', to: 'void cost' },
+    patch: {
+      file: 'network/peers/time-budget.ts',
+      from: 'this.#budgetOf(peer).charge(peer, cost)',
+      to: 'void cost',
+    },
     killedBy: 'peers that leave without paying',
   },
   {

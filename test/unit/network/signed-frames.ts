@@ -115,10 +115,11 @@ export class Chain {
     sizeBytes = 0,
     messageCount = 1,
     limits = this.genesis.limits,
+    messages: given = undefined as Batch['messages'] | undefined,
   } = {}): Batch {
     const data = sizeBytes > 0 ? new Uint8Array(sizeBytes).fill(text.length) : new TextEncoder().encode(text)
     const node = typeof author === 'number' ? at(this.nodes, author) : author
-    const messages = Array.from({ length: messageCount }, (_, timestamp) => ({ data, timestamp }))
+    const messages = given ?? Array.from({ length: messageCount }, (_, timestamp) => ({ data, timestamp }))
     const bytes = encodeBatchBody(node.publicKey, messages, limits)
     const signature = node.sign(signingInput({ kind: 'batch', genesisHash: this.genesis.hash, bytes }))
     const messageIds: MessageId[] = []

@@ -1,0 +1,75 @@
+// A node's accounts, by token and by peer.
+import type { PeerId } from '../types/index.ts'
+import { Account, type AccountOptions } from './account.ts'
+import { Caller } from './caller.ts'
+import type { AccountsFile } from './terms.ts'
+import { tokenHashOf, tokenIn } from './tokens.ts'
+
+export class Accounts {
+  readonly anonymousClients: Account
+  readonly anonymousPeers: Account
+  readonly #options: AccountOptions
+  /** Includes removed accounts, which keep their balance and usage. */
+  readonly #byName = new Map<string, Account>()
+  readonly #byToken = new Map<string, Account>()
+  readonly #byPeer = new Map<PeerId, Account>()
+  readonly #listeners = new Set<() => void>()
+  #file: AccountsFile | undefined
+
+  /** Nothing is restricted until `replace` is called. */
+  constructor(options: AccountOptions = { now: () => 0, validatorCount: () => 1 }) {
+    this.#options = options
+    this.anonymousClients = new Account('anonymousClients', true, options)
+    this.anonymousPeers = new Account('anonymousPeers', true, options)
+    this.anonymousClients.terms = { read: 'all' }
+  }
+
+  /** Undefined on a node without accounts. */
+  get file(): AccountsFile | undefined {
+    return this.#file
+  }
+
+  get all(): readonly Account[] {
+    return this.#file === undefined
+      ? []
+      : [this.anonymousClients, this.anonymousPeers, ...this.#byName.values()]
+  }
+
+  get peers(): ReadonlyMap<PeerId, Account> {
+    return this.#byPeer
+  }
+
+  replace(file: AccountsFile): void {
+    this.#file = file
+    this.anonymousClients.terms = file.anonymousClients ?? { read: 'all' }
+    this.anonymousPeers.terms = file.anonymousPeers ?? {}
+    this.#byToken.clear()
+    this.#byPeer.clear()
+    const entries = new Map(Object.entries(file.accounts ?? {}))
+    for (const name of new Set([...this.#byName.keys(), ...entries.keys()])) {
+      const { tokens = [], peers = [], ...terms } = entries.get(name) ?? { bytesPerDay: 0 }
+      const account = this.#byName.get(name) ?? new Account(name, false, this.#options)
+      account.terms = terms
+      this.#byName.set(name, account)
+      for (const token of tokens) this.#byToken.set(token, account)
+      for (const peer of peers) this.#byPeer.set(peer, account)
+    }
+    for (const listener of this.#listeners) listener()
+  }
+
+  /** Calls `listener` after each `replace`. Returns the function that unsubscribes. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  callerOf(authorization: string | undefined): Caller {
+    const token = authorization && tokenIn(authorization)
+    return new Caller(this, token ? tokenHashOf(token) : undefined)
+  }
+
+  /** Undefined for an unknown token. A node without accounts ignores tokens. */
+  ofToken(hash: string | undefined): Account | undefined {
+    return hash === undefined || this.#file === undefined ? this.anonymousClients : this.#byToken.get(hash)
+  }
+}

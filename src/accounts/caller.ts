@@ -1,0 +1,69 @@
+// The sender of a request. Its rights are looked up at every check, so that a change of the accounts also reaches
+// requests that are in progress.
+import type { Account, Denial } from './account.ts'
+import { covers, grants, type Need } from './terms.ts'
+
+/** The part of `Accounts` that this uses. */
+interface Directory {
+  readonly anonymousClients: Account
+  ofToken(hash: string | undefined): Account | undefined
+  onChange(listener: () => void): () => void
+}
+
+export class Caller {
+  readonly #accounts: Directory
+  readonly #tokenHash: string | undefined
+
+  constructor(accounts: Directory, tokenHash: string | undefined) {
+    this.#accounts = accounts
+    this.#tokenHash = tokenHash
+  }
+
+  /** Undefined for an unknown or revoked token. */
+  get account(): Account | undefined {
+    return this.#accounts.ofToken(this.#tokenHash)
+  }
+
+  /** Identifies a valid token for rate limits and for its share of the backlog, in place of an address. */
+  get key(): string | undefined {
+    return this.account?.isAnonymous === false ? `token ${this.#tokenHash}` : undefined
+  }
+
+  /** A token adds to the anonymous right to read. Writes have one payer, whose terms alone decide. */
+  allows(need: Need): boolean {
+    const { account } = this
+    if (account === undefined) return false
+    return (
+      grants(account.terms, need) || (need !== 'write' && grants(this.#accounts.anonymousClients.terms, need))
+    )
+  }
+
+  mayWriteTo(namespace: string | undefined): boolean {
+    const { account } = this
+    return account !== undefined && grants(account.terms, 'write') && covers(account.terms, namespace)
+  }
+
+  /** Counts a refusal and explains it. @param action such as `read namespace "a"`. */
+  deny(action: Need | { readonly writeTo: string | undefined }): Denial {
+    const { account } = this
+    const code = account?.isAnonymous === false ? 'forbidden' : 'unauthorized'
+    ;(account ?? this.#accounts.anonymousClients).usage.refusals[code] += 1
+    if (account === undefined) return { code, reason: 'The token is not valid on this node.' }
+    const who = account.isAnonymous ? 'A client without a token' : `Account ${account.name}`
+    return { code, reason: `${who} may not ${textOf(action)}.` }
+  }
+
+  /** Calls `listener` if the caller loses a right. Returns the function that stops watching. */
+  whenDenied(need: Need, listener: () => void): () => void {
+    return this.#accounts.onChange(() => this.allows(need) || listener())
+  }
+}
+
+function textOf(action: Parameters<Caller['deny']>[0]): string {
+  if (action === 'write') return 'write through this node'
+  if (action === 'chain') return 'read from this node'
+  if (action === 'all') return 'read this, because it requires "read: all"'
+  if ('prefix' in action) return `list the namespaces that start with ${JSON.stringify(action.prefix)}`
+  const [verb, namespace] = 'writeTo' in action ? ['write to', action.writeTo] : ['read', action.namespace]
+  return `${verb} ${namespace === undefined ? 'the default namespace' : `namespace ${JSON.stringify(namespace)}`}`
+}

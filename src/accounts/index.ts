@@ -1,0 +1,7 @@
+// Accounts: who may read and write through this node, and how much (docs/run/accounts.md). They are local policy: nodes
+// need not agree on them, and they never apply to a vote or to a batch that a validator has listed.
+export type { Account, Denial } from './account.ts'
+export { Accounts } from './accounts.ts'
+export type { Caller } from './caller.ts'
+export { type AccountEntry, type AccountsFile, covers, loopholesOf, type Need, type Terms } from './terms.ts'
+export { newToken, tokenHashOf, tokenPrefix } from './tokens.ts'

@@ -1,0 +1,77 @@
+// The content of accounts.yaml, and what it allows.
+import type { PeerId } from '../types/index.ts'
+
+export interface Terms {
+  /** Refills evenly over the day. 0: no writes. Absent: unlimited. */
+  readonly bytesPerDay?: number
+  /** Unused quota that may accumulate. */
+  readonly burstBytes?: number
+  /** Names that the account may write to; a final `*` matches any rest. Absent: all, and messages without one. */
+  readonly namespaces?: readonly string[]
+  /** `own`: its `namespaces`. Absent: none. */
+  readonly read?: 'none' | 'own' | 'all'
+}
+
+export interface AccountEntry extends Terms {
+  /** SHA-256 of each token, in hex. */
+  readonly tokens?: readonly string[]
+  readonly peers?: readonly PeerId[]
+}
+
+/** Clients or peers without an entry are not restricted. */
+export interface AccountsFile {
+  readonly anonymousClients?: Terms
+  /** No namespaces: any client of an honest follower could make it sign a batch that no validator admits. */
+  readonly anonymousPeers?: Pick<Terms, 'bytesPerDay' | 'burstBytes'>
+  readonly accounts?: Readonly<Record<string, AccountEntry>>
+}
+
+/** What a request requires: a right to write somewhere, or to see the chain without any messages, the messages of some
+ *  namespaces, those of all namespaces with a prefix, or everything. */
+export type Need =
+  | 'write'
+  | 'chain'
+  | { readonly namespace: string | undefined }
+  | { readonly prefix: string }
+  | 'all'
+
+export function covers({ namespaces }: Terms, namespace: string | undefined): boolean {
+  if (namespaces === undefined || namespace === undefined) return namespaces === undefined
+  return namespaces.some((name) => name === namespace || coversPrefix(name, namespace))
+}
+
+function coversPrefix(pattern: string, prefix: string): boolean {
+  return pattern.endsWith('*') && prefix.startsWith(pattern.slice(0, -1))
+}
+
+export function grants(terms: Terms, need: Need): boolean {
+  const { read = 'none', namespaces } = terms
+  const mayWrite = terms.bytesPerDay !== 0 && namespaces?.length !== 0
+  if (need === 'write') return mayWrite
+  if (need === 'chain') return mayWrite || read !== 'none'
+  if (read !== 'own' || need === 'all' || namespaces === undefined) return read === 'all'
+  if ('prefix' in need) return namespaces.some((name) => coversPrefix(name, need.prefix))
+  return covers(terms, need.namespace)
+}
+
+/** The ways around a file's restrictions that this node leaves open, each with its remedy. */
+export function loopholesOf(
+  { anonymousClients = { read: 'all' }, anonymousPeers = {}, accounts = {} }: AccountsFile,
+  node: { readonly isPermissioned: boolean; readonly isTrusted: (peer: PeerId) => boolean },
+): string[] {
+  const entries = Object.values(accounts)
+  const owned = entries.flatMap(({ namespaces = [] }) => namespaces)
+  const peers = entries.flatMap((entry) => entry.peers ?? [])
+  const isPublic = anonymousClients.read === 'all'
+  const loopholes = {
+    'any peer can read everything (set permissioned: on)': !isPublic && !node.isPermissioned,
+    'clients without a token can read everything (restrict anonymousClients)':
+      isPublic && entries.some(({ read }) => read === 'own'),
+    "clients without a token can write to accounts' namespaces (restrict anonymousClients)":
+      grants(anonymousClients, 'write') && owned.some((name) => covers(anonymousClients, name)),
+    'peers can write to any namespace (set bytesPerDay of anonymousPeers to 0)':
+      owned.length > 0 && anonymousPeers.bytesPerDay !== 0 && (!node.isPermissioned || peers.length > 0),
+    "an account's peer is a validator or on the allowlist, so it has no limits": peers.some(node.isTrusted),
+  }
+  return Object.entries(loopholes).flatMap(([text, isOpen]) => (isOpen ? text : []))
+}

@@ -1,0 +1,89 @@
+// Enforces read rights, and closes requests that lose theirs (docs/run/accounts.md). A route declares what it shows, and
+// one that declares nothing requires the right to read everything.
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Accounts, Caller, Need } from '../accounts/index.ts'
+import { linesType } from './body-type.ts'
+import { ApiError } from './errors.ts'
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** - `public`: nothing of the chain.
+     *  - `write`: only the ids and states of the messages that it submits. The node checks those against the account.
+     *  - `chain`: headers and states, but no message's content unless the handler calls `requireRight`.
+     *  - `namespaces`: only those that its `namespace` parameters name, or everything if there are none.
+     *  - `prefix`: only the namespaces that start with its `prefix` parameter. */
+    shows?: 'public' | 'write' | 'chain' | 'namespaces' | 'prefix'
+  }
+  interface FastifyRequest {
+    caller: Caller
+  }
+}
+
+/** Anybody may submit a valid reserved message, so a body up to this size is read even without the right to write. */
+const reservedBodyBytes = 512 * 1024
+
+/** Identifies each request's caller. Call it ahead of rate limiting: a token has its own limit, wherever it is used. */
+export function nameCallers(app: FastifyInstance, accounts: Accounts): void {
+  app.decorateRequest('caller')
+  app.addHook('onRequest', (request, _reply, done) => {
+    request.caller = accounts.callerOf(request.headers.authorization)
+    request.clientAddress = request.caller.key ?? request.clientAddress
+    done()
+  })
+}
+
+export function enforceRights(app: FastifyInstance, accounts: Accounts): void {
+  const anybody = accounts.callerOf(undefined)
+  app.addHook('onRequest', (request, reply, done) => {
+    const { caller } = request
+    const needs = needsOf(request)
+    const lacking = needs.find((need) => !caller.allows(need))
+    if (lacking === 'write' && mayBeReserved(request)) return done()
+    if (lacking !== undefined) return done(denied(caller, lacking))
+    for (const need of needs)
+      reply.raw.once(
+        'close',
+        caller.whenDenied(need, () => reply.raw.destroy()),
+      )
+    done()
+  })
+  // A shared cache would serve the response to anybody.
+  app.addHook('onSend', (_request, reply, payload, done) => {
+    const caching = anybody.allows('all') ? undefined : reply.getHeader('cache-control')
+    if (typeof caching === 'string') reply.header('cache-control', caching.replace('public', 'private'))
+    done(null, payload)
+  })
+}
+
+/** @throws ApiError */
+export function requireRight({ caller }: FastifyRequest, need: Need): void {
+  if (!caller.allows(need)) throw denied(caller, need)
+}
+
+/** The error to send. A caller that may not write is told so, whatever else is wrong with its request. */
+export function deniedOr<E>(error: E, request: FastifyRequest): E | ApiError {
+  const isWrite = request.routeOptions.config.shows === 'write'
+  const isTold = error instanceof ApiError && [401, 403, 429].includes(error.status)
+  return isWrite && !isTold && request.caller?.allows('write') === false
+    ? denied(request.caller, 'write')
+    : error
+}
+
+function denied(caller: Caller, need: Need): ApiError {
+  const { code, reason } = caller.deny(need)
+  return new ApiError(code, reason)
+}
+
+function needsOf({ routeOptions, params, query }: FastifyRequest): readonly Need[] {
+  const { shows = 'all' } = routeOptions.config
+  if (shows === 'public') return []
+  if (shows !== 'namespaces' && shows !== 'prefix') return [shows]
+  const field = shows === 'prefix' ? shows : 'namespace'
+  const named = [params, query].flatMap((part) => (part as Record<string, string | string[]>)[field] ?? [])
+  if (shows === 'prefix') return (named.length === 0 ? [''] : named).map((prefix) => ({ prefix }))
+  return named.length === 0 ? ['all'] : named.map((namespace) => ({ namespace }))
+}
+
+function mayBeReserved({ headers }: FastifyRequest): boolean {
+  return Number(headers['content-length']) <= reservedBodyBytes && headers['content-type'] !== linesType
+}
