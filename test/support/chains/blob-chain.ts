@@ -131,6 +131,7 @@ export class BlobChain {
     const { chain } = this
     const replica = {
       head: chain,
+      anchor: { isTied: true },
       mempool: { hasMessage: () => false },
       onPooled: () => undefined,
       onFinal: (listener: (event: FinalEvent) => void) => {
