@@ -191,7 +191,7 @@ export class Replica {
 
   /** Restores the pool and the current height from the last run (protocol D2), then starts. */
   async start(): Promise<void> {
-    const { store, log, oldBlocks } = this.#options
+    const { store, log, oldBlocks, signing } = this.#options
     const { evidence, poolWork, driver, gossipRepair, own, handover, recovery, sync, synchrony } = this.#parts
     const { height } = this.head.state
     const pooled = await store.loadPool()
@@ -199,6 +199,8 @@ export class Replica {
     const { restored, listed } = heightFrom(this.#options, height + 1, this.#savedFrames)
     await restorePool({ ...this.#parts, pooled, commitments: listed, frames: this.#savedFrames })
     evidence.restore(await store.loadEvidence())
+    // D3: a power loss may have dropped the number, and the record's signatures are about to be sent again.
+    if (signing?.answersLater !== true) await store.noteSigningNumber(signing?.number ?? 0)
     log.info({ height, pooled: pooled.length, votes: restored.votes.length }, 'loaded the chain')
     // Ties the stored blocks to the anchor, without waiting for the next block.
     unlessEnded(this.#parts.anchor.idAt(height)).catch(this.#options.onFatal)
