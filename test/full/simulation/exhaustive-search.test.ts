@@ -180,6 +180,7 @@ function worldFrom(
     const built = block && { kind: 'block-built' as const, height: 1, view: block.header.view, block }
     const core = cloneCore(found.core)
     restoreOwnVotes(core, votes)
+    world.noteHistory(core, { certificates, blocks, votes, proposals })
     node.adopt({ core, timers: found.timers, answers: built === undefined ? [] : [built] })
   }
   return world

@@ -2,7 +2,13 @@
 // Afterwards the network can become timely, to see the height end. There is no clock: in the chaotic phase timers end
 // at random, and in a timely network only when nothing else is left to do.
 import assert from 'node:assert/strict'
-import { type HeightContext, type Output, step } from '../../../src/consensus/index.ts'
+import {
+  type CoreState,
+  type HeightContext,
+  type Output,
+  type RestoredHeight,
+  step,
+} from '../../../src/consensus/index.ts'
 import { thresholdsOf } from '../../../src/quorum/index.ts'
 import { RuleCheck } from '../../../src/simulation/checks/rules.ts'
 import type { Block, BlockId, FaultModel, Height, ValidatorIndex, View } from '../../../src/types/index.ts'
@@ -118,6 +124,12 @@ export class VotingWorld {
   /** Registers a valid block. */
   addBlock(block: Block): void {
     this.blocks.set(block.id, { block, isValid: true })
+  }
+
+  /** Tells the rule check what a core that was adopted has seen and signed so far. */
+  noteHistory(core: CoreState, saved: Omit<RestoredHeight, 'commitments'>): void {
+    const restored = { ...saved, commitments: [] }
+    this.#rules.onStep({ kind: 'start-height', context: core.context, restored }, [], core)
   }
 
   start(): void {
