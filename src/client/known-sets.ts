@@ -26,6 +26,9 @@ export class KnownSets {
   readonly #links: KnownLink[] = []
   /** The latest anchor. It saves a request if a caller passes the same block without its `nextValidatorsHash`. */
   #anchor: TrustedBlock | undefined
+  /** Height of the last anchor that links have led to. Only later links are fetched: forged ones may have started the
+   *  anchor's set too early, and the real link to that set would then be refused. */
+  #knownUpTo = 0
 
   constructor(trust: Trust, http: HttpOptions) {
     this.#trust = trust
@@ -82,7 +85,8 @@ export class KnownSets {
     let [before, trust] = [this.#trust, this.#trust]
     let links: KnownLink[] = []
     for (;;) {
-      const proof = await this.#changesAfter(node, (trust.sets.at(-1)?.from ?? 1) - 1)
+      const after = Math.max((trust.sets.at(-1)?.from ?? 1) - 1, this.#knownUpTo)
+      const proof = await this.#changesAfter(node, after)
       // A concurrent request may have fetched some of them.
       if (this.#trust !== before) {
         ;[before, trust, links] = [this.#trust, this.#trust, []]
@@ -95,6 +99,7 @@ export class KnownSets {
         links.push({ from: verdict.sets[at]?.from ?? 0, link })
       if (anchor === undefined || hasNextSet(trust, anchor)) {
         this.#links.push(...links.splice(0))
+        this.#knownUpTo = anchor?.height ?? this.#knownUpTo
         ;[before, this.#trust] = [trust, trust]
       } else if ((trust.sets.at(-1)?.from ?? 1) > anchor.height) return
     }

@@ -218,6 +218,12 @@ export class LightClient {
       if (answer === undefined) return
       const ours = this.#recent.get(answer.block.header.height)
       if (ours === undefined || ours === answer.block.id) return
+      if (!this.#areNextQuorum(answer.block.finality.signers))
+        throw new ClientError(
+          'bad-proof',
+          `${node} has another history, signed by validators that have since left`,
+          { node },
+        )
       const first = await this.#proofOf(answer.block.header.height, ours)
       if (first === undefined) return
       const { sets } = answer.proof as HeaderChainJson
@@ -234,6 +240,13 @@ export class LightClient {
       if (!(error instanceof ClientError)) throw error
       this.#onFailure(error)
     }
+  }
+
+  /** Whether these validators could sign the block after the tip. Former ones must not be able to stop this client. */
+  #areNextQuorum(signers: readonly number[]): boolean {
+    const { powers, thresholds } =
+      this.trust.sets.findLast(({ from }) => from <= this.#tip.height + 1) ?? this.trust
+    return signers.reduce((sum, signer) => sum + (powers[signer] ?? 0), 0) >= thresholds.quorum
   }
 
   /** The finality proof of a block that this client followed. The tip's is cached; earlier ones are fetched. */

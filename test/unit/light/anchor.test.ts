@@ -100,3 +100,27 @@ test('both verifiers hold a proof against the checkpoint, and say when nothing t
   assert.equal(verdicts(other, chain.headers(4, 8)), 'not-after-trusted')
   assert.equal(verdicts(other, chain.message(7)), 'not-after-trusted')
 })
+
+test('validators that have left cannot stop a light client with another block of their term', async () => {
+  const other = real(3)
+  const header = { ...other.blocks[2].header, view: 1 }
+  other.blocks[2] = { header, finalization: other.finalize(header) }
+  const failures: string[] = []
+  const light = new LightClient({
+    ...optionsOf(real(3), other),
+    onFailure: (error) => failures.push(error.message),
+  })
+  await light.nextHeaders()
+  await light.crossCheck()
+  assert.deepEqual(failures, ['http://1.test has another history, signed by validators that have since left'])
+})
+
+test('a forged link that starts the real set early does not keep a resumed client from later sets', async () => {
+  const chain = grown(12, { 4: replaced(4), 8: replaced(5) })
+  const first = new LightClient({ ...optionsOf(chain), pageBlocks: 7 })
+  await first.nextHeaders()
+  const light = new LightClient({ ...optionsOf(grown(3, { 1: replaced(4) }), chain), checkpoint: first.tip })
+  await light.nextHeaders()
+  assert.equal(light.trust.sets[1]?.from, 3)
+  assert.equal(light.tip.height, 12)
+})
