@@ -18,9 +18,6 @@ export interface BlockRepairOptions {
   readonly log: Log
 }
 
-/** Maximum number of peers to try for one block, because the reader is waiting. */
-const peersMax = 4
-
 /** Returns the function for `ChainReader.repair`, which refetches the block at a height. */
 export function createBlockRepair(options: BlockRepairOptions): (height: Height) => Promise<boolean> {
   const blockRepair = new BlockRepair(options)
@@ -51,7 +48,7 @@ class BlockRepair {
     const rules = (await storedRules(genesis, store))(height)
     const source = new PeerSource({ ...this.#options, roundsMax: 1 })
     const id = await unlessEnded(new Anchor({ ...this.#options, own: store, source }).idAt(height))
-    for (const { peerId: peer } of id === undefined ? [] : transport.peers().slice(0, peersMax)) {
+    for (const { peerId: peer } of id === undefined ? [] : transport.peers()) {
       const final = await askPeer(this.#options, { peer, what: `block ${height} again` }, async () => {
         const received = await askForBlock(this.#options, { peer, height, rules })
         if (received === undefined) return undefined

@@ -25,7 +25,8 @@ test('a damaged block is fetched again when it is read, from a peer that has the
   const repair = createBlockRepair({
     genesis: chain.genesis,
     transport: {
-      peers: () => ['liar', 'honest'].map((peerId) => ({ peerId: peerId as PeerId, validator: null })),
+      peers: () =>
+        [...Array(5).fill('liar'), 'honest'].map((peerId) => ({ peerId: peerId as PeerId, validator: null })),
       async *ask(peer) {
         asked.push(peer)
         yield blocks[peer]
@@ -53,7 +54,7 @@ test('a damaged block is fetched again when it is read, from a peer that has the
     assert.deepEqual(both, [whole, whole])
     assert.deepEqual(store.get(blockBatchKey(4, 0)), batch)
   }
-  assert.deepEqual([reported.length, asked.length], [3, 6], 'both readers share a request')
+  assert.deepEqual([reported.length, asked.length], [15, 18], 'both readers share a request')
 
   blocks = { liar: other, honest: other }
   await store.write([damages[0]], { sync: true })
