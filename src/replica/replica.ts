@@ -43,7 +43,7 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { store, sets, checkpoint, oldBlocks, trieSettings, log, openTrie = openStateTrie } = options
     const own = ownChain(store, oldBlocks)
-    if (checkpoint !== undefined) await requireCheckpoint(own, checkpoint)
+    if (checkpoint !== undefined) await requireCheckpoint(own, checkpoint, { isDamaged: own !== store })
     // Otherwise a node that rebuilds its database would follow links from validators that it has seen leave.
     const salvaged = own === store ? undefined : await lastSet(own)
     if (salvaged !== undefined) sets.trust(salvaged)
@@ -230,7 +230,7 @@ export class Replica {
     } = this.#parts
     synchrony?.stop()
     recovery?.stop()
-    this.stopSync()
+    for (const part of [this.#parts.sync, this.#parts.headerSource]) part.stop()
     for (const part of [gossipRepair, fetcher, handover, submissions, own, admission]) part.stop()
     await driver.stop()
     await work.stop()
@@ -240,10 +240,16 @@ export class Replica {
     await this.trie.close()
   }
 
-  /** Stops block sync. Call when state sync takes over and this replica is about to be replaced. */
-  stopSync(): void {
-    this.#parts.sync.stop()
-    this.#parts.headerSource.stop()
+  /** Appends no blocks and fetches no headers until the returned function is called. State sync relies on the last block
+   *  as its anchor, and would lose any later ones. */
+  async pauseSync(): Promise<() => void> {
+    const { work, headerSource } = this.#parts
+    headerSource.isPaused = true
+    const resume = await work.pause()
+    return () => {
+      headerSource.isPaused = false
+      resume()
+    }
   }
 
   /** Expected wait for a new message; undefined if the next block or two will drain the pool. */

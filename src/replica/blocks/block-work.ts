@@ -75,6 +75,7 @@ export class BlockWork {
   readonly #batches = new Map<BlockId, readonly Batch[]>()
   readonly #waiters = new Set<BatchWaiter>()
   #appending: Promise<unknown> = Promise.resolve()
+  #paused: Promise<void> | undefined
   #isStopped = false
 
   constructor(options: BlockWorkOptions) {
@@ -205,6 +206,17 @@ export class BlockWork {
     for (const waiter of this.#waiters) this.#finish(waiter, false)
   }
 
+  /** Resolves when no append is in progress. Later ones wait until the returned function is called. */
+  async pause(): Promise<() => void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#paused = promise
+    await this.#appending
+    return () => {
+      this.#paused = undefined
+      resolve()
+    }
+  }
+
   /** Resolves when no append is in progress. */
   async stop(): Promise<void> {
     this.#isStopped = true
@@ -316,6 +328,7 @@ export class BlockWork {
 
   /** Serializes actions. A storage failure is fatal, because the state on disk is then unknown. */
   #exclusively<T>(action: () => Promise<T>): Promise<T> {
+    if (this.#paused !== undefined) return this.#paused.then(() => this.#exclusively(action))
     const result = this.#appending.then(action)
     this.#appending = result.catch((error: unknown) => {
       if (!this.#isStopped) this.#options.onFatal(error)

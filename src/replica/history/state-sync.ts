@@ -14,7 +14,7 @@ import { Pauses } from './pauses.ts'
 export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own'> {
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
-  readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'stopSync'>
+  readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'pauseSync'>
   /** True on a node that prunes (`history: eras`). When far behind, such a node uses state sync even if it could
    *  replay every block from an archive peer. */
   readonly isWanted: boolean
@@ -58,17 +58,21 @@ export class StateSync {
 
   async #run(): Promise<void> {
     const { replica, onJoined, isWanted, pollIntervalMs = defaultPollIntervalMs } = this.#options
-    while (!this.#isBehind()) {
-      await this.#pauses.pause(pollIntervalMs)
-      if (this.#pauses.isStopped) return
-    }
-    replica.stopSync()
     // Peers may have pruned the era at which the damaged database starts. A node that prunes therefore alternates
     // between that era and the newest one.
-    for (let isOldWanted = true; ; isOldWanted = !isOldWanted || !isWanted) {
-      const height = await this.#collect(isOldWanted ? this.#oldBase : undefined)
+    for (let isOldWanted = true; !this.#pauses.isStopped; ) {
+      if (!this.#isBehind()) {
+        await this.#pauses.pause(pollIntervalMs)
+        continue
+      }
+      const best = (isOldWanted ? this.#oldBase : undefined) ?? replica.bestKnownHeight
+      const resume = await replica.pauseSync()
+      const height = await this.#collect(best)
       if (this.#pauses.isStopped) return
       if (height !== undefined) return onJoined(height)
+      // Former validators may have overstated the height. Block sync then has to do the rest.
+      resume()
+      isOldWanted = !isOldWanted || !isWanted
       await this.#pauses.pause(againMs)
     }
   }
@@ -89,10 +93,10 @@ export class StateSync {
     return replica.head.state.height < base ? base : undefined
   }
 
-  /** @param base last height before the era to join; defaults to the newest era.
+  /** @param best the era to join is that of the block after this height.
    *  @returns the height of the new database's last block; undefined if peers have pruned the required blocks, in which
    *  case the caller starts over. */
-  async #collect(base: Height | undefined): Promise<Height | undefined> {
+  async #collect(best: Height): Promise<Height | undefined> {
     const { openStore, replica, transport, old, log } = this.#options
     const onFault = (fault: string) => log.warn({ fault }, 'missing from the corrupted database')
     const store = await openStore()
@@ -101,7 +105,7 @@ export class StateSync {
         ...this.#options,
         ...(old === undefined ? {} : { transport: withDisk(old, { others: transport, onFault }) }),
         own: replica.ownChain,
-        bestHeight: () => base ?? replica.bestKnownHeight,
+        bestHeight: () => best,
       })
       return await this.#join.run(store)
     } catch (error) {

@@ -142,7 +142,8 @@ export function readLink(
   if (!header.ok) return header.reason
   if (!finalization.ok) return finalization.reason
   const { height, time, validatorsHash, nextValidatorsHash } = header.value
-  if (height < newestFrom) return 'known'
+  // The newest set may have come from a forged link that dates it earlier than this one does.
+  if (height < newestFrom || nextValidatorsHash === newest.set.hash) return 'known'
   if (validatorsHash !== newest.set.hash) return 'its header is of other validators'
   const { value } = finalization
   const isOfHeader =

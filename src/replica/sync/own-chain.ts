@@ -23,11 +23,17 @@ export function ownChain(store: OwnChain, damaged: OwnChain | undefined): OwnCha
 
 /** Compares the checkpoint with what the node's own blocks determine. If they end before it, `Anchor` does the rest.
  *  @throws OtherHistory */
-export async function requireCheckpoint(own: OwnChain, checkpoint: Checkpoint): Promise<void> {
+export async function requireCheckpoint(
+  own: OwnChain,
+  checkpoint: Checkpoint,
+  { isDamaged }: { readonly isDamaged: boolean },
+): Promise<void> {
   const { height, blockId, from, set } = checkpoint
   const id = height > own.tip.height ? undefined : own.recordedIdAt(height)
   if (id === blockId) return
   if (id !== undefined) throw new OtherHistory(checkpoint, `the local chain has ${id}`)
+  // A damaged database may have lost sets without a trace.
+  if (isDamaged) return
   // The block is pruned or still to come. Only the checkpoint's validators can have signed blocks in their term.
   const at = Math.min(Math.max(from, height), own.tip.height + 2)
   const stored = at < from ? undefined : await unlessUnreadable(() => own.readSets())

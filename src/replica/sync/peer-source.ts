@@ -31,6 +31,8 @@ const defaultRounds = 60
 const slowMs = 2_000
 
 export class PeerSource {
+  /** While set, no peer is asked. */
+  isPaused = false
   readonly #options: PeerSourceOptions
   /** Connected peers, in the order in which they are asked. */
   #order: readonly PeerId[] = []
@@ -75,7 +77,7 @@ export class PeerSource {
   async #inRounds<T>(what: string, round: () => Promise<T | undefined>): Promise<T> {
     const { clock, roundsMax = defaultRounds } = this.#options
     for (let rounds = 0; rounds < roundsMax; rounds += 1) {
-      const answer = await round()
+      const answer = this.isPaused ? undefined : await round()
       if (answer !== undefined) return answer
       if (this.#isStopped || rounds + 1 === roundsMax) break
       await new Promise<void>((resolve) => {

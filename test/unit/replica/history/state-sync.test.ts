@@ -35,7 +35,7 @@ async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> 
       bestKnownHeight: state.height,
       head: { state: { height: 0 } },
       sets: { newest: { ...newest, set: state.set } },
-      stopSync: quiet,
+      pauseSync: async () => quiet,
     },
     clock: {
       schedule: (_: number, action: () => void) => {
