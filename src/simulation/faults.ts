@@ -29,9 +29,6 @@ interface FaultOptions {
 
 type NodeFault = Extract<Fault, { readonly node: number }>
 
-/** The key prefix of the blocks' batches on a simulated disk. */
-const blockPrefix = Buffer.from(allOf('blockBatch').gte).toString('latin1')
-
 export class FaultInjector {
   readonly #options: FaultOptions
   readonly #gone = new Set<SimulatedNode>()
@@ -280,7 +277,7 @@ export class FaultInjector {
     const { random } = this.#options
     if (this.#gone.has(node)) return
     node.crash({ losesPower: false })
-    setAsideDamaged(node, lost, random)
+    setAsideDamaged(node, { lost, random, kinds: ['blockBatch'] })
     this.#rolledBack.add(node)
     node.start()
   }
@@ -336,10 +333,16 @@ export class FaultInjector {
   }
 }
 
-/** Makes a node that is down rebuild its database. @param lost the fraction of its batches that are unreadable. */
-export function setAsideDamaged({ disk, history }: SimulatedNode, lost: number, random: Random): void {
+/** Makes a node that is down rebuild its database.
+ *  @param lost the fraction of its entries of these `kinds` that are unreadable. */
+export function setAsideDamaged(
+  { disk, history }: SimulatedNode,
+  { lost, random, kinds }: { lost: number; random: Random; kinds: readonly Parameters<typeof allOf>[0][] },
+): void {
   const { values, pages } = disk.image()
-  const readable = [...values].filter(([key]) => !key.startsWith(blockPrefix) || !random.chance(lost))
+  const prefixes = kinds.map((kind) => Buffer.from(allOf(kind).gte).toString('latin1'))
+  const isLost = (key: string) => prefixes.some((prefix) => key.startsWith(prefix)) && random.chance(lost)
+  const readable = [...values].filter(([key]) => !isLost(key))
   disk.restore(emptyImage)
   history.repair({ values: new Map(readable), pages })
 }

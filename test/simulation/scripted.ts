@@ -85,3 +85,16 @@ export function crash(
 ): Fault {
   return { kind: 'crash', node, atMs, forMs, moment: 'now', skip: 0, losesPower: false, ...how }
 }
+
+/** A short run, and then a long-range attack on eight nodes. The seed also chooses the network. */
+export function longRangeAttack(seed: number): Scenario {
+  return scripted({
+    seed,
+    powers: Array(1 + (seed % 3)).fill(1),
+    faultModel: seed % 5 === 0 ? 'crash' : 'byzantine',
+    genesisRules: seed % 4 === 0 ? undefined : { protocol: 2, eraBlocks: 3 + (seed % 4) },
+    submissions: [sent(200, 0)],
+    healMs: 500,
+    longRangeVictims: 8,
+  })
+}

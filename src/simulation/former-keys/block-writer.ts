@@ -101,7 +101,9 @@ export class BlockWriter {
     const { height, set } = this.state
     const lease = set.eraBlocks > 0 ? { lastHeight: height + 1 } : {}
     const message =
-      typeof content === 'string' ? { data: Buffer.from(content), timestamp: height, ...lease } : content
+      typeof content === 'string'
+        ? { namespace: 'log', data: Buffer.from(content), timestamp: height, ...lease }
+        : content
     const author = identityOf(outsider)
     const bytes = encodeBatchBody(author.nodeKey, [message], set.limits)
     const input = signingInput({ kind: 'batch', genesisHash: genesis.hash, bytes })

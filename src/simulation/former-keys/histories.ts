@@ -1,5 +1,6 @@
 // The real history of a long-range attack, and the forgeries that the keys of its former validators allow.
 import { type FinalBlock, isListable } from '../../codec/index.ts'
+import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { Batch, Checkpoint, Height, SetPlan, ValidatorSet } from '../../types/index.ts'
 import { validatorsOf } from '../genesis.ts'
 import { newestProtocol, type SimulatedNode } from '../node.ts'
@@ -61,14 +62,22 @@ export async function realHistory(stage: Stage, first: readonly FinalBlock[]): P
   const incoming = random.between(1, 3)
   await grow(random.between(2, 12))
   for (let left = random.between(1, 3); left > 0; left--) {
-    // The last set has a new validator with so much power that the former ones are no quorum.
+    // Most validators of the last set are new.
     const isNew = (index: number) => (left === 1 ? index >= known : index === 0)
     const draw = (index: number) =>
       isNew(index) ? random.between(1, 3) : Number(random.chance(left === 1 ? 0.15 : 0.5))
     const powers = Array.from({ length: known + incoming }, (_, index) => draw(index))
-    await grow(random.between(2, 12), writer.request(planOf(writer.state.nextSet, powers, random)))
+    await grow(
+      left > 1 && random.chance(0.15) ? 80 : random.between(2, 12),
+      writer.request(planOf(writer.state.nextSet, powers, random)),
+    )
   }
-  await grow(random.pick([0, 0, 10, 30, 80]))
+  const doubled = tip.set.validators.map(({ power }) => 2 * power)
+  if (random.chance(0.3)) await grow(random.between(2, 12), writer.request(planOf(tip.set, doubled, random)))
+  await grow(random.pick([0, 15, 15, 30, 80]))
+  // State sync needs the ids of the blocks before an era, which only blocks of a chain with eras have.
+  const { eraBlocks, firstEra } = tip.set
+  if (eraBlocks > 0 && !common.genesis.eraBlocks) await grow(firstEra + eraLeadBlocks - tip.height)
   const current = membersOf(tip.set)
   const isFormer = (validator: number) => !current.includes(validator)
   const safeFrom = snapshots.findLastIndex(({ set }) => holdsQuorum(isFormer, set, common)) + 1
@@ -77,7 +86,7 @@ export async function realHistory(stage: Stage, first: readonly FinalBlock[]): P
 
 /** Often enables eras, short enough that a chain has several. */
 function planOf(set: ValidatorSet, powers: readonly number[], random: Random): SetPlan {
-  const eras = set.eraBlocks === 0 && random.chance(0.6)
+  const eras = set.eraBlocks === 0 && random.chance(0.3)
   const rules = eras ? { protocol: newestProtocol, eraBlocks: random.pick([4, 7, 12]) } : {}
   return { ...set, ...rules, validators: validatorsOf(powers) }
 }
@@ -97,30 +106,39 @@ export async function forgedHistory(stage: Stage, real: RealHistory): Promise<Hi
   const { common, random } = stage
   const { snapshots, isFormer, safeFrom, tip } = real
   const drawn = drawSnapshot(real, random)
-  const fork =
-    (random.chance(0.7) && snapshots[Math.min(drawn.height, safeFrom - random.between(1, 8))]) || drawn
+  const earlier = [random.between(0, safeFrom), safeFrom - random.between(1, 4)]
+  const fork = snapshots[random.pick([...earlier, ...earlier, safeFrom, safeFrom, drawn.height])] ?? drawn
   const node = await stage.serve(fork.image)
   const writer = new BlockWriter(node, common, isFormer)
   const isHeld = (set: ValidatorSet) => holdsQuorum(isFormer, set, common)
   let held = snapshots.findLast(({ height, set }) => height <= fork.height && isHeld(set))?.set
   const usurps = random.chance(0.7)
   const copyRate = random.pick([0, 0.5, 1])
-  const changeRate = random.pick([0, 0.05, 0.3])
+  const changeRate = random.pick([0, 0, 0.1])
+  // When it hands over to a real set that it does not control: early, on time, as late as possible, or never.
+  const handover = random.pick([
+    fork.height,
+    safeFrom - 1,
+    tip.height - 1,
+    tip.height - 1,
+    Infinity,
+    Infinity,
+  ])
   const stepMs = random.pick([1, 100, 60_000])
   const contentAt = (height: Height): readonly Batch[] => {
     const { nextSet } = writer.state
     const next = snapshots.find(({ set }) => set.number === nextSet.number + 1)
-    if (next?.from === height + 2 ? random.chance(copyRate) : random.chance(changeRate / 2))
-      if (next !== undefined) return [writer.request(next.set)]
-    if (random.chance(next?.from === height + 2 ? 0.7 : changeRate / 2)) {
-      const powers = nextSet.validators.map((_, index) => (isFormer(index) ? random.between(1, 3) : 0))
-      if (powers.some(Boolean)) return [writer.request(planOf(next?.set ?? nextSet, powers, random))]
-    }
+    const isDue = next?.from === height + 2
+    if (next !== undefined && (isHeld(next.set) ? isDue && random.chance(copyRate) : height >= handover))
+      return [writer.request(next.set)]
+    const powers = nextSet.validators.map((_, index) => (isFormer(index) ? random.between(1, 3) : 0))
+    if (powers.some(Boolean) && random.chance(isDue && isHeld(next.set) ? 1 : changeRate))
+      return [writer.request(planOf(next?.set ?? nextSet, powers, random))]
     const copied = real.blocks.get(height)?.batches.filter((batch) => isListable(writer.state.set, batch))
     return random.pick([[], [writer.batchOf('forged')], (random.chance(copyRate) && copied) || []])
   }
   const blocks = new Map([...real.blocks].slice(0, fork.height))
-  const last = random.pick([fork.height, safeFrom, tip.height, tip.height + 25]) + random.between(-3, 8)
+  const last = random.pick([safeFrom - 3, tip.height, tip.height, tip.height + 15]) + random.between(0, 8)
   for (let height = fork.height + 1; height <= Math.max(fork.height + 1, last); height++) {
     const { set, time } = writer.state
     if (isHeld(set)) held = set

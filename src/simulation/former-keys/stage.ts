@@ -4,7 +4,7 @@ import { SimulatedNode } from '../node.ts'
 import type { Common } from '../process.ts'
 import { identityOf } from '../schemes.ts'
 import type { DiskImage } from '../world/disk.ts'
-import type { Random } from '../world/random.ts'
+import { Random } from '../world/random.ts'
 import { Scheduler } from '../world/scheduler.ts'
 
 /** An identity that is in no validator set. */
@@ -14,9 +14,12 @@ const ignore = () => undefined
 
 export class Stage {
   readonly common: Common
+  /** Draws the histories and what operators do. */
   readonly random: Random
+  /** Draws what depends on the order of events, so that a change to the node leaves the rest of a seed as it is. */
+  readonly noise: Random
 
-  constructor(common: Common, random: Random) {
+  constructor(common: Omit<Common, 'delegations' | 'hasImmediateTries' | 'scheduler'>, seed: number) {
     const settings = { ...common.settings, emptyBlockIntervalMs: 0, statusIntervalMs: 500 }
     this.common = {
       ...common,
@@ -25,16 +28,18 @@ export class Stage {
       hasImmediateTries: true,
       scheduler: new Scheduler(),
     }
-    this.random = random
+    this.random = Random.stream(seed, 'former keys')
+    this.noise = Random.stream(seed, 'former keys, noise')
   }
 
   /** Advances virtual time until the script has ended. */
-  async play(script: () => Promise<void>): Promise<void> {
+  async play<T>(script: () => Promise<T>): Promise<T> {
     let isDone = false
     const playing = script().finally(() => {
       isDone = true
     })
     await Promise.all([playing, this.common.scheduler.runUntil(Number.MAX_SAFE_INTEGER, () => isDone)])
+    return playing
   }
 
   /** Waits for `ms`, or until a condition holds. */
@@ -48,7 +53,7 @@ export class Stage {
     number: number,
     events: Partial<ConstructorParameters<typeof SimulatedNode>[0]['events']> = {},
   ): SimulatedNode {
-    const { common, random } = this
+    const { common, noise: random } = this
     return new SimulatedNode({
       ...{ number, validator: number, peerId: peerIdOfNode(number), identity: identityOf(number) },
       ...{ common, random, pageRandom: random, trieRandom: random },
