@@ -183,7 +183,7 @@ test('the Python verifier accepts no forged proof under a checkpoint', { skip: l
     const cases = [...forgedProofs(world, 20), real]
     const verdicts = python(cases.map(({ anchor, proof }) => [genesis, [anchor], [proof]]))
     assert.ok(verdicts.at(-1)?.ok, verdicts.at(-1)?.output)
-    for (const [at, { anchor, proof }] of cases.slice(0, -1).entries())
+    for (const [at, { anchor }] of cases.slice(0, -1).entries())
       assert.ok(
         !there(verdicts[at]).ok,
         `seed ${world.seed}, checkpoint ${anchor.height}: ${verdicts[at]?.output}`,
