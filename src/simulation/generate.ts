@@ -38,13 +38,24 @@ export interface GenerateOptions {
 
 /** One seed in this many uses the real signatures and VRF. */
 const realCryptoEvery = 10
+/** One seed in this many ends with a long-range attack, if its chain can change validators. If the caller names that
+ *  group of faults, every seed does. */
+const longRangeEvery = 5
+const longRangeVictims = 6
+/** A change request must fit in one message. */
+const requestLimits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
 /** The fraction of runs with validator set changes. */
 const changesShare = 0.5
 
 export function generateScenario(options: GenerateOptions): Scenario {
-  const scenario = plainScenarioOf(options)
-  const hasCombinedScenarios = (options.faults ?? faultGroups).includes('seams') && options.lies === undefined
-  return hasCombinedScenarios ? withCombinedScenarios(scenario, options) : scenario
+  const { seed, faults, lies } = options
+  const plain = plainScenarioOf(options)
+  const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
+  const scenario = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
+  const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
+  const canChange =
+    takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
+  return isAttacked && canChange ? { ...scenario, longRangeVictims } : scenario
 }
 
 function plainScenarioOf(options: GenerateOptions): Scenario {
@@ -84,8 +95,8 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   const hasChanges =
     groups.includes('validators') && takesRequests(faultModel) && changing.chance(changesShare)
   const incoming = hasChanges ? changing.between(0, 3) : 0
-  // A change request must fit in one message.
-  const firstLimits = hasChanges ? { ...limits, maxMessageBytes: 4_096, maxBatchBytes: 8_192 } : limits
+  const firstLimits =
+    hasChanges || options.faults?.includes('former-keys') ? { ...limits, ...requestLimits } : limits
   const rising = Random.stream(seed, 'limits')
   const upgrade = Random.stream(seed, 'upgrade')
   const genesisRules = genesisRulesOf(Random.stream(seed, 'genesis'), hasChanges)
