@@ -6,7 +6,16 @@ import type { Random } from './world/random.ts'
 
 /** The fault groups to which a run can be restricted. `validators`: validator set changes. `scenarios`: feature
  *  interactions (combined-scenarios/). */
-export const faultGroups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams', 'former-keys'] as const
+export const faultGroups = [
+  'network',
+  'crash',
+  'disk',
+  'clock',
+  'liars',
+  'validators',
+  'seams',
+  'former-keys',
+] as const
 export type FaultGroup = (typeof faultGroups)[number]
 
 interface FaultRules {
