@@ -102,6 +102,7 @@ test('the last release and this one read the same replies of each other', { skip
   assert.equal(one.status.finalHeight, height)
   assert.deepEqual([one.blocks.length, one.batches.length, one.ids.length], [height, 16, height - planned])
   assert.equal(one.sets.links.length, 1)
+  assert.deepEqual(one.view, [])
   for (const other of replies.slice(1)) assert.deepEqual(other, one)
 })
 
@@ -125,7 +126,8 @@ async function repliesTo(own: PeerStatus, ask: (name: RequestName, request: unkn
     batches: await ask('batches', { wanted, pushed: [] }),
     ids: await all(ask('ids', { from: finalHeight, count: 256 })),
     sets: await ask('sets', 0),
-    view: (await ask('view', { holding, pushed: [] })).length >= 0,
+    // Each node is a follower, so it holds nothing above its tip.
+    view: await ask('view', { holding, pushed: [] }),
   }
 }
 

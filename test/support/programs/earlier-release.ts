@@ -7,7 +7,7 @@ import { tempDir } from '../scope.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-export const lastRelease = '1479cd204dc58a7d6aa654c65ad1ff879aaab644'
+export const lastRelease = '123d01bf3617a2380bfb58c3ea5699fcf636bf53'
 
 /** Whether the history lacks the commit, as in a shallow clone or without git. */
 export function isCommitMissing(commit: string): boolean {

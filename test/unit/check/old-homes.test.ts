@@ -1,6 +1,6 @@
 // Homes that released builds wrote open whole. Each fixture is from a network of four: one node was stopped, and later
 // killed with a message in its pool. The same build made the views and proofs. Format 5 is of 813448a, format 6 of 329b430,
-// where a validator had left and eras had begun, format 7 of 1479cd2.
+// where a validator had left and eras had begun, format 7 of 1479cd2, and format 8 of 123d01bf, with a value file.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -49,7 +49,7 @@ function unpack(t: TestContext, old: OldHomes, state: 'stopped' | 'killed'): str
   return home
 }
 
-for (const format of [5, 6, 7]) {
+for (const format of [5, 6, 7, 8]) {
   const packed = readFileSync(new URL(`../../data/homes-of-format-${format}.json.gz`, import.meta.url))
   const old = JSON.parse(gunzipSync(packed).toString()) as OldHomes
 
