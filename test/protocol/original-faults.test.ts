@@ -68,8 +68,8 @@ describe('one validator could sign two blocks of a height, and the lowest won', 
       bytes: encodeVoteBody({ kind: 'notarize', height: 1, view: 0, blockId: blockId(digit) }),
       signature: new Uint8Array(64),
     })
-    assert.equal(conflictOf(payload('a'), payload('b')), 'notarizes')
-    assert.equal(conflictOf(payload('a'), payload('a')), undefined)
+    assert.equal(conflictOf(payload('a'), payload('b'), 'byzantine'), 'notarizes')
+    assert.equal(conflictOf(payload('a'), payload('a'), 'byzantine'), undefined)
   })
 })
 
