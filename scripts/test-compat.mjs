@@ -1,5 +1,6 @@
 // `npm run test:compat [-- --changed] [-- NAME…]`: runs the tests of test/compat/manifest.mjs, and records the hash of
-// each one's inputs when it passes without a skip. `--print-apt` only prints the Debian packages that they need.
+// each one's inputs, and the commit, when it passes without a skip. `--print-apt` only prints the Debian packages that
+// they need.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -42,14 +43,14 @@ export async function runCompat(args) {
       hash: hashOf(file, compatTests[name], openApi),
     }
   })
-  const due = named.filter(({ id, hash }) => !args.includes('--changed') || record[id] !== hash)
+  const due = named.filter(({ id, hash }) => !args.includes('--changed') || record[id]?.inputs !== hash)
   const packagesOf = (kind) => [...new Set(due.flatMap((test) => test[kind] ?? []))]
   if (args.includes('--print-apt')) {
     console.log(packagesOf('apt').join(' '))
     return 0
   }
-  for (const { file } of named.filter((test) => !due.includes(test)))
-    console.log(`not run: ${file} has passed with these inputs`)
+  for (const { id, file } of named.filter((test) => !due.includes(test)))
+    console.log(`not run: ${file} passed with these inputs at ${describeCommit(record[id].commit)}`)
 
   const path = [
     installFromPyPI(packagesOf('pip')),
@@ -67,13 +68,21 @@ export async function runCompat(args) {
   )
   for (const { file } of uncommitted)
     console.log(`not recorded: ${file} tests HEAD, but its inputs differ from it`)
+  const commit = outputOf('git', ['rev-parse', '--short=12', 'HEAD']).trim()
   const onResult = (test, { failures, skipped }) => {
     if (failures.length > 0) delete record[test.id]
-    else if (skipped.length === 0 && !uncommitted.includes(test)) record[test.id] = test.hash
-    writeFileSync(recordFile, `${JSON.stringify(record, known, 2)}\n`)
+    else if (skipped.length === 0 && !uncommitted.includes(test))
+      record[test.id] = { inputs: test.hash, commit }
+    writeFileSync(recordFile, `${JSON.stringify(record, [...known, 'inputs', 'commit'], 2)}\n`)
   }
   await run.runLanes({ networks: due, networksAtOnce: 2, onResult })
   return run.finish()
+}
+
+/** The commit and its age. The inputs leave out most of src/, so an old pass says less about today's node. */
+function describeCommit(commit) {
+  const { status, stdout } = spawnSync('git', ['rev-list', '--count', `${commit}..HEAD`], { cwd: root })
+  return `${commit}, ${status === 0 ? `${Number(stdout)} commits ago` : 'which is not in this history'}`
 }
 
 /** SHA-256 of a test's file, its entry in the manifest, and its inputs in the working tree. */
