@@ -57,8 +57,12 @@ function formatLicences(packages) {
 
 /** Has no timestamp or serial number, so that builds are reproducible. */
 function createSbom(packages) {
-  const application = createComponent(readManifest(), 'application')
-  const components = packages.map((each) => createComponent(each, 'library'))
+  // DISEQ is in no registry, where its name may belong to another package.
+  const application = createComponent(readManifest(), 'application', 'generic')
+  const components = [
+    ...packages.map((each) => createComponent(each, 'library', 'npm')),
+    ...nativeLibraries().map((each) => createComponent(each, 'library', 'generic')),
+  ]
   return {
     bomFormat: 'CycloneDX',
     specVersion: '1.5',
@@ -69,7 +73,20 @@ function createSbom(packages) {
   }
 }
 
-function createComponent({ name, version, license }, type) {
-  const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`
+/** The C and C++ libraries in the prebuilt binaries of `level` and `sodium-native`. */
+function nativeLibraries() {
+  const read = (path) => readFileSync(join(root, 'node_modules', path), 'latin1')
+  const [, leveldb] = read('classic-level/deps/leveldb/leveldb.gyp').match(/"ldbversion": "([\d.]+)"/)
+  const [, sodiumCommit] = read('sodium-native/CMakeLists.txt').match(/libsodium#(\w+)/)
+  return [
+    { name: 'leveldb', version: leveldb, license: 'BSD-3-Clause' },
+    // Its copy in classic-level states no reliable version.
+    { name: 'snappy', license: 'BSD-3-Clause' },
+    { name: 'libsodium', version: sodiumCommit, license: 'ISC' },
+  ]
+}
+
+function createComponent({ name, version, license }, type, ecosystem) {
+  const purl = `pkg:${ecosystem}/${name.replace('@', '%40')}${version === undefined ? '' : `@${version}`}`
   return { type, 'bom-ref': purl, name, version, purl, licenses: [{ expression: license }] }
 }

@@ -77,11 +77,16 @@ test('the SBOM lists every dependency and all bundled code, and each bundled pac
   skip,
 }, () => {
   const dist = join(shipped, 'dist')
-  const { bomFormat, components } = readJson(dist, 'sbom.cdx.json')
+  const { bomFormat, metadata, components } = readJson(dist, 'sbom.cdx.json')
   assert.equal(bomFormat, 'CycloneDX')
-  const ids = new Set<string>(
-    components.map(({ name, version }: Record<string, string>) => `${name} ${version}`),
+  assert.match(metadata.component.purl, /^pkg:generic\/diseq@/)
+  const of = (ecosystem: string): Record<string, string>[] =>
+    components.filter(({ purl }: { purl: string }) => purl.startsWith(`pkg:${ecosystem}/`))
+  assert.deepEqual(
+    of('generic').map(({ name }) => name),
+    ['leveldb', 'snappy', 'libsodium'],
   )
+  const ids = new Set(of('npm').map(({ name, version }) => `${name} ${version}`))
   const idsOf = (folder: string) =>
     Object.entries(readJson(folder, 'package.json').dependencies).map((entry) => entry.join(' '))
   // esbuild names the source of each piece of code in a comment.
