@@ -15,13 +15,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The upgrade tests take earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v5
         with:
           node-version: 24
       # As root, for network namespaces and system packages.
-      - run: sudo env "PATH=$PATH" CI=true .ci/soak
+      - run: sudo env "PATH=$PATH" CI=true CHROMIUM_PATH=/usr/bin/google-chrome .ci/soak
