@@ -60,7 +60,9 @@ function sectionsOf(command: Command, before: string): string[] {
   return [`## ${usage.join(' ')}\n\n${capital(command.description())}.\n\n| | |\n| --- | --- |\n${table}\n`]
 }
 
-function descriptionOf({ description, mandatory, defaultValue, envVar, argChoices }: Option): string {
+function descriptionOf(option: Option): string {
+  const { description, mandatory, envVar, argChoices } = option
+  const defaultValue = option.defaultValueDescription ?? option.defaultValue
   const notes = [
     ...(mandatory ? ['required'] : []),
     ...(argChoices === undefined ? [] : [`one of ${argChoices.join(', ')}`]),

@@ -10,38 +10,28 @@ import type {
   View,
 } from '../types/index.ts'
 
-export const signingCodes = [
-  /** Signing normally. */
-  'signing',
-  /** Signing, but last in the leader order: the chain holds evidence that it double-signed. */
-  'convicted',
-  /** The node is a follower. */
-  'follows',
-  'catching-up',
-  'record-missing',
-  'record-older',
-  /** Signing stopped because the node saw a signature by its key that it did not make. */
-  'used-elsewhere',
-  /** Asking other validators for its previous signatures; too few have responded. */
-  'awaits-others',
-  /** Its signing record allows signing only from a later height. */
-  'awaits-height',
-  'blocks-missing',
-  /** Its remote signer is unreachable. */
-  'signer-away',
-  /** Standby for failover: its remote signer is serving another node. */
-  'stands-by',
-  /** Synchronous model only: it was paused or disconnected, and is checking with the other validators first. */
-  'away',
-  /** Synchronous model only: two blocks are final at one height. */
-  'forked',
-  /** The chain uses a newer protocol than its release supports. */
-  'outdated',
-  /** Other validators only: offline, or its signature is missing from recent blocks. */
-  'absent',
-  /** Other validators only: too few blocks to tell. */
-  'unknown',
-] as const
+/** What each code of `SigningView` means. */
+export const signingCodeMeanings = {
+  signing: 'signing normally',
+  convicted: 'signing, but last in the leader order, because the chain holds evidence that it double-signed',
+  follows: 'not a validator',
+  'catching-up': 'behind its peers',
+  'record-missing': 'its signing record is missing',
+  'record-older': 'its signing record is stale',
+  'used-elsewhere': 'another process is signing with its key',
+  'awaits-others': 'asking peers for its previous signatures',
+  'awaits-height': 'signs from a later block',
+  'blocks-missing': 'its database lacks blocks that it signed, and no other validator has them',
+  'signer-away': 'its remote signer is unreachable',
+  'stands-by': 'a standby, whose remote signer is serving another node',
+  away: 'in the synchronous model, checking with the other validators after a pause or a disconnection',
+  forked: 'in the synchronous model, two blocks are final at one height',
+  outdated: 'the chain uses a newer protocol than its release supports',
+  absent: 'another validator that is offline, or whose signature is missing from recent blocks',
+  unknown: 'another validator, with too few blocks to tell',
+} as const
+
+export const signingCodes = Object.keys(signingCodeMeanings) as (keyof typeof signingCodeMeanings)[]
 
 /** Whether a validator is signing, and if not, why. */
 export interface SigningView {

@@ -1,7 +1,7 @@
 // The named schemas that routes refer to. The same objects both validate and document input.
 import { faultModels, maxNamespaceBytes } from '../../codec/index.ts'
 import { problemCodes } from '../errors.ts'
-import { notReadyCodes, phases, signingCodes, warningCodes } from '../ports.ts'
+import { notReadyCodes, phases, signingCodeMeanings, signingCodes, warningCodes } from '../ports.ts'
 import {
   base64,
   hexHash,
@@ -249,14 +249,9 @@ const signing = objectOf(
     code: {
       type: 'string',
       enum: signingCodes,
-      description:
-        'signing; convicted: signing, but last in the leader order, because the chain holds evidence ' +
-        'that it double-signed; follows: not a validator; catching-up; record-missing, record-older: ' +
-        'its signing record is missing or stale; used-elsewhere: another process is signing with its ' +
-        'key; awaits-others: asking peers for its previous signatures; awaits-height: signs from a ' +
-        'later block; blocks-missing: its database lacks blocks that it signed, and no other validator ' +
-        'has them; absent: its signature is missing from recent blocks; unknown: too few blocks to ' +
-        'tell.',
+      description: `${Object.entries(signingCodeMeanings)
+        .map(([code, meaning]) => `${code}: ${meaning}`)
+        .join('; ')}.`,
     },
     reason: { ...text, description: 'A human-readable explanation of the code.' },
     obstacle: {
