@@ -195,7 +195,7 @@ function greeting(network: Testnet, addresses: readonly string[], height: number
     '',
     `Explorer  ${first}/`,
     `Try this  ${ownCommand()} send --wait${node} "hello"`,
-    `or        curl ${first}/schedule -H 'content-type: application/json' -d '{"data":[1,2,3],"timestamp":0}'`,
+    `or        curl ${first}/v1/messages -H 'content-type: application/json' -d '{"data":"aGVsbG8="}'`,
     `Rollups   ${blobApisOf(network).slice(0, 4).join(' ')}`,
     'Stop      Ctrl-C',
     '',
