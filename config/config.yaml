@@ -14,7 +14,7 @@
 #internalHttp: off
 
 # Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it
-# to the rollup's machines. off: disabled. (DISEQ_BLOB_API)
+# to the rollup's machines or use accounts. off: disabled. (DISEQ_BLOB_API)
 #blobApi: off
 
 # Addresses to listen on for peers. A machine without IPv6 skips the IPv6 address. (DISEQ_P2P)
@@ -37,7 +37,7 @@
 #persistentPeers: []
 
 # Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for
-# untrusted peers. (DISEQ_ALLOWLIST)
+# untrusted peers. A running node reloads it from config.yaml. (DISEQ_ALLOWLIST)
 #allowlist: []
 
 # Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are
@@ -47,6 +47,10 @@
 # Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).
 # (DISEQ_PERMISSIONED)
 #permissioned: off
+
+# Whether the node refuses to start without accounts.yaml (docs/run/accounts.md). "diseq accounts add" turns
+# it on. (DISEQ_REQUIRE_ACCOUNTS)
+#requireAccounts: off
 
 # Peer exchange. off: the node dials only its bootstrap and persistent peers, and shares no address, not even
 # its own. (DISEQ_PEX)

@@ -76,6 +76,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A peer of the permissioned node {{ $labels.instance }} accepts connections from anybody"
+      - alert: DiseqReloadFailed
+        expr: diseq_node_warning{code="reload-failed"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "accounts.yaml or config.yaml of {{ $labels.instance }} is invalid or missing"
+      - alert: DiseqWritesNotAccepted
+        expr: diseq_node_warning{code="writes-not-accepted"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "No validator admits the oldest messages of the follower {{ $labels.instance }}"
       - alert: DiseqDelaysNearBound
         expr: diseq_node_warning{code="delays-near-bound"} == 1
         labels: { severity: warning }

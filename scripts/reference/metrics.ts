@@ -9,6 +9,7 @@ const groups = [
   ['batch', 'Time to finality'],
   ['consensus', 'Consensus'],
   ['pool', 'Pool'],
+  ['account', 'Accounts'],
   ['sealed', 'Sealed messages'],
   ['network', 'Peers'],
   ['sync', 'Block sync'],

@@ -53,9 +53,9 @@ export class Caller {
     return { code, reason: `${who} may not ${textOf(action)}.` }
   }
 
-  /** Calls `listener` if the caller loses a right. Returns the function that stops watching. */
-  whenDenied(need: Need, listener: () => void): () => void {
-    return this.#accounts.onChange(() => this.allows(need) || listener())
+  /** Calls `listener` if the caller loses one of these rights. Returns the function that stops watching. */
+  whenDenied(needs: readonly Need[], listener: () => void): () => void {
+    return this.#accounts.onChange(() => needs.every((need) => this.allows(need)) || listener())
   }
 }
 

@@ -4,6 +4,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Accounts, Caller, Need } from '../accounts/index.ts'
 import { linesType } from './body-type.ts'
 import { ApiError } from './errors.ts'
+import { closeWhenDenied } from './waiting.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -40,11 +41,7 @@ export function enforceRights(app: FastifyInstance, accounts: Accounts): void {
     const lacking = needs.find((need) => !caller.allows(need))
     if (lacking === 'write' && mayBeReserved(request)) return done()
     if (lacking !== undefined) return done(denied(caller, lacking))
-    for (const need of needs)
-      reply.raw.once(
-        'close',
-        caller.whenDenied(need, () => reply.raw.destroy()),
-      )
+    closeWhenDenied(reply.raw, caller, needs)
     done()
   })
   // A shared cache would serve the response to anybody.

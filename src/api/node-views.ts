@@ -149,6 +149,11 @@ export const warningCodes = [
   /** Only on a permissioned node. */
   'open-peer',
   'former-validator-allowed',
+  /** accounts.yaml or config.yaml has become invalid or is missing. */
+  'reload-failed',
+  'accounts-bypassed',
+  /** Only on a follower. */
+  'writes-not-accepted',
 ] as const
 
 export interface WarningView {

@@ -1,6 +1,7 @@
 // Long polling: requests that wait for finality or for pool capacity. Every wait ends on timeout, client disconnect or
 // server shutdown, and the number of waits is bounded.
 import type { ServerResponse } from 'node:http'
+import type { Caller, Need } from '../accounts/index.ts'
 import type { MessageId } from '../types/index.ts'
 import type { FinalBlockEvent, MessageState, SubmissionPort } from './ports.ts'
 
@@ -39,6 +40,20 @@ export class Waits {
     this.#isClosed = true
     for (const end of this.#open) end()
   }
+}
+
+/** Closes a response's connection if its caller loses one of these rights before the response is complete. */
+export function closeWhenDenied(response: ServerResponse, caller: Caller, needs: readonly Need[]): void {
+  const watch = (): void => {
+    if (!needs.every((need) => caller.allows(need))) response.socket?.destroy()
+    response.once(
+      'close',
+      caller.whenDenied(needs, () => response.destroy()),
+    )
+  }
+  // A pipelined response gets no `close` event until it has the socket.
+  if (response.socket === null) response.once('socket', watch)
+  else watch()
 }
 
 /** A FIFO queue of requests that wait for the same resource. Only the head of the queue retries. */

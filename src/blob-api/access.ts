@@ -29,11 +29,11 @@ export function whileAllowed(
   requireRights(call)
   return (async function* () {
     // The accounts may have changed before the first value is asked for.
-    const watches = requireRights(call).map((need) => call.caller?.whenDenied(need, () => lost.abort()))
+    const unwatch = call.caller?.whenDenied(requireRights(call), () => lost.abort())
     try {
       yield* values
     } finally {
-      for (const end of watches) end?.()
+      unwatch?.()
     }
   })()
 }

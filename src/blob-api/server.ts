@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { Accounts, type Caller } from '../accounts/index.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
+import { closeWhenDenied } from '../api/waiting.ts'
 import type { CallHandler } from './calls.ts'
 import { noSampling, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
@@ -76,7 +77,7 @@ export class BlobServer {
         return void socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\n\r\n`)
       socket.once(
         'close',
-        client.caller.whenDenied('chain', () => socket.destroy()),
+        client.caller.whenDenied(['chain'], () => socket.destroy()),
       )
       this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#greet(upgraded, client))
     })
@@ -169,10 +170,7 @@ export class BlobServer {
       if (refusal.status === 401) response.setHeader('www-authenticate', 'Bearer realm="DISEQ"')
       return void send(refusal.status, errorText(noId, new RpcError(refusal.reason)))
     }
-    response.once(
-      'close',
-      client.caller.whenDenied('chain', () => response.destroy()),
-    )
+    closeWhenDenied(response, client.caller, ['chain'])
     const gone = new AbortController()
     response.once('close', () => gone.abort())
     try {

@@ -1,5 +1,6 @@
 // The credentials of a command. They are taken from its URLs, options and environment before it runs, and attached by
 // the process's fetch, so that no command ever holds a secret that it could print.
+import { readFileSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import {
   type NodeAddress,
@@ -9,6 +10,7 @@ import {
   withCredentials,
   withoutCredentials,
 } from '../client/credentials.ts'
+import { homePaths } from '../home/home-paths.ts'
 import { plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
@@ -24,6 +26,7 @@ interface Options {
 
 /** By URL prefix. */
 const known = new Map<string, ParsedNode>()
+let commandCount = 0
 /** The process's own fetch and the one below the credentials; undefined until there are any. */
 let fetches: { readonly original: typeof fetch; transport: typeof fetch } | undefined
 
@@ -42,16 +45,29 @@ export function takeCredentials(node: NodeAddress): string {
   return parsed.url
 }
 
+/** Uses the token that a running node with accounts has left in its home, if this user may read it. */
+export function takeTokenOfHome(home: string, url: string): void {
+  try {
+    takeCredentials({ url, token: readFileSync(homePaths(home).token, 'utf8') })
+  } catch {
+    // The node will say whether it needs one.
+  }
+}
+
 /** The Authorization header for a node, for requests that bypass fetch. */
 export function authorizationOf(url: string): string | undefined {
   return known.get(prefixOf(url))?.authorization
 }
 
-/** Call when the command has ended. */
-export function forgetCredentials(): void {
-  known.clear()
-  if (fetches !== undefined) globalThis.fetch = fetches.original
-  fetches = undefined
+/** Call before a command, and call the result after it. Commands that overlap in one process share credentials. */
+export function keepCredentials(): () => void {
+  commandCount += 1
+  return () => {
+    if (--commandCount > 0) return
+    known.clear()
+    if (fetches !== undefined) globalThis.fetch = fetches.original
+    fetches = undefined
+  }
 }
 
 function replaceFetch(transport?: typeof fetch): void {

@@ -84,7 +84,7 @@ function hintFor(error: ClientError): string {
     case 'other-chain':
       return '; omit the position to follow that chain, or choose a node of the other network with --node'
     case 'refused':
-      return error.status === 401 ? ' (see --token-file, or put USER:PASSWORD@ in the URL)' : ''
+      return error.status === 401 ? ' (set DISEQ_TOKEN, or put USER:PASSWORD@ in the URL)' : ''
     case 'timeout':
     case 'failed':
       return ''

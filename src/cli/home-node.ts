@@ -6,6 +6,7 @@ import { formatHostPort, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { folder } from './command.ts'
+import { takeTokenOfHome } from './credentials.ts'
 import { Failure } from './errors.ts'
 import { requireHome } from './home-folder.ts'
 
@@ -17,8 +18,9 @@ const timeoutMs = 3_000
 export function askNodeOfHome(command: Command): Command {
   return command.hook('preAction', async (called) => {
     const { home } = called.opts<{ readonly home?: string }>()
-    if (home === undefined || called.getOptionValueSource('node') !== 'default') return
-    await useNodeOfHome(called, home)
+    if (home === undefined) return
+    useTokenOfHome(home)
+    if (called.getOptionValueSource('node') === 'default') await useNodeOfHome(called, home)
   })
 }
 
@@ -30,6 +32,7 @@ export function addHomeOfNode(command: Command): Command {
     const { home, node } = called.opts<{ readonly home?: string; readonly node: string }>()
     if (home === undefined) return
     requireHome(home)
+    useTokenOfHome(home)
     const source = called.getOptionValueSource('node')
     if (source === 'cli' || (source === 'env' && (await isNodeOf(home, node)) === true)) return
     await useNodeOfHome(called, home)
@@ -43,6 +46,11 @@ export function addressOfHome(home: string, env: Readonly<Record<string, string 
   const recorded = existsSync(address) ? readFileSync(address, 'utf8').trim() : ''
   const url = URL.canParse(recorded) ? recorded : `http://${formatHostPort(loadConfig({ home, env }).http)}`
   return url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')
+}
+
+/** The token goes only to the address that the running node has recorded. */
+export function useTokenOfHome(home: string): void {
+  if (existsSync(homePaths(home).token)) takeTokenOfHome(home, addressOfHome(home))
 }
 
 /** Also checks the node's identity, because another node may have taken the port of a stopped one. @throws Failure */

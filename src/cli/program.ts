@@ -2,7 +2,7 @@
 import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
 import { type Context, defaultNode } from './command.ts'
-import { addCredentialOptions, forgetCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
+import { addCredentialOptions, keepCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import { keepOwner } from './home-owner.ts'
@@ -32,6 +32,7 @@ const commands = {
   validators: async () => (await import('./commands/validators.ts')).addValidatorsCommand,
   testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
   start: async () => (await import('./commands/start.ts')).addStartCommand,
+  accounts: async () => (await import('./commands/accounts.ts')).addAccountsCommand,
   check: async () => (await import('./commands/check.ts')).addCheckCommand,
   inspect: async () => (await import('./commands/inspect.ts')).addInspectCommand,
   signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
@@ -52,6 +53,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
   const note = (line: string) => terminal.note(formatOutput(line))
   const silence = new Silence({ ...terminal, print, note })
   const context: Context = { terminal: silence.terminal, exitCode: exitCodes.done }
+  const forgetCredentials = keepCredentials()
   let call: Call | undefined
   try {
     const program = await makeProgram(context, args[0])

@@ -51,7 +51,7 @@ const options = {
   }),
   blobApi: option(hostPortOrOff, undefined, listening, {
     description:
-      "Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it to the rollup's machines. off: disabled.",
+      "Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it to the rollup's machines or use accounts. off: disabled.",
     isPerNode: true,
   }),
   p2p: option(listenAddresses, ['/ip4/0.0.0.0/tcp/9080', '/ip6/::/tcp/9080'], listening, {
@@ -75,7 +75,7 @@ const options = {
   }),
   allowlist: option(peerIds, [], peers, {
     description:
-      'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers.',
+      'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers. A running node reloads it from config.yaml.',
   }),
   privatePeerIds: option(peerIds, [], peers, {
     description:
@@ -85,6 +85,10 @@ const options = {
   permissioned: option(oneOf(['off', 'on']), 'off', peers, {
     description:
       'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).',
+  }),
+  requireAccounts: option(oneOf(['off', 'on']), 'off', peers, {
+    description:
+      'Whether the node refuses to start without accounts.yaml (docs/run/accounts.md). "diseq accounts add" turns it on.',
   }),
   pex: option(oneOf(['off', 'on']), 'on', peers, {
     description:

@@ -110,10 +110,14 @@ class Node implements RunningNode {
       ports,
       log,
       servers,
+      accounts: chain.accounts,
       maxConnections: () =>
         sharesOf(fileLimit, connectionsMax(sets.members.size + chain.network.listedCount, config.maxPeers))
           .http,
-      onShareChange: (listener) => sets.onChange(listener),
+      onShareChange: (listener) => {
+        sets.onChange(listener)
+        chain.network.onListedChange(listener)
+      },
       onReply: (reply) => metrics.onReply(reply),
       startPart: (start, stop) => this.#parts.start(start, stop),
     })

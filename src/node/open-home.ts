@@ -27,6 +27,8 @@ import { reachSigner } from './signing/remote-signer.ts'
 export interface NodeOptions {
   readonly home: string
   readonly config: NodeConfig
+  /** Loads the config again, with the same flags and variables. Without it the allowlist is not reloaded. */
+  readonly currentConfig?: () => NodeConfig
   /** A logger with a pino-style `level`, which the operator may change at runtime. */
   readonly log: Log & { level?: string }
   /** Aborting it stops the node, even during startup. */

@@ -1,5 +1,6 @@
 // Starts the node's HTTP servers: the API, the internal API if it has its own address, and the blob API. They share
 // the connection budget that the open file limit leaves for HTTP.
+import type { Accounts } from '../accounts/index.ts'
 import {
   type ApiOptions,
   type ApiPorts,
@@ -17,12 +18,13 @@ import { pageFolder, softwareVersion } from './version.ts'
 interface ServerOptions {
   readonly config: NodeConfig
   readonly ports: ApiPorts
+  readonly accounts: Accounts
   readonly log: Log
   /** Each API server is appended here when created. */
   readonly servers: ApiServer[]
   /** Connection limit for all servers combined. */
   readonly maxConnections: () => number
-  /** Calls `listener` when the limit may have changed, because the validator set did. */
+  /** Calls `listener` when the limit may have changed, because the validator set or the listed peers did. */
   readonly onShareChange: (listener: () => void) => void
   readonly onReply: (reply: ReplyTime) => void
   /** Starts a component that is stopped with the node. */
@@ -74,19 +76,21 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
   const blobs = new BlobServer(new Methods(ports), {
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     corsOrigins,
+    accounts: options.accounts,
     maxConnections: shares().small,
     onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
   })
   return { httpAddress, internalHttpAddress, blobApiAddress: await listen(blobApi, blobs, 'small') }
 }
 
-function apiOptionsOf({ config, log, onReply }: ServerOptions): Partial<ApiOptions> {
+function apiOptionsOf({ config, accounts, log, onReply }: ServerOptions): Partial<ApiOptions> {
   const { rateLimitPerSecond, rateLimitBurst } = config
   const page = readPage(pageFolder())
   return {
     version: softwareVersion(),
     ...(page === undefined ? {} : { page }),
     onReply,
+    accounts,
     maxBodyBytes: config.maxBodyBytes,
     corsOrigins: config.corsOrigins,
     trustProxy: config.trustedProxies,

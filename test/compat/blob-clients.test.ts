@@ -7,6 +7,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { tempDir } from '../support/scope.ts'
@@ -76,9 +77,17 @@ describe('clients of a Celestia node write and read blobs', { concurrency: true 
       const port = await freePorts(1)
       await network.stop(0)
       await network.start(0, { blobApi: `127.0.0.1:${port}` })
+      // The Go client sends a token as ev-node does.
+      const rollup = { ...tokensOf('rollup'), namespaces: ['0x*'], read: 'own' } as const
+      if (tool === 'go')
+        await setAccounts(network.testnet.nodes[0]?.home ?? '', { ...closed, accounts: { rollup } })
       const answers = await Promise.all(
         ['http', 'ws'].map((protocol) =>
-          run(t, folder, program, [`${protocol}://127.0.0.1:${port}`, String(pauseSeconds)]),
+          run(t, folder, program, [
+            `${protocol}://127.0.0.1:${port}`,
+            String(pauseSeconds),
+            tokenOf('rollup'),
+          ]),
         ),
       )
       const isRight = {

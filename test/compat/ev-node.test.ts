@@ -7,6 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
+import { closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
 import { commandFile } from '../support/command.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { TestNetwork } from '../support/processes.ts'
@@ -15,10 +16,12 @@ import { childEnvironment, runProgram, spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
 const skip = spawnSync('testapp', ['--help']).status === 0 ? false : "ev-node's testapp is missing"
-const namespace = `0x${createHash('sha256').update('demo-txs').digest('hex').slice(0, 20).padStart(58, '0')}`
+const namespaceOf = (name: string) =>
+  `0x${createHash('sha256').update(name).digest('hex').slice(0, 20).padStart(58, '0')}`
+const namespace = namespaceOf('demo-txs')
 
 /** Starts a based rollup as the manual does. @returns a function that lists the values it has applied, by its blocks. */
-async function startRollup(t: TestContext, blobApi: string): Promise<() => Promise<number[]>> {
+async function startRollup(t: TestContext, blobApi: string, token = ''): Promise<() => Promise<number[]>> {
   const home = tempDir(t)
   const port = await freePorts(3)
   writeFileSync(join(home, 'passphrase.txt'), 'a-passphrase')
@@ -29,6 +32,7 @@ async function startRollup(t: TestContext, blobApi: string): Promise<() => Promi
     'p2p.listen_address': `/ip4/127.0.0.1/tcp/${port}`,
     'rpc.address': `127.0.0.1:${port + 1}`,
     'da.address': blobApi,
+    'da.auth_token': token,
     'da.block_time': '1s',
     'da.namespace': 'demo-headers',
     'da.data_namespace': 'demo-data',
@@ -105,4 +109,24 @@ test('ev-node applies every transaction while all nodes behind the proxy restart
   await waitFor('the rollup has the last transaction', async () => (await applied()).at(-1) === sent.at(-1))
   assert.deepEqual(await applied(), sent)
   assert.equal(await proxy.stop(), 0)
+})
+
+test('ev-node reads with a token, directly and through the proxy', { skip }, async (t) => {
+  const network = await TestNetwork.make(t, { powers: [1] })
+  const node = network.node(0)
+  const blobApi = `127.0.0.1:${await freePorts(1)}`
+  await node.start('--blob-api', blobApi)
+  const namespaces = ['demo-txs', 'demo-headers', 'demo-data'].map((name) => `${namespaceOf(name)}*`)
+  await setAccounts(node.home, {
+    ...closed,
+    accounts: { demo: { ...tokensOf('demo'), namespaces, read: 'own' } },
+  })
+  const token = tokenOf('demo')
+  const args = [commandFile, 'blob-proxy', '--listen', '127.0.0.1:0', '--upstream', blobApi]
+  const proxy = spawn(t, process.execPath, args, { env: { ...childEnvironment, DISEQ_TOKEN: token } })
+  const [, address = ''] = await proxy.waitForOutput(/^Running: blob API at (\S+)/m)
+  const rollups = [await startRollup(t, `http://${blobApi}`, token), await startRollup(t, address)]
+  await new Client({ nodes: [{ url: node.url, token }] }).send({ namespace, data: Buffer.from('key=7') })
+  for (const applied of rollups)
+    await waitFor('the rollup has the transaction', async () => (await applied()).at(-1) === 7)
 })

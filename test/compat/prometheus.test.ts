@@ -6,6 +6,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { setAccounts } from '../support/accounts.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { aLocalNetwork, type LocalNetwork } from '../support/local-network.ts'
 import { dashboardQueries } from '../support/programs/dashboards.ts'
@@ -22,6 +23,8 @@ test('the rules load and are evaluated, every query of the dashboards has data, 
   timeout: 240_000,
 }, async (context) => {
   const network = await aLocalNetwork(context)
+  const anonymousClients = { bytesPerDay: 1e12, read: 'all' } as const
+  await setAccounts(network.testnet.nodes[0]?.home ?? '', { anonymousClients })
   const query = await aPrometheus(context, network)
   const stopSending = keepSending(network)
   defer(context, stopSending)

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
+import { bearerOf, setAccounts } from '../support/accounts.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { waitFor } from '../support/wait.ts'
 
@@ -12,6 +13,7 @@ const config = fileURLToPath(new URL('../../config', import.meta.url))
 
 /** Healthy nodes never change these metrics, but they exist. */
 const atRest = [
+  'diseq_account_quota_bytes_per_day',
   // This changes only if a leader fails in its turn, which chance decides here.
   'diseq_consensus_timeouts_total',
   'diseq_consensus_view',
@@ -38,6 +40,8 @@ test('every metric that a dashboard or alert names exists in a real node, and mo
   assert.ok(names.size > 30)
   const network = await aLocalNetwork(context)
   const [first = '', second = ''] = network.addresses
+  const anonymousClients = { bytesPerDay: 1e12, read: 'all' } as const
+  await setAccounts(network.testnet.nodes[0]?.home ?? '', { anonymousClients })
   const seen = new Map<string, Set<string>>()
   const look = async () => {
     for (const address of [first, second]) {
@@ -58,6 +62,7 @@ test('every metric that a dashboard or alert names exists in a real node, and mo
   // Kept until the end, because an unused response is closed.
   const stream = await fetch(`${first}/v1/stream`)
   await send(100, true)
+  await fetch(`${first}/v1/status`, { headers: bearerOf('unknown') })
   await look()
   // Without a quorum messages wait, and a node that was away is behind.
   await network.stop(3)

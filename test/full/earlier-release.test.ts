@@ -1,6 +1,7 @@
 // Nodes of the last release and of this one make one network: operators upgrade theirs one after another.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Answers, PeerStatus, RequestName } from '../../src/codec/index.ts'
@@ -28,6 +29,9 @@ test('two nodes of the last release and two of this one make blocks, and upgrade
   const network = await TestNetwork.make(t, { protocol: 1 })
   const [first, second, third, fourth] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
   for (const node of [first, second]) node.program = earlierProgram
+  // The last release ignores this file, so each node enforces it from its upgrade on.
+  const accounts = 'anonymousClients: { bytesPerDay: 1TB, read: all }\nanonymousPeers: { bytesPerDay: 0 }\n'
+  for (const { home } of network.nodes) writeFileSync(join(home, 'accounts.yaml'), accounts)
   await network.start()
   const load = startLoad(() => network.running, lightLoad)
   for (const validator of [0, 1, 2, 3]) {

@@ -32,6 +32,11 @@ test('two companies keep an audit log, and an auditor checks it', {
   await manual.follow('docs/audit-log.md')
 })
 
+test('two customers share a network, one exceeds its quota and one is revoked', async (t) => {
+  const manual = await Manual.open(t, { people: ['reader'] })
+  await manual.follow('docs/customers.md')
+})
+
 test('the page for rollups does what it says, but for the commands of the rollup', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
   await manual.follow('docs/rollups.md')

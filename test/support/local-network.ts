@@ -74,11 +74,12 @@ export async function startLocalNode(
   home: string,
   flags: Record<string, string> = {},
 ): Promise<RunningNode> {
-  const config = loadConfig({ home, flags, env: {} })
+  const currentConfig = () => loadConfig({ home, flags, env: {} })
+  const config = currentConfig()
   const lines: string[] = []
   const log = pino({ level: config.logLevel, base: null }, { write: (line: string) => lines.push(line) })
   attachLog(() => `--- log of ${home}\n${lines.slice(-25).join('')}`, scope)
-  const node = await startNode({ home, config, log })
+  const node = await startNode({ home, config, currentConfig, log })
   defer(scope, () => node.stop())
   return node
 }

@@ -15,6 +15,7 @@ import {
 } from '../../home/testnet.ts'
 import { type Context, integerOption, newCommand } from '../command.ts'
 import { addConfigFlags, environmentOf, flagsGiven, sharedKeys } from '../config-flags.ts'
+import { takeTokenOfHome } from '../credentials.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatClock, formatData, plural } from '../format.ts'
 import { addNetworkFlags, type NetworkFlags, networkOptionsOf } from '../network-options.ts'
@@ -160,7 +161,13 @@ async function watchNetwork(
   { isJson, terminal, signal }: { isJson: boolean; terminal: Terminal; signal: AbortSignal },
 ): Promise<void> {
   const addresses = network.nodes.map((node) => `http://${formatHostPort(node.http)}`)
-  const running = () => children.nodes.map((node) => `http://${formatHostPort(node.http)}`)
+  const running = () =>
+    children.nodes.map(({ home, http }) => {
+      const url = `http://${formatHostPort(http)}`
+      // A node may get accounts at any time.
+      takeTokenOfHome(home, url)
+      return url
+    })
   const height = await untilAllAnswer(() => (children.haveStarted ? running() : []), signal)
   if (height === undefined) return
   if (isJson)

@@ -1,5 +1,5 @@
 // `diseq start`: runs a node until it is stopped.
-import { rmSync, statSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
 import { loadConfig } from '../../home/config.ts'
@@ -37,11 +37,9 @@ async function runNode(options: Options, context: Context): Promise<void> {
     home,
     `; create one with "diseq init --home ${shellWord(home)} --genesis FILE", or if this node has run before, mount its disk or restore its keys from a backup`,
   )
-  const config = loadConfig({ home, flags: flagsGiven(options), env: terminal.env })
+  const currentConfig = () => loadConfig({ home, flags: flagsGiven(options), env: terminal.env })
+  const config = currentConfig()
   const log = createLogger(config)
-  const { config: configPath } = homePaths(home)
-  if (statSync(configPath, { throwIfNoEntry: false })?.size === 0)
-    log.warn({ path: configPath }, 'the config file is empty; using defaults')
   for (const path of exposedKeyFiles(home))
     log.warn({ path }, 'this key file is readable by other users: chmod 600')
 
@@ -61,7 +59,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
   const { prepareRepair } = await import('../../node/history/repair.ts')
   const { JoinedEra } = await import('../../node/history/history.ts')
   const run = async () => {
-    const node = await startNode({ home, config, log, signal: stopping.signal })
+    const node = await startNode({ home, config, currentConfig, log, signal: stopping.signal })
     try {
       return await serve(node, options, { log, terminal })
     } finally {

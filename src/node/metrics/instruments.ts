@@ -16,6 +16,7 @@ export function makeInstruments(registry: Registry) {
     ...nodeInstruments(make),
     ...chainInstruments(make),
     ...poolInstruments(make),
+    ...accountInstruments(make),
     ...machineInstruments(make),
   }
 }
@@ -143,6 +144,20 @@ function chainInstruments({ gauge, counter, histogram }: Make) {
       ['validator'],
     ),
     convicted: gauge('diseq_consensus_evidence_validators', 'Validators with evidence of double-signing'),
+  }
+}
+
+function accountInstruments({ gauge, counter }: Make) {
+  const labels = ['account'] as const
+  return {
+    accountBytes: counter('diseq_account_bytes_total', 'Bytes charged to the account, with overhead', labels),
+    accountMessages: counter('diseq_account_messages_total', 'Messages charged to the account', labels),
+    accountRefusals: counter(
+      'diseq_account_refusals_total',
+      'Requests and batches that were refused or had to wait',
+      ['account', 'reason'],
+    ),
+    accountQuota: gauge('diseq_account_quota_bytes_per_day', 'Its quota; +Inf if it has none', labels),
   }
 }
 

@@ -3,6 +3,7 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Counter, collectDefaultMetrics, Registry } from 'prom-client'
+import type { Accounts } from '../../accounts/index.ts'
 import { type ReplyTime, type SigningView, type WarningView, warningCodes } from '../../api/index.ts'
 import type { SetRules } from '../../codec/index.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
@@ -22,6 +23,7 @@ interface MetricsSources {
   readonly genesis: Genesis
   readonly replica: Replica
   readonly network: Network
+  readonly accounts: Pick<Accounts, 'all'>
   readonly databasePath: string
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
@@ -182,6 +184,7 @@ export class NodeMetrics {
     this.#checkDelays(sources)
     this.#pollPool(sources)
     this.#pollPeers(sources)
+    this.#pollAccounts(sources)
     this.#pollNetwork(sources.network.counters())
     const streams = sources.streamFigures()
     set.streamReaders.set(streams.readers)
@@ -224,6 +227,18 @@ export class NodeMetrics {
     set.batchesWanted.set(batchesWanted)
     setTotal(set.batchesDropped, batchesDropped)
     setTotal(set.signaturesRefused, signaturesRefused)
+  }
+
+  #pollAccounts({ accounts }: MetricsSources): void {
+    const { accountBytes, accountMessages, accountRefusals, accountQuota } = this.#instruments
+    for (const counter of [accountBytes, accountMessages, accountRefusals]) counter.reset()
+    for (const { name: account, usage, terms } of accounts.all) {
+      accountBytes.inc({ account }, usage.bytes)
+      accountMessages.inc({ account }, usage.messages)
+      for (const [reason, count] of Object.entries(usage.refusals))
+        accountRefusals.inc({ account, reason }, count)
+      accountQuota.set({ account }, terms.bytesPerDay ?? Number.POSITIVE_INFINITY)
+    }
   }
 
   #pollPeers({ network, replica }: MetricsSources): void {

@@ -30,6 +30,9 @@ export const remedies = {
   DiseqValidatorCaught:
     'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
+  DiseqReloadFailed: 'repair or restore the file; the node would not start with it',
+  DiseqWritesNotAccepted:
+    "ask a validator's operator for an account that covers this node's peer id, namespaces and load",
   DiseqPoolNearlyFull:
     'check that the chain is producing blocks. If it is, clients are sending more than it can carry; raise `poolMaxBytes`',
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
@@ -53,6 +56,10 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'delays-near-bound': 'DiseqDelaysNearBound',
   'delays-above-bound': 'DiseqDelaysAboveBound',
   'open-peer': 'DiseqPeerOpen',
+  'reload-failed': 'DiseqReloadFailed',
+  'writes-not-accepted': 'DiseqWritesNotAccepted',
+  // It may be intended, as on a public network.
+  'accounts-bypassed': undefined,
   // A former validator may legitimately remain as a follower.
   'former-validator-allowed': undefined,
 }

@@ -3,6 +3,8 @@
 import type { ApiPorts, ApiServer, WarningView } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
+import { chargeWrites } from '../accounts/client-writes.ts'
+import { watchWrites } from '../accounts/write-watch.ts'
 import { systemClock } from '../clock.ts'
 import type { OpenChain } from '../open-chain.ts'
 import type { OpenHome } from '../open-home.ts'
@@ -64,7 +66,11 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     poolMaxBytes: config.poolMaxBytes,
     signing: role.signing,
     signingProblem: role.problem,
-    warnings: () => warningsOf(home, chain, { isReady: () => ports.readiness().isReady }),
+    warnings: () => [
+      ...warningsOf(home, chain, { isReady: () => ports.readiness().isReady }),
+      ...chain.accessFiles.warnings(),
+      ...writes.warnings(),
+    ],
     membership: () =>
       membershipOf({
         sets: replica.sets,
@@ -86,8 +92,15 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     statusOf: (peer) => replica.statusOf(peer),
     metricsText: () => metrics.text(),
   }
-  const ports = apiView(view)
+  const direct = apiView(view)
+  const writes = watchWrites(replica, direct, { peerId: network.peerId, parts })
+  const charged = chargeWrites(direct, chain.accounts, replica.head)
+  const ports: ApiPorts = {
+    ...direct,
+    submitMessages: async (...request) => writes.refusal ?? charged(...request),
+  }
   metrics.attach({
+    accounts: chain.accounts,
     ...view,
     databasePath: paths.database,
     clockAheadMs: () => clocks.aheadMs,

@@ -1,11 +1,12 @@
 // Uses go-jsonrpc as ev-node and Celestia's Go client do; prints what test/compat/blob-clients.test.ts expects.
-// Arguments: the node's address, and for how many seconds the client pauses.
+// Arguments: the node's address, for how many seconds the client pauses, and its token.
 package main
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -62,8 +63,9 @@ func must[T any](value T, err error) T {
 func main() {
 	ctx := context.Background()
 	address := os.Args[1]
-	defer must(jsonrpc.NewClient(ctx, address, "blob", &api, nil))()
-	defer must(jsonrpc.NewClient(ctx, address, "header", &headers, nil))()
+	auth := http.Header{"Authorization": {"Bearer " + os.Args[3]}}
+	defer must(jsonrpc.NewClient(ctx, address, "blob", &api, auth))()
+	defer must(jsonrpc.NewClient(ctx, address, "header", &headers, auth))()
 	// The runs by HTTP and WebSocket may share a block, so each has its own namespace.
 	namespace := append(make([]byte, 25), "go"+address[:2]...)
 	submit := func(data []byte) (uint64, error) {

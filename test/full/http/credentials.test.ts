@@ -11,6 +11,7 @@ import { build } from 'esbuild'
 import type * as Library from '../../../src/client/index.ts'
 import { Client, type NodeAddress } from '../../../src/client/index.ts'
 import { fetchWithCertificate } from '../../../src/tls/index.ts'
+import { closed, setAccounts, tokenOf, tokensOf } from '../../support/accounts.ts'
 import { BlobClient, blobNamespace, blobOf } from '../../support/blob-client.ts'
 import { commandFile } from '../../support/command.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -66,7 +67,7 @@ async function everyClient(t: TestContext, folder: string, { node, blobApi, env 
     return out
   }
   const cli = (...args: string[]) => run(process.execPath, commandFile, ...args)
-  const namespace = `acme/${t.name}`.slice(0, 64)
+  const namespace = `acme/${t.name}`
 
   await t.test('the library', async () => {
     const client = new Client({ nodes: [node], ...(fetch && { fetch }) })
@@ -104,8 +105,12 @@ async function everyClient(t: TestContext, folder: string, { node, blobApi, env 
   })
 }
 
-/** @param login for the explorer. */
-async function everyPage(t: TestContext, node: NodeAddress, login: { username: string; password: string }) {
+/** @param home serves the page of another origin. @param login for the explorer. */
+async function everyPage(
+  t: TestContext,
+  { home, node }: { home: string; node: NodeAddress },
+  login: { username: string; password: string },
+) {
   const browser = await aBrowser(t)
   const { origin } = new URL(typeof node === 'string' ? node : node.url)
 
@@ -113,7 +118,7 @@ async function everyPage(t: TestContext, node: NodeAddress, login: { username: s
     const bundle = { bundle: true, write: false, format: 'iife', globalName: 'diseq' } as const
     const { outputFiles } = await build({ entryPoints: [pathOf('src/client/index.ts')], ...bundle })
     const page = await browser.newPage()
-    await page.goto(`${pageOrigin}/health/live`)
+    await page.goto(`${home.replace('127.0.0.1', 'localhost')}/health/live`)
     await page.addScriptTag({ content: outputFiles[0]?.text })
     const visit = async (address: NodeAddress) => {
       const client = new diseq.Client({ nodes: [address] })
@@ -142,14 +147,11 @@ async function everyPage(t: TestContext, node: NodeAddress, login: { username: s
   })
 }
 
-let pageOrigin = ''
-
 test('every client authenticates', { skip: withoutNginx || noBrowser }, async (t) => {
   const flags = { corsOrigins: '*', blobApi: '127.0.0.1:0' }
   const network = await aLocalNetwork(t, { validators: 1, flags })
   const { folder } = network
   const { httpAddress, blobApiAddress = '' } = network.running(0)
-  pageOrigin = httpAddress.replace('127.0.0.1', 'localhost')
   const [cert, key] = [join(folder, 'clients-ca.pem'), join(folder, 'key.pem')]
   const subject = ['-subj', '/CN=test', '-addext', 'subjectAltName=IP:127.0.0.1']
   execFileSync(
@@ -165,7 +167,7 @@ test('every client authenticates', { skip: withoutNginx || noBrowser }, async (t
     const withPassword = (url: string) => url.replace('//', `//anna:${encodeURIComponent(password)}@`)
     const [node = '', blobApi = ''] = (await proxies(t, 'passwords')).map(withPassword)
     await everyClient(t, folder, { node, blobApi })
-    await everyPage(t, node, { username: 'anna', password })
+    await everyPage(t, { home: httpAddress, node }, { username: 'anna', password })
 
     const output = join(folder, 'dump')
     const args = ['debug', 'dump', '--home', join(folder, 'net/node0'), '--output', output, '--node', node]
@@ -189,5 +191,35 @@ test('every client authenticates', { skip: withoutNginx || noBrowser }, async (t
       })
     assert.equal((await status()).code, 1)
     assert.match((await status('--client-cert', cert)).err, /expected a certificate and its unencrypted key/)
+  })
+
+  const blobs = `0x${Buffer.from(blobNamespace('acme'), 'base64').toString('hex')}*`
+  const acme = { ...tokensOf('acme'), namespaces: ['acme/*', blobs], read: 'own' } as const
+  const accounts = { acme, admin: { ...tokensOf('admin'), read: 'all' } } as const
+  await setAccounts(join(folder, 'net/node0'), { ...closed, accounts })
+  const token = tokenOf('acme')
+
+  await t.test('with a token', async (t) => {
+    const node = { url: httpAddress, token }
+    await everyClient(t, folder, { node, blobApi: blobApiAddress, env: { DISEQ_TOKEN: token } })
+    await everyPage(t, { home: httpAddress, node }, { username: 'any', password: tokenOf('admin') })
+  })
+
+  await t.test("with a token as the proxy's password", async (t) => {
+    writeFileSync(join(folder, 'diseq.htpasswd'), `acme:{PLAIN}${token}\n`)
+    const [node = '', blobApi = ''] = (await proxies(t, 'passwords')).map((url) =>
+      url.replace('//', `//acme:${token}@`),
+    )
+    await everyClient(t, folder, { node, blobApi })
+  })
+
+  await t.test("a dump uses the home's token, and contains none", async (t) => {
+    const output = join(folder, 'second-dump')
+    const args = ['debug', 'dump', '--home', join(folder, 'net/node0'), '--output', output]
+    await runProgram(t, process.execPath, [commandFile, ...args])
+    const dumped = readdirSync(output).map((name) => readFileSync(join(output, name), 'utf8'))
+    assert.ok(dumped.join().includes('diseq_account_bytes_total{account="acme"}'))
+    const own = readFileSync(join(folder, 'net/node0/node.token'), 'utf8').trim()
+    for (const secret of [own, token]) assert.ok(!dumped.join().includes(secret))
   })
 })

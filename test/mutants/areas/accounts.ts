@@ -16,4 +16,51 @@ export default [
     patch: { file: 'client/errors.ts', from: 'isPruned(error) || isDenied(error)', to: 'isPruned(error)' },
     killedBy: 'a client gives up once every node denies access',
   },
+  {
+    name: 'replay-charged-to-author',
+    patch: { file: 'network/frames/batch-quotas.ts', from: ' && isAuthor(from, batchFrame)', to: '' },
+    killedBy: "a batch belongs to a peer's account only if",
+  },
+  {
+    name: 'accounts-apply-to-replies',
+    patch: {
+      file: 'network/frames/batch-limits.ts',
+      from: "undefined || channel === 'reply' ||",
+      to: 'undefined ||',
+    },
+    killedBy: 'accounts do not apply to a batch that was asked for',
+  },
+  {
+    name: 'batch-namespaces-unchecked',
+    patch: {
+      file: 'network/frames/batch-quotas.ts',
+      from: 'messages.some(isForbidden)',
+      to: 'messages.every(isForbidden)',
+    },
+    killedBy: "a batch with one message outside the account's namespaces",
+  },
+  {
+    name: 'concurrent-writes-share-quota',
+    patch: {
+      file: 'node/accounts/client-writes.ts',
+      from: 'account.reserve(cost)',
+      to: 'account.reserve(0)',
+    },
+    killedBy: 'a quota allows its burst',
+  },
+  {
+    name: 'earlier-era-is-free',
+    patch: { file: 'node/accounts/client-writes.ts', from: 'found.height < oldest', to: 'false' },
+    killedBy: 'duplicates and rejected writes are free',
+  },
+  {
+    name: 'lost-value-opens-node',
+    patch: { file: 'home/config.ts', from: ' && !guards.includes(key)', to: '' },
+    killedBy: 'a lost value does not open a node',
+  },
+  {
+    name: 'undeclared-route-open',
+    patch: { file: 'api/access.ts', from: "shows = 'all'", to: "shows = 'chain'" },
+    killedBy: 'a route that declares nothing',
+  },
 ] satisfies readonly Mutant[]

@@ -12,7 +12,7 @@ import { softwareVersion } from '../../../node/version.ts'
 import { makeFolderSync, replaceFileSync } from '../../../storage/whole-file.ts'
 import type { PeerId } from '../../../types/index.ts'
 import { requestHeap } from '../../heap-requests.ts'
-import { addressOfHome } from '../../home-node.ts'
+import { addressOfHome, useTokenOfHome } from '../../home-node.ts'
 
 interface DumpOptions {
   readonly home: string
@@ -69,6 +69,7 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   else missing.push(`${paths.log}: the node logs elsewhere; add its log manually`)
   write('environment.json', `${JSON.stringify(ownVariables(env), null, 2)}\n`)
 
+  useTokenOfHome(home)
   const address = options.node ?? addressOfHome(home, env)
   onProgress(`querying ${address}`)
   const otherNode = await otherNodeAt(address, home)

@@ -1,0 +1,165 @@
+// `diseq accounts`: edits a home's accounts.yaml, keeping its comments. A running node reloads the file by itself.
+import { statSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import { type Command, InvalidArgumentError } from 'commander'
+import { type Document, isMap } from 'yaml'
+import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../accounts/index.ts'
+import { accountsDocument, readAccountsFile, sizeOf } from '../../home/accounts-file.ts'
+import { loadConfig } from '../../home/config.ts'
+import { homePaths } from '../../home/home-paths.ts'
+import { isThere, readTextFile } from '../../home/text.ts'
+import { replaceFileSync } from '../../storage/whole-file.ts'
+import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
+import { UsageError } from '../errors.ts'
+import { formatText, plural, table } from '../format.ts'
+import { requireHome } from '../home-folder.ts'
+
+interface Options extends CommonOptions {
+  readonly home: string
+}
+
+interface AddOptions extends Options {
+  readonly bytesPerDay: string
+  readonly burstBytes?: string
+  readonly namespace?: readonly string[]
+  readonly allNamespaces?: true
+  readonly read?: string
+  readonly peer?: readonly string[]
+}
+
+const reloadMaxMs = 5_000
+const newFile = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeers: { bytesPerDay: 0 }\n`
+
+export function addAccountsCommand(program: Command, context: Context): void {
+  const accounts = program.command('accounts').description('manage who may read and write through a node')
+  const command = (name: string, text: string) => newCommand(accounts, name, text).addOption(homeOption())
+  const append = (text: string, before: readonly string[] = []) => [...before, text]
+  const size = (text: string) => {
+    if (sizeOf(text.trim()) === undefined) throw new InvalidArgumentError('Expected a size such as 20GB.')
+    return text.trim()
+  }
+  command('add', 'add an account, and print its token')
+    .argument('<name>', "the account's name, which appears in metrics")
+    .option('--bytes-per-day <size>', 'its quota; 0 for no writes', size, '1GB')
+    .option('--burst-bytes <size>', "unused quota that may accumulate (default: an hour's)", size)
+    .option(
+      '--namespace <name>',
+      'where it may write; a final * matches any rest (repeatable; default: NAME/*)',
+      append,
+    )
+    .option('--all-namespaces', 'it may write anywhere')
+    .option('--read <what>', 'none, own or all (default: own; all with --peer or --all-namespaces)')
+    .option('--peer <id>', "a follower's peer id, instead of a token (repeatable)", append)
+    .action((name: string, options: AddOptions) => add(name, options, context))
+  command('remove', 'remove an account, which revokes its tokens and disconnects its peers')
+    .argument('<name>', "the account's name")
+    .action(async (name: string, { home, json }: Options) => {
+      await edit(home, context, (document, { accounts = {} }) => {
+        if (!Object.hasOwn(accounts, name)) throw new UsageError(`${home} has no account ${name}`)
+        document.deleteIn(['accounts', name])
+      })
+      context.terminal.print(json ? JSON.stringify({ removed: name }) : `Removed ${name}.`)
+    })
+  command('list', 'list the accounts, and check their file').action((options: Options) =>
+    list(options, context),
+  )
+}
+
+async function add(name: string, options: AddOptions, { terminal }: Context): Promise<void> {
+  const { home, bytesPerDay, burstBytes, namespace, allNamespaces, peer: peers } = options
+  if (allNamespaces && namespace) throw new UsageError('--all-namespaces cannot be combined with --namespace')
+  const token = peers === undefined ? newToken() : undefined
+  const isNew = !isThere(homePaths(home).accounts)
+  await edit(home, { terminal }, (document, { accounts = {} }) => {
+    if (Object.hasOwn(accounts, name)) throw new UsageError(`${home} already has an account ${name}`)
+    // The credentials come last, so that a truncated entry grants nothing.
+    const entry = {
+      bytesPerDay,
+      burstBytes,
+      namespaces: allNamespaces ? undefined : (namespace ?? [`${name}/*`]),
+      read: options.read ?? (peers || allNamespaces ? 'all' : 'own'),
+      ...(token === undefined ? { peers } : { tokens: [tokenHashOf(token)] }),
+    }
+    const known = document.get('accounts')
+    if (!isMap(known) || known.items.length === 0) document.set('accounts', document.createNode({}))
+    document.setIn(['accounts', name], document.createNode(entry))
+  })
+  if (isNew) terminal.note(`Created ${homePaths(home).accounts}. Clients and peers now need an account.`)
+  terminal.note(`Added ${name}.${token === undefined ? '' : ' Its token is shown only once:'}`)
+  if (options.json) terminal.print(JSON.stringify({ name, token }))
+  else if (token !== undefined) terminal.print(token)
+}
+
+/** Writes the file only if it is valid, before and after the change. Resolves once a running node has reloaded it. */
+async function edit(
+  home: string,
+  { terminal }: Pick<Context, 'terminal'>,
+  change: (document: Document, file: AccountsFile) => void,
+): Promise<void> {
+  requireHome(home)
+  const { accounts: path, token, processId } = homePaths(home)
+  const isRequired = loadConfig({ home, env: {} }).requireAccounts === 'on'
+  const text = isThere(path) || isRequired ? readTextFile(path) : newFile
+  const document = accountsDocument(text)
+  change(document, readAccountsFile(text, path))
+  const changed = document.toString({ lineWidth: 0 })
+  try {
+    readAccountsFile(changed, path)
+  } catch (error) {
+    throw new UsageError((error as Error).message.slice(path.length).replace(/^, line \d+: /, ''))
+  }
+  const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
+  const before = loadedAt()
+  rewrite(path, changed)
+  if (!isRequired) requireAccounts(home)
+  for (let waitedMs = 0; isThere(processId) && loadedAt() === before; waitedMs += 50) {
+    if (waitedMs > reloadMaxMs) return terminal.note('The node has not reloaded the file; is it running?')
+    await pause(50)
+  }
+}
+
+function requireAccounts(home: string): void {
+  const { config: path } = homePaths(home)
+  const text = isThere(path) ? readTextFile(path) : ''
+  const line = [/^requireAccounts *:.*$/m, /^#requireAccounts: off$/m].find((form) => form.test(text))
+  const setting = 'requireAccounts: on'
+  rewrite(path, line === undefined ? `${text.trimEnd()}\n${setting}\n` : text.replace(line, setting))
+}
+
+function rewrite(path: string, text: string): void {
+  replaceFileSync(path, text, { mode: statSync(path, { throwIfNoEntry: false })?.mode ?? 0o666 })
+}
+
+function list({ home, json }: Options, { terminal }: Context): void {
+  requireHome(home)
+  const { accounts: path } = homePaths(home)
+  const isOpen = !isThere(path) && loadConfig({ home, env: {} }).requireAccounts === 'off'
+  const file = isOpen ? {} : readAccountsFile(readTextFile(path), path)
+  const { anonymousClients = { read: 'all' }, anonymousPeers = {} } = file
+  const entries: Record<string, AccountEntry> = {
+    anonymousClients,
+    anonymousPeers: { ...anonymousPeers, read: 'all' },
+    ...file.accounts,
+  }
+  const rows = Object.entries(entries).map(
+    ([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
+      name,
+      ...terms,
+      read,
+      tokenCount: tokens.length,
+      peers,
+    }),
+  )
+  if (json) {
+    terminal.print(JSON.stringify({ accounts: rows }))
+    return
+  }
+  const cells = rows.map(({ name, bytesPerDay, namespaces, read, tokenCount, peers }) => [
+    name,
+    bytesPerDay?.toLocaleString('en') ?? 'unlimited',
+    formatText(namespaces?.join(' ') ?? 'all'),
+    read,
+    [...(tokenCount === 0 ? [] : [plural(tokenCount, 'token')]), ...peers].join(' '),
+  ])
+  terminal.print(table([['account', 'bytes/day', 'namespaces', 'read', 'credentials'], ...cells]))
+}

@@ -1,0 +1,203 @@
+// Quotas and rights, and how a client's writes are charged.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  type AccountEntry,
+  Accounts,
+  type AccountsFile,
+  loopholesOf,
+  type Need,
+} from '../../../src/accounts/index.ts'
+import { messageIdOf } from '../../../src/codec/index.ts'
+import { sha256 } from '../../../src/crypto/native/index.ts'
+import { chargeWrites } from '../../../src/node/accounts/client-writes.ts'
+import { WriteWatch } from '../../../src/node/accounts/write-watch.ts'
+import type { Message, PeerId } from '../../../src/types/index.ts'
+import { bearerOf, closed, tokenOf, tokensOf } from '../../support/accounts.ts'
+import { fc } from '../../support/fast-check.ts'
+
+const daySeconds = 86_400
+/** Costs 4,000 bytes alone, and 1,000 more in a list. */
+const aMessage = (timestamp: number, namespace = 'acme/a'): Message => ({
+  namespace,
+  timestamp,
+  data: new Uint8Array(700 - namespace.length),
+})
+
+function aNode(terms: AccountEntry) {
+  const clock = { ms: 0 }
+  const accounts = new Accounts({ now: () => clock.ms, validatorCount: () => 4 })
+  const replace = (entry: AccountEntry) =>
+    accounts.replace({ ...closed, accounts: { acme: { ...tokensOf('acme'), ...entry } } })
+  replace(terms)
+  const head = { state: { height: 1, set: { eraBlocks: 0, firstEra: 0 } } }
+  const heights = new Map<string, number>()
+  const pool = { isFull: false }
+  const ports: Parameters<typeof chargeWrites>[0] = {
+    messageStates: async (ids) =>
+      ids.map((id) =>
+        heights.has(id) ? { state: 'final', height: heights.get(id) ?? 0, index: 0 } : { state: 'unknown' },
+      ),
+    submitMessages: async (messages) => {
+      if (pool.isFull) return { kind: 'refused', code: 'pool-full', reason: 'full' }
+      const ids = messages.map((message) => messageIdOf(message, sha256))
+      const duplicates = [...ids.keys()].filter((at) => heights.has(ids[at]))
+      for (const id of ids) heights.set(id, head.state.height)
+      return { kind: 'accepted', ids, duplicates }
+    },
+  }
+  const submit = chargeWrites(ports, accounts, head as never)
+  const caller = accounts.callerOf(bearerOf('acme').authorization)
+  const send = async (...messages: Message[]) => {
+    const result = await submit(messages, { address: '', caller })
+    return result.kind === 'accepted' ? 'accepted' : `${result.code} ${result.retryAfterSeconds ?? ''}`.trim()
+  }
+  return { accounts, clock, head, pool, caller, replace, send }
+}
+
+const small = { bytesPerDay: 100 * daySeconds, burstBytes: 8_000 }
+
+test('a quota allows its burst, says when it allows more, and refills evenly', async () => {
+  const { send, clock, caller } = aNode(small)
+  const results = await Promise.all([1, 2, 3].map((at) => send(aMessage(at))))
+  assert.deepEqual(results, ['accepted', 'accepted', 'over-quota 40'])
+  clock.ms += 39_000
+  assert.equal(await send(aMessage(3)), 'over-quota 1')
+  clock.ms += 1_000
+  assert.equal(await send(aMessage(3)), 'accepted')
+  const refusals = { unauthorized: 0, forbidden: 0, 'over-quota': 2 }
+  assert.deepEqual(caller.account?.usage, { bytes: 12_000, messages: 3, refusals })
+})
+
+test('duplicates and rejected writes are free, but a message of an earlier era is not', async () => {
+  const { send, pool, head, caller } = aNode(small)
+  pool.isFull = true
+  assert.equal(await send(aMessage(1), aMessage(2)), 'pool-full')
+  pool.isFull = false
+  assert.equal(await send(aMessage(1)), 'accepted')
+  assert.equal(await send(aMessage(1), aMessage(2)), 'accepted')
+  assert.equal(await send(aMessage(1), aMessage(2)), 'accepted')
+  assert.equal(caller.account?.usage.bytes, 8_000)
+  head.state = { height: 100, set: { eraBlocks: 10, firstEra: 1 } }
+  assert.equal(await send(aMessage(1)), 'over-quota 40')
+})
+
+test('an account writes at most its quota, its burst and one write, however it sends and is reloaded', async () => {
+  const step = fc.record({
+    waitMs: fc.nat(60_000),
+    counts: fc.array(fc.integer({ min: 1, max: 20 }), { maxLength: 4 }),
+  })
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
+      const { send, clock, caller, replace } = aNode(small)
+      let made = 0
+      for (const { waitMs, counts } of steps) {
+        clock.ms += waitMs
+        if (waitMs % 2 === 0) replace({ bytesPerDay: 0 })
+        replace({ ...small, read: waitMs % 3 === 0 ? 'all' : 'none' })
+        await Promise.all(
+          counts.map((count) => send(...Array.from({ length: count }, () => aMessage(made++)))),
+        )
+        assert.ok((caller.account?.usage.bytes ?? 0) <= clock.ms / 10 + 23_000 + 1)
+      }
+    }),
+    { numRuns: 30 },
+  )
+})
+
+test('a higher quota applies at once, and a lower one leaves no debt', async () => {
+  const { send, replace } = aNode({ bytesPerDay: 24 * 40_000 })
+  assert.equal(await send(...Array.from({ length: 37 }, (_, at) => aMessage(at))), 'accepted')
+  replace(small)
+  assert.equal(await send(aMessage(50)), 'over-quota 40')
+  replace({ ...small, burstBytes: 12_000 })
+  assert.equal(await send(aMessage(50)), 'accepted')
+})
+
+test('an account writes only to its namespaces, even if the message is a duplicate', async () => {
+  const { send, replace } = aNode({})
+  assert.equal(await send(aMessage(1, 'bolt/a')), 'accepted')
+  replace({ namespaces: ['acme/*', 'news'] })
+  for (const name of ['acme/', 'acme/a/b', 'news', 'diseq/evidence'])
+    assert.equal(await send(aMessage(1, name)), 'accepted', name)
+  for (const name of ['bolt/a', 'acme', 'Acme/a', 'news/a', 'x/acme/a'])
+    assert.equal(await send(aMessage(2), aMessage(1, name)), 'forbidden', name)
+  replace({ namespaces: ['*'] })
+  assert.equal(await send({ data: new Uint8Array(1), timestamp: 0 }), 'forbidden')
+  replace({ tokens: [] })
+  assert.equal(await send(aMessage(3)), 'unauthorized')
+})
+
+test('a token adds to the anonymous right to read, and an unknown token has no rights', () => {
+  const needs: Need[] = [
+    'write',
+    'chain',
+    { namespace: 'acme/a' },
+    { prefix: 'acme/' },
+    { namespace: 'news' },
+    { prefix: 'news' },
+    { prefix: 'acme' },
+    { namespace: undefined },
+    'all',
+  ]
+  const accounts = new Accounts()
+  const rightsOf = (header?: string) =>
+    needs.map((need) => Number(accounts.callerOf(header).allows(need))).join('')
+  const { authorization } = bearerOf('acme')
+  assert.equal(rightsOf(authorization), '111111111', 'a node without accounts ignores tokens')
+  const acme = { ...tokensOf('acme'), namespaces: ['acme/*'], read: 'own' } as const
+  const writer = { ...tokensOf('writer'), namespaces: ['acme/*'] }
+  accounts.replace({
+    anonymousClients: { bytesPerDay: 0, namespaces: ['news'], read: 'own' },
+    accounts: { acme, writer },
+  })
+  for (const header of [
+    authorization,
+    `bearer  ${tokenOf('acme')} `,
+    `Basic ${btoa(`any:${tokenOf('acme')}`)}`,
+    `Basic ${btoa(`${tokenOf('acme')}:`)}`,
+  ])
+    assert.equal(rightsOf(header), '111110000')
+  assert.equal(rightsOf(bearerOf('writer').authorization), '110010000')
+  for (const header of [
+    undefined,
+    'Bearer of-a-rollup',
+    `Basic ${btoa('anna:secret')}`,
+    `Bearer ${acme.tokens[0]}`,
+  ])
+    assert.equal(rightsOf(header), '010010000')
+  assert.equal(rightsOf(bearerOf('other').authorization), '000000000')
+})
+
+test('a node names each way around its accounts', () => {
+  const acme = { namespaces: ['acme/*'], read: 'own' } as const
+  const textOf = (file: AccountsFile, isPermissioned = true) =>
+    loopholesOf(
+      { ...closed, accounts: { acme }, ...file },
+      { isPermissioned, isTrusted: (peer) => peer === 'listed' },
+    ).join()
+  assert.equal(textOf({}), '')
+  assert.match(textOf({}, false), /^any peer can read/)
+  assert.match(
+    textOf({ anonymousClients: { bytesPerDay: 0, read: 'all' } }),
+    /^clients without a token can read/,
+  )
+  assert.match(textOf({ anonymousClients: { namespaces: ['a*'] } }), /^clients without a token can write/)
+  assert.match(textOf({ anonymousPeers: {} }, false), /peers can write to any namespace/)
+  assert.match(textOf({ accounts: { bolt: { peers: ['listed' as PeerId] } } }), /has no limits/)
+})
+
+test('a follower stops accepting messages only if none became final for a minute with a quorum online', () => {
+  const watch = new WriteWatch()
+  const at = (seconds: number, isServed = true) => {
+    watch.check(1000 * seconds, { isServed, waitedMs: 1000 * seconds })
+    return [watch.warnings().length, watch.refusal?.code]
+  }
+  assert.deepEqual([at(0), at(59), at(60, false), at(61), at(120)], Array(5).fill([0, undefined]))
+  assert.deepEqual(at(121), [1, 'no-validator'])
+  watch.noteFinal(130_000)
+  assert.deepEqual(at(189), [1, undefined], 'a load above its quota')
+  assert.deepEqual(at(190), [1, 'no-validator'])
+  watch.check(191_000, { isServed: true, waitedMs: 0 })
+  assert.deepEqual([watch.warnings(), watch.refusal], [[], undefined])
+})

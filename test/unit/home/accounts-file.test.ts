@@ -1,0 +1,126 @@
+// accounts.yaml as people type it, and as `diseq accounts` writes it.
+import assert from 'node:assert/strict'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { Accounts } from '../../../src/accounts/index.ts'
+import { readAccountsFile } from '../../../src/home/accounts-file.ts'
+import { loadConfig } from '../../../src/home/config.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { tokenOf, tokensOf } from '../../support/accounts.ts'
+import { diseq } from '../../support/operators.ts'
+import { tempDir } from '../../support/scope.ts'
+
+const peer = '12D3KooWRwiaj1fwS7brAgqnni5swAg1oM23khWjBX43hjHR4iNg'
+const [hash = ''] = tokensOf('s3cret').tokens
+const acmeOf = (fields: string) => readAccountsFile(`accounts:\n  acme:\n    ${fields}`, 'a').accounts?.acme
+
+test('sizes, tokens, namespaces and indentation are read as people type them', () => {
+  const sizes = {
+    '20GB': 2e10,
+    '20 GiB': 20 * 2 ** 30,
+    '1.5\u00a0tb': 1.5e12,
+    '5M': 5e6,
+    '20_000': 2e4,
+    '1e9': 1e9,
+    '0': 0,
+    '"7 bytes"': 7,
+  }
+  for (const [text, bytes] of Object.entries(sizes))
+    assert.equal(acmeOf(`bytesPerDay: ${text}`)?.bytesPerDay, bytes)
+  for (const text of [
+    `["${hash} "]`,
+    hash.toUpperCase(),
+    `[ “${hash}”\u200b ]`,
+    `\n      - ${tokenOf('s3cret')} `,
+  ])
+    assert.deepEqual(acmeOf(`tokens: ${text}`), { tokens: [hash] })
+  assert.deepEqual(acmeOf(`tokens: [${'1'.repeat(64)}]`)?.tokens, ['1'.repeat(64)])
+  assert.deepEqual(acmeOf('namespaces: [0x00ab, 007, no, acme/*]')?.namespaces, [
+    '0x00ab',
+    '007',
+    'no',
+    'acme/*',
+  ])
+  const tabs = `accounts:\n\tacme: &a\n\t\tread:\tALL\t# ours\n\tbolt: *a\n\tcleo: { read: all, peers: /ip4/192.0.2.1/tcp/1/p2p/${peer} }`
+  const all = { read: 'all' }
+  assert.deepEqual(readAccountsFile(tabs, 'a').accounts, {
+    acme: all,
+    bolt: all,
+    cleo: { ...all, peers: [peer] },
+  })
+})
+
+test('an unclear file is refused with its line and the cause, and without any token', () => {
+  const acme = 'accounts:\n  acme:\n    '
+  const refused: Record<string, RegExp> = {
+    '': /line 1: .* it is empty/,
+    '# a comment\n': /line 1: .* it is empty/,
+    'accounts:\n': /line 1: the file has no entries/,
+    'anonymousClients:\naccounts: {}': /line 1: anonymousClients: expected lines/,
+    'anonymousClient: { bytesPerDay: 0 }': /line 1: .*did you mean anonymousClients/,
+    'anonymousPeers: { namespaces: [a] }': /line 1: anonymousPeers has no field namespaces/,
+    'accounts:\n  anonymousPeers: { bytesPerDay: 0 }': /line 2: anonymousPeers belongs at the top level/,
+    'accounts:\n  a: {}\n  a: {}': /line 3: a appears twice/,
+    'accounts: {}\n---\naccounts: {}': /line 2: /,
+    [`${acme}namespace: [a]`]: /line 3: .*did you mean namespaces/,
+    [`${acme}namespaces:`]: /line 3: acme: namespaces: expected/,
+    [`${acme}namespaces: [a/*/b]`]: /line 3: .*only at the end/,
+    [`${acme}namespaces: a/*, b/*`]: /line 3: .*only at the end/,
+    [`${acme}bytesPerDay: -1`]: /line 3: .*expected a size/,
+    [`${acme}bytesPerDay: 1,5GB`]: /line 3: .*expected a size/,
+    [`${acme}bytesPerDay:\n    read: all`]: /line 3: .*expected a size/,
+    [`${acme}read: own`]: /line 3: .*requires namespaces/,
+    [`${acme}peers: [${peer}]`]: /line 3: .*requires "read: all"/,
+    [`${acme}tokens: [diseq_s3cret]`]: /line 3: .*SHA-256/,
+    [`${acme}tokens: [${tokenOf('s3cret')}`]: /line 3: /,
+    [`${acme}${tokenOf('s3cret')}: x`]: /line 3: acme has no field/,
+    [`${acme}tokens: [${hash}]\n  bolt:\n    tokens: [${hash}]`]: /line 5: .*already belongs to acme/,
+  }
+  for (const [text, cause] of Object.entries(refused))
+    assert.throws(
+      () => readAccountsFile(text, 'a'),
+      ({ message }: Error) => cause.test(message) && !message.includes('s3cret'),
+      text,
+    )
+})
+
+test('diseq accounts adds, lists and removes, and what it writes grants no more when truncated', async (t) => {
+  const options = { ...defaultTestnetOptions, validators: 1 }
+  const home = makeTestnet(join(tempDir(t), 'net'), options, Date.now()).nodes[0]?.home ?? ''
+  const { accounts: path } = homePaths(home)
+  const run = (...args: string[]) => diseq(['accounts', ...args, '--home', home])
+  const token = (await run('add', 'acme', '--bytes-per-day', '20 GB')).out.trim()
+  assert.match(token, /^diseq_[\w-]{43}$/)
+  assert.equal(loadConfig({ home, env: {} }).requireAccounts, 'on')
+
+  const text = readFileSync(path, 'utf8')
+  assert.ok(!text.includes(token))
+  for (let length = 0; length <= text.length; length++) {
+    const accounts = new Accounts()
+    try {
+      accounts.replace(readAccountsFile(text.slice(0, length), path))
+    } catch {
+      continue
+    }
+    const caller = accounts.callerOf(`Bearer ${token}`)
+    assert.ok(!accounts.callerOf(undefined).allows('chain') && !caller.mayWriteTo('bolt/a'))
+    assert.equal(caller.mayWriteTo('acme/a'), length >= text.trimEnd().length)
+  }
+
+  writeFileSync(path, `# Ask Anna.\n${text}`)
+  assert.equal((await run('add', 'bolt', '--peer', peer)).code, 0)
+  for (const args of [
+    ['add', 'acme'],
+    ['add', 'x', '--peer', peer],
+    ['add', 'x', '--read', 'any'],
+    ['remove', 'x'],
+  ])
+    assert.equal((await run(...args)).code, 2, args.join(' '))
+  assert.match((await run('list')).out, /^acme +20,000,000,000 +acme\/\* +own +1 token\nbolt .* all +12D3/m)
+  for (const name of ['acme', 'bolt']) assert.equal((await run('remove', name)).code, 0)
+  assert.match(readFileSync(path, 'utf8'), /^# Ask Anna\.\nanonymousClients.*\n.*\naccounts:\s+\{\}\n$/)
+  rmSync(path)
+  assert.match((await run('add', 'acme')).err, /accounts\.yaml: no such file/)
+})
