@@ -30,9 +30,11 @@ export {
 
 /** Operator-friendly replacements for some of the YAML library's error messages. */
 const yamlFaults: Partial<Record<ErrorCode, string>> = {
-  DUPLICATE_KEY: 'duplicate option',
   MULTIPLE_DOCS: 'unexpected second YAML document',
 }
+
+/** Options whose default opens the node, so that a lost value must not stand for the default. */
+const guards: readonly OptionKey[] = ['permissioned', 'pex', 'requireAccounts']
 
 /** DISEQ_* variables that are not node options: those of client commands, and the passphrase. */
 const otherEnvironmentNames: readonly string[] = [
@@ -59,9 +61,16 @@ export function loadConfig({
   env: Environment
 }): NodeConfig {
   const path = homePaths(home).config
-  const fromFile = isThere(path) ? readConfigFile(readTextFile(path), path) : {}
-  const values = { ...defaultConfig(), ...fromFile, ...readEnvironment(env), ...readFlags(flags) }
-  return checkTogether(values as NodeConfig)
+  const text = isThere(path) ? readTextFile(path) : undefined
+  const fromFile = text === undefined ? {} : readConfigFile(text, path)
+  const overrides = { ...readEnvironment(env), ...readFlags(flags) }
+  // A full disk or a mistaken `>` empties a file, which may have been that of a permissioned node.
+  if (text?.trim() === '' && overrides.permissioned === undefined)
+    throw new HomeError(
+      'wrong-config',
+      `${path}: the file is empty; restore it, or delete it to use the defaults`,
+    )
+  return checkTogether({ ...defaultConfig(), ...fromFile, ...overrides } as NodeConfig)
 }
 
 export function defaultConfig(): NodeConfig {
@@ -73,7 +82,8 @@ export function readConfigFile(text: string, path: string): Partial<NodeConfig> 
   const lines = new LineCounter()
   // Text pasted from web pages and chats may contain Unicode spaces, which YAML does not treat as whitespace. No
   // option value contains one.
-  const document = parseDocument(withQuotes(text.replace(/\p{Zs}/gu, ' ')), {
+  const source = withQuotes(text.replace(/\p{Zs}/gu, ' '))
+  const document = parseDocument(source, {
     lineCounter: lines,
     strict: true,
     uniqueKeys: true,
@@ -81,10 +91,11 @@ export function readConfigFile(text: string, path: string): Partial<NodeConfig> 
   const error = document.errors[0]
   if (error !== undefined) {
     const line = error.linePos?.[0].line ?? 1
-    throw new HomeError(
-      'wrong-config',
-      `${path}, line ${line}: ${yamlFaults[error.code] ?? firstLine(error.message)}; ${yamlForm}`,
-    )
+    const fault =
+      error.code === 'DUPLICATE_KEY'
+        ? `duplicate option ${/\w+/.exec(source.slice(error.pos[0]))}; keep one, with all entries if it is a list: [A, B]`
+        : `${yamlFaults[error.code] ?? firstLine(error.message)}; ${yamlForm}`
+    throw new HomeError('wrong-config', `${path}, line ${line}: ${fault}`)
   }
   const content = contentOf(document, path)
   if (content === null || content === undefined) return {}
@@ -96,7 +107,7 @@ export function readConfigFile(text: string, path: string): Partial<NodeConfig> 
     const key = keyNamed(name)
     if (key === undefined) throw unknownOption(`${path}: ${name}`, name, optionKeys)
     // `bootstrap:` with only commented lines below it sets nothing.
-    if (value === null) continue
+    if (value === null && !guards.includes(key)) continue
     const given = typeof value === 'string' ? plainValue(value) : value
     values[key] = valueFrom(optionOf(key).type.fromYaml(given), given, `${path}: ${name}`)
   }

@@ -53,7 +53,7 @@ test('an unknown variable with our prefix is named, with the one that was probab
 })
 
 test('every option that takes on or off takes true or false, as a flag, as a variable and in YAML', () => {
-  withFile('')
+  withFile('#')
   const cases = optionKeys.flatMap((key) =>
     Object.entries({ on: 'true', off: 'false' })
       .filter(([word]) => optionOf(key).type.form.split('|').includes(word))
@@ -73,7 +73,7 @@ test('every option that takes on or off takes true or false, as a flag, as a var
 })
 
 test('variables of the command line and of others are left alone', () => {
-  withFile('')
+  withFile('#')
   const env = { DISEQ_HOME: '/a', DISEQ_NODE: 'http://b', OTHER: 'c' }
   assert.deepEqual(loadConfig({ home, env }), defaultConfig())
 })
@@ -151,7 +151,7 @@ test('a config file is the same in the encodings and with the line ends of Windo
     code: 'not-text',
     message: /config\.yaml: line 1 is not/,
   })
-  withFile('')
+  withFile('#')
 })
 
 test('variables that Kubernetes and Docker set for a service named diseq are no options', () => {
@@ -182,7 +182,7 @@ test('a bad value is named with its place and what is needed', () => {
   assert.throws(() => loadConfig({ home, env: {} }), {
     message: `${join(home, 'config.yaml')}: viewTimeoutMs: expected an integer from 10 to 86400000 (digits only), got "soon"`,
   })
-  withFile('')
+  withFile('#')
   assert.throws(() => loadConfig({ home, env: { DISEQ_HTTP: '8080' } }), {
     message: 'environment variable DISEQ_HTTP: expected HOST:PORT, such as 127.0.0.1:8080, got "8080"',
   })
@@ -194,10 +194,21 @@ test('a bad value is named with its place and what is needed', () => {
 test('invalid YAML and duplicate keys are refused with their line', () => {
   assert.throws(
     () => readConfigFile('http: 127.0.0.1:1\nhttp: 127.0.0.1:2', 'a.yaml'),
-    /^HomeError: a\.yaml, line 2: /,
+    /^HomeError: a\.yaml, line 2: duplicate option http;/,
   )
   assert.throws(() => readConfigFile('a: [1', 'a.yaml'), /^HomeError: a\.yaml, line 1: /)
   assert.throws(() => readConfigFile('- http', 'a.yaml'), /expected "option: value" lines/)
+})
+
+test('a lost value does not open a node', () => {
+  for (const key of ['permissioned', 'pex', 'requireAccounts'])
+    assert.throws(() => readConfigFile(`${key}:`, 'a'), new RegExp(`${key}: expected one of off, on`))
+  for (const text of ['', ' \n']) {
+    withFile(text)
+    assert.throws(() => loadConfig({ home, env: {} }), /config\.yaml: the file is empty/)
+    assert.equal(loadConfig({ home, env: { DISEQ_PERMISSIONED: 'off' } }).permissioned, 'off')
+  }
+  withFile('#')
 })
 
 test('integers are taken up to their bounds and no further', () => {
@@ -223,7 +234,7 @@ test('an address of its own for internal routes can be switched off in every pla
   withFile('internalHttp: 127.0.0.1:9')
   assert.deepEqual(loadConfig({ home, env: {} }).internalHttp, { host: '127.0.0.1', port: 9 })
   assert.equal(loadConfig({ home, env: {}, flags: { internalHttp: 'off' } }).internalHttp, undefined)
-  withFile('')
+  withFile('#')
 })
 
 test('a bootstrap address without a peer id is refused', () => {
