@@ -1,4 +1,4 @@
-// The process with all flooding peers. flood.ts sends it a plan, waits for "ready", and sends "start". It ends with its
+// The process with all flooding peers. flood.ts sends it a plan, waits for "ready", and sends commands. It ends with its
 // parent.
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -23,6 +23,9 @@ export interface Plan {
   /** The input of each peer. */
   readonly peers: readonly InputName[]
 }
+
+/** Each is answered with the number of peers at the validator that has the fewest. */
+export type Command = 'listen' | 'flood' | 'count'
 
 /** Keeps a peer below the rate of requests at which it would be disconnected. */
 const roundMinMs = 15
@@ -64,7 +67,11 @@ async function startPeer(): Promise<Libp2pNode> {
   return node
 }
 
-function linkOf(node: Libp2pNode, address: string, onRecord: (record: Uint8Array) => void = () => {}): Link {
+function linkOf(
+  node: Libp2pNode,
+  address: string,
+  onRecord: (record: Uint8Array) => void = () => {},
+): Link & { isOpen(): boolean } {
   let connection: Connection | undefined
   return {
     ask: async (name, request) => {
@@ -78,6 +85,7 @@ function linkOf(node: Libp2pNode, address: string, onRecord: (record: Uint8Array
         stream.abort(new Error('request ended'))
       }
     },
+    isOpen: () => connection?.status === 'open',
     hangUp: async () => connection?.close(),
   }
 }
@@ -96,13 +104,43 @@ async function chainOf(node: Libp2pNode): Promise<Chain> {
 }
 
 const chain = await chainOf(await startPeer())
-const peers = []
-for (const name of plan.peers) peers.push({ node: await startPeer(), send: inputs[name](chain) })
+const links: {
+  name: InputName
+  address: string
+  link: ReturnType<typeof linkOf>
+  send: (link: Link) => Promise<void>
+}[] = []
+for (const name of plan.peers) {
+  const [node, send] = [await startPeer(), inputs[name](chain)]
+  for (const address of plan.addresses) links.push({ name, address, link: linkOf(node, address), send })
+}
+let isFlooding = false
+/** Links that have finished a round of the flood. A peer that repeats handshakes is connected only for moments. */
+const served = new Set<Link>()
+
+async function keepSending({ link, send }: (typeof links)[number]): Promise<void> {
+  while (!isFlooding) {
+    if (!link.isOpen()) await link.ask('peers', new Uint8Array(0)).catch(() => undefined)
+    await pause(retryMs)
+  }
+  for (;;)
+    await Promise.all([
+      send(link).then(
+        () => served.add(link),
+        () => pause(retryMs),
+      ),
+      pause(roundMinMs),
+    ])
+}
+
+process.on('message', (command: Command) => {
+  if (command === 'listen') links.forEach(keepSending)
+  if (command === 'flood') isFlooding = true
+  const connected = links.filter(
+    ({ name, link }) => link.isOpen() || (name === 'handshakes' && served.has(link)),
+  )
+  process.send?.(
+    Math.min(...plan.addresses.map((at) => connected.filter(({ address }) => address === at).length)),
+  )
+})
 process.send?.('ready')
-await once(process, 'message')
-for (const { node, send } of peers)
-  for (const address of plan.addresses)
-    void (async () => {
-      const link = linkOf(node, address)
-      for (;;) await Promise.all([send(link).catch(() => pause(retryMs)), pause(roundMinMs)])
-    })()
