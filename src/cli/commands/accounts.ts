@@ -1,5 +1,5 @@
 // `diseq accounts`: edits a home's accounts.yaml, keeping its comments. A running node reloads the file by itself.
-import { statSync } from 'node:fs'
+import { rmSync, statSync, writeFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Document, isMap } from 'yaml'
@@ -8,11 +8,12 @@ import { accountsDocument, readAccountsFile, sizeOf } from '../../home/accounts-
 import { loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
-import { replaceFileSync } from '../../storage/whole-file.ts'
+import { behindLinks, replaceFileSync } from '../../storage/whole-file.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
-import { UsageError } from '../errors.ts'
+import { Failure, UsageError } from '../errors.ts'
 import { formatText, plural, table } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
+import { keepOwner } from '../home-owner.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -27,7 +28,9 @@ interface AddOptions extends Options {
   readonly peer?: readonly string[]
 }
 
-const reloadMaxMs = 5_000
+type Change = (document: Document, file: AccountsFile) => void
+
+const waitMaxMs = 5_000
 const newFile = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeers: { bytesPerDay: 0 }\n`
 
 export function addAccountsCommand(program: Command, context: Context): void {
@@ -90,14 +93,49 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
   else if (token !== undefined) terminal.print(token)
 }
 
-/** Writes the file only if it is valid, before and after the change. Resolves once a running node has reloaded it. */
-async function edit(
-  home: string,
-  { terminal }: Pick<Context, 'terminal'>,
-  change: (document: Document, file: AccountsFile) => void,
-): Promise<void> {
+/** Resolves once a running node has reloaded the file. */
+async function edit(home: string, { terminal }: Pick<Context, 'terminal'>, change: Change): Promise<void> {
   requireHome(home)
   const { accounts: path, token, processId } = homePaths(home)
+  const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
+  // Otherwise an `add` could undo a simultaneous `remove`.
+  const lock = `${behindLinks(path)}.lock`
+  if (!(await until(() => tryLock(lock))))
+    throw new Failure(`${lock}: another command is changing the accounts; if none is, delete this file`)
+  const before = loadedAt()
+  // Not only at exit: the node must be able to read the files now.
+  const restoreOwner = keepOwner(home)
+  try {
+    apply(home, change)
+  } finally {
+    rmSync(lock)
+    restoreOwner()
+  }
+  if (!(await until(() => !isThere(processId) || loadedAt() !== before)))
+    terminal.note('The node has not reloaded the file; is it running?')
+}
+
+async function until(condition: () => boolean): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs < waitMaxMs; waitedMs += 50) {
+    if (condition()) return true
+    await pause(50)
+  }
+  return false
+}
+
+function tryLock(path: string): boolean {
+  try {
+    writeFileSync(path, '', { flag: 'wx' })
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
+    throw error
+  }
+}
+
+/** Writes the file only if it is valid, before and after the change. */
+function apply(home: string, change: Change): void {
+  const { accounts: path } = homePaths(home)
   const isRequired = loadConfig({ home, env: {} }).requireAccounts === 'on'
   const text = isThere(path) || isRequired ? readTextFile(path) : newFile
   const document = accountsDocument(text)
@@ -108,14 +146,8 @@ async function edit(
   } catch (error) {
     throw new UsageError((error as Error).message.slice(path.length).replace(/^, line \d+: /, ''))
   }
-  const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
-  const before = loadedAt()
   rewrite(path, changed)
   if (!isRequired) requireAccounts(home)
-  for (let waitedMs = 0; isThere(processId) && loadedAt() === before; waitedMs += 50) {
-    if (waitedMs > reloadMaxMs) return terminal.note('The node has not reloaded the file; is it running?')
-    await pause(50)
-  }
 }
 
 function requireAccounts(home: string): void {

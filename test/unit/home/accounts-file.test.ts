@@ -1,8 +1,8 @@
 // accounts.yaml as people type it, and as `diseq accounts` writes it.
 import assert from 'node:assert/strict'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chownSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { Accounts } from '../../../src/accounts/index.ts'
 import { readAccountsFile } from '../../../src/home/accounts-file.ts'
 import { loadConfig } from '../../../src/home/config.ts'
@@ -11,6 +11,7 @@ import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts
 import { tokenOf, tokensOf } from '../../support/accounts.ts'
 import { diseq } from '../../support/operators.ts'
 import { tempDir } from '../../support/scope.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const peer = '12D3KooWRwiaj1fwS7brAgqnni5swAg1oM23khWjBX43hjHR4iNg'
 const [hash = ''] = tokensOf('s3cret').tokens
@@ -86,11 +87,42 @@ test('an unclear file is refused with its line and the cause, and without any to
     )
 })
 
-test('diseq accounts adds, lists and removes, and what it writes grants no more when truncated', async (t) => {
+function aHome(t: TestContext) {
   const options = { ...defaultTestnetOptions, validators: 1 }
   const home = makeTestnet(join(tempDir(t), 'net'), options, Date.now()).nodes[0]?.home ?? ''
-  const { accounts: path } = homePaths(home)
   const run = (...args: string[]) => diseq(['accounts', ...args, '--home', home])
+  return { home, path: homePaths(home).accounts, run }
+}
+
+test('diseq accounts waits for another command, and keeps its change', async (t) => {
+  const { path, run } = aHome(t)
+  await run('add', 'acme')
+  const text = readFileSync(path, 'utf8')
+  writeFileSync(`${path}.lock`, '')
+  const adding = run('add', 'bolt')
+  await run('list')
+  writeFileSync(path, text.replaceAll('acme', 'cleo'))
+  rmSync(`${path}.lock`)
+  assert.equal((await adding).code, 0)
+  const { accounts = {} } = readAccountsFile(readFileSync(path, 'utf8'), path)
+  assert.deepEqual([Object.keys(accounts), existsSync(`${path}.lock`)], [['cleo', 'bolt'], false])
+})
+
+const skip = process.geteuid?.() !== 0 && 'needs root'
+test("root gives the file to the home's owner before it waits for the node", { skip }, async (t) => {
+  const { home, path, run } = aHome(t)
+  const { keys, processId } = homePaths(home)
+  chownSync(keys, 1234, 1234)
+  writeFileSync(processId, '')
+  const adding = run('add', 'acme')
+  await waitFor('the file is written', () => existsSync(path))
+  assert.equal(statSync(path).uid, 1234)
+  rmSync(processId)
+  await adding
+})
+
+test('diseq accounts adds, lists and removes, and what it writes grants no more when truncated', async (t) => {
+  const { home, path, run } = aHome(t)
   const token = (await run('add', 'acme', '--bytes-per-day', '20 GB')).out.trim()
   assert.match(token, /^diseq_[\w-]{43}$/)
   assert.equal(loadConfig({ home, env: {} }).requireAccounts, 'on')
