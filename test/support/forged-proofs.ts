@@ -100,6 +100,22 @@ export function drawMaterial({ random, all }: Forgeries): Material {
   return { ...first, blocks, links: splice(first.links, second.links, 0.6) }
 }
 
+/** A forgery that extends a real block, if there is one, without the links that would expose it. */
+export function drawExtension(world: Forgeries, height: Height): Material {
+  const { random, all, isReal } = world
+  const extensions = all.filter(({ blocks }) => {
+    const [parent, child] = blocks.slice(height - 1)
+    return child !== undefined && isReal(height, there(parent).id) && !isReal(height + 1, child.id)
+  })
+  if (extensions.length === 0) return drawMaterial(world)
+  const material = random.pick(extensions)
+  const { validatorsHash } = there(material.blocks[height]).header
+  const handover = material.blocks.findIndex(
+    ({ header }) => header.validatorsHash === validatorsHash && header.nextValidatorsHash !== validatorsHash,
+  )
+  return { ...material, links: upTo(material, handover < 0 ? height : handover).links }
+}
+
 /** A history as it was at a height. */
 export function upTo(material: Material, height: Height): Material {
   const links = material.links.filter((link) => heightOf(link) <= height)

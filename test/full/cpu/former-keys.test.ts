@@ -15,6 +15,7 @@ import { longRangeAttack } from '../../simulation/scripted.ts'
 import { isLong } from '../../support/extent.ts'
 import {
   carrying,
+  drawExtension,
   drawMaterial,
   type Forgeries,
   fetchOf,
@@ -116,7 +117,7 @@ test('a light client follows no forged history', async (t) => {
   for (const [name, start] of Object.entries(starts))
     await t.test(`if it ${name}`, async () => {
       for await (const world of worlds())
-        for (let trial = 0; trial < 6; trial++) {
+        for (let trial = 0; trial < 3; trial++) {
           const { random, honest, trust } = world
           const anchor = world.drawAnchor()
           const what = `seed ${world.seed}, anchor ${anchor.height}`
@@ -133,7 +134,7 @@ test('a light client follows no forged history', async (t) => {
           const resumed = start(world, { light, anchor })
           if (resumed !== undefined) light = new LightClient({ ...options, ...resumed })
           for (let offers = 0; offers < 3; offers++) {
-            const material = drawMaterial(world)
+            const material = offers === 0 ? drawExtension(world, anchor.height) : drawMaterial(world)
             first = second = () => (random.chance(0.8) ? material : drawMaterial(world))
             await follow(light, world, what)
           }
