@@ -43,7 +43,7 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { store, sets, checkpoint, oldBlocks, trieSettings, log, openTrie = openStateTrie } = options
     const own = ownChain(store, oldBlocks)
-    if (checkpoint !== undefined) await requireCheckpoint(own, checkpoint, { isDamaged: own !== store })
+    if (checkpoint !== undefined) await requireCheckpoint(store, checkpoint, oldBlocks)
     // Otherwise a node that rebuilds its database would follow links from validators that it has seen leave.
     const salvaged = own === store ? undefined : await lastSet(own)
     if (salvaged !== undefined) sets.trust(salvaged)

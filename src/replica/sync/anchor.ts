@@ -36,6 +36,8 @@ export class Anchor {
   /** The anchor, then those of its ancestors whose ids are known, in descending order. */
   readonly #known: [KnownId, ...KnownId[]]
   #isTied: boolean
+  /** A checkpoint below the anchor, until it has been compared. A damaged database may have lost that block's id. */
+  #earlier: Checkpoint | undefined
   #walking: Promise<unknown> = Promise.resolve()
 
   constructor(options: AnchorOptions) {
@@ -45,6 +47,7 @@ export class Anchor {
     const isAhead = checkpoint !== undefined && checkpoint.height > this.#ownTip.height
     this.#known = [isAhead ? checkpoint : this.#ownTip]
     this.#isTied = !isAhead || this.#ownTip.height === 0
+    this.#earlier = isAhead ? undefined : checkpoint
   }
 
   get height(): Height {
@@ -65,6 +68,12 @@ export class Anchor {
   async admits(height: Height, id: BlockId): Promise<boolean> {
     if (height === this.height && id === this.#options.checkpoint?.blockId)
       mark('a node reached the block of its checkpoint')
+    const earlier = this.#earlier
+    if (earlier !== undefined && height <= earlier.height) {
+      const own = await this.idAt(earlier.height)
+      if (own !== earlier.blockId) throw new OtherHistory(earlier, `the local chain has ${own}`)
+      this.#earlier = undefined
+    }
     return height > this.height || (await this.idAt(height)) === id
   }
 

@@ -22,24 +22,25 @@ export function ownChain(store: OwnChain, damaged: OwnChain | undefined): OwnCha
 }
 
 /** Compares the checkpoint with what the node's own blocks determine. If they end before it, `Anchor` does the rest.
+ *  @param damaged the database from which `store` is being rebuilt. Only its ids count: it may have lost sets without a
+ *  trace.
  *  @throws OtherHistory */
 export async function requireCheckpoint(
-  own: OwnChain,
+  store: OwnChain,
   checkpoint: Checkpoint,
-  { isDamaged }: { readonly isDamaged: boolean },
+  damaged?: OwnChain,
 ): Promise<void> {
+  const own = ownChain(store, damaged)
   const { height, blockId, from, set } = checkpoint
   const id = height > own.tip.height ? undefined : own.recordedIdAt(height)
   if (id === blockId) return
   if (id !== undefined) throw new OtherHistory(checkpoint, `the local chain has ${id}`)
-  // A damaged database may have lost sets without a trace.
-  if (isDamaged) return
   // The block is pruned or still to come. Only the checkpoint's validators can have signed blocks in their term.
-  const at = Math.min(Math.max(from, height), own.tip.height + 2)
-  const stored = at < from ? undefined : await unlessUnreadable(() => own.readSets())
+  const at = Math.min(Math.max(from, height), store.tip.height + 2)
+  const stored = at < from ? undefined : await unlessUnreadable(() => store.readSets())
   if (
     stored !== undefined &&
-    (stored.findLast((each) => each.from <= at)?.set ?? own.genesisSet).hash !== set.hash
+    (stored.findLast((each) => each.from <= at)?.set ?? store.genesisSet).hash !== set.hash
   )
     throw new OtherHistory(checkpoint, `the local chain has other validators at height ${at}`)
 }

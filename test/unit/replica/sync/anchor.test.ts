@@ -168,10 +168,10 @@ test('blocks below a later checkpoint are served only once they are tied to it, 
   }
 })
 
-/** The real chain, without the headers and blocks at these heights. */
-async function damaged(height: number, lost: readonly number[]) {
+/** A chain without the headers and blocks at these heights. */
+async function damaged(height: number, lost: readonly number[], kind: 'real' | 'forged' = 'real') {
   const disk = new MemoryStore()
-  const chain = await aChain('real', height, disk)
+  const chain = await aChain(kind, height, disk)
   const keys = lost.flatMap((at) => [heightKey('header', at), heightKey('blockHead', at)])
   await disk.write(
     keys.map((key) => ({ type: 'del', key })),
@@ -199,6 +199,27 @@ test('a rebuilt database takes no other block than the one that was lost', async
     await until('it has the chain', () => replica.head.state.height >= height)
     assert.deepEqual([replica.head.state.blockId, failures], [chain.state.blockId, []])
   }
+})
+
+test('a rebuild compares its chain with a checkpoint whose block it has lost, before it keeps any block', async (t) => {
+  const checkpoint = checkpointOf(await aChain('real', 7))
+  for (const kind of ['real', 'forged'] as const) {
+    const { chain, disk } = await damaged(10, [7, 8], kind)
+    const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+    const chains = new Map([['peer', await aChain(kind, 10)]])
+    const { replica, failures, until } = await aNode(t, chains, { oldBlocks, checkpoint })
+    await until('it has decided', () => replica.head.state.height === 10 || failures.length > 0)
+    assert.equal(replica.head.state.height, kind === 'real' ? 10 : 0)
+    assert.match(`${failures}`, kind === 'real' ? /^$/ : /at height 7, but the local chain has \w{64}/)
+  }
+})
+
+test('a rebuild does not go on from validators that contradict a checkpoint whose block is gone', async (t) => {
+  const [real, rebuilt] = [await aChain('real', 7), await aChain('forged', 5)]
+  const { chain, disk } = await damaged(10, [7, 8], 'forged')
+  const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+  const options = { store: rebuilt.store, oldBlocks, checkpoint: checkpointOf(real) }
+  await assert.rejects(aNode(t, new Map([['honest', real]]), options), /has other validators at height 7/)
 })
 
 test('online repair takes no other block than the one that was lost', async () => {
