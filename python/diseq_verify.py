@@ -1265,6 +1265,9 @@ def run_verify(genesis, *paths):
         with open_text(path) as file:
             basis = parse_json(file.read())
             trust = trust.with_checkpoint(basis) if is_checkpoint(basis) else read_sets(trust, basis)
+        if trust.checkpoint:
+            note = 'a checkpoint, not a proof: the verdict holds only if you trust its source'
+            print('diseq-verify: %s is %s' % (path, note), file=sys.stderr)
     print(json.dumps(read_file(paths[-1], lambda text: verify(trust, text))))
 
 

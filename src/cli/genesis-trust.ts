@@ -18,6 +18,9 @@ export function addSets(trust: Trust, paths: readonly string[]): Trust {
   for (const path of paths) {
     const text = readSentFile(path, 'proof')
     const isCheckpoint = /"type"\s*:\s*"diseq\/1\/checkpoint"/.test(text)
+    // Otherwise a forger's "set chain" could replace the checkpoint that the user trusts.
+    if (isCheckpoint && known.checkpoint !== undefined)
+      throw new Failure(`${path}: this is a second checkpoint; pass only the one that you trust`)
     const verdict = isCheckpoint
       ? trustCheckpoint({ trust: known, checkpoint: text })
       : verifySets({ trust: known, proof: text })

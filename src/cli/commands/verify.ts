@@ -36,6 +36,10 @@ export function addVerifyCommand(program: Command, context: Context): void {
 async function verify(path: string, { genesis, sets = [], json }: Options, context: Context): Promise<void> {
   const { terminal } = context
   const given = addSets(readTrust(genesis), sets)
+  if (given.checkpoint !== undefined)
+    terminal.note(
+      'diseq: --sets names a checkpoint, not a proof: the verdict holds only if you trust its source',
+    )
   const proof = proofTextOf(path === '-' ? await allOf(terminal.input()) : readFileSync(path))
   const carried = typeof proof === 'string' ? trustOfProof({ trust: given, proof }) : proof
   const trust = carried.ok ? carried.trust : given

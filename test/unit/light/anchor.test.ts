@@ -87,6 +87,7 @@ test('both verifiers hold a proof against the checkpoint, and say when nothing t
     })
     const script = join(import.meta.dirname, '../../../python/diseq_verify.py')
     const { stdout, stderr } = spawnSync('python3', ['-B', script, ...files], { encoding: 'utf8' })
+    assert.match(stderr, /checkpoint is a checkpoint, not a proof/)
     const { trust } = trustCheckpoint({ trust: trustOf(chain.genesis), checkpoint })
     const ours = verifyProof({ trust, proof })
     const theirs = stdout === '' ? /refused: ([\w-]+)/.exec(stderr)[1] : JSON.parse(stdout).isUntied
