@@ -4,11 +4,12 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { publicKeyOf } from '../crypto/native/index.ts'
+import { checkpointIn } from '../home/checkpoint.ts'
 import { loadConfig } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { homePaths } from '../home/home.ts'
 import { readVotingKeys } from '../home/keys.ts'
-import { isUnsigned, ValidatorSets } from '../replica/index.ts'
+import { isUnsigned, OtherHistory, requireCheckpoint, ValidatorSets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
   type AuditOptions,
@@ -29,7 +30,7 @@ import {
   readSigningNumber,
   StorageError,
 } from '../storage/index.ts'
-import type { Genesis } from '../types/index.ts'
+import type { Checkpoint, Genesis } from '../types/index.ts'
 import { rebuildBase } from './check-base.ts'
 import { faultOfBatch, type Network, networkOf, Replay } from './check-chain.ts'
 import { checkSigningRecord } from './check-signing.ts'
@@ -45,6 +46,8 @@ interface CheckResult {
   readonly problems: readonly string[]
   /** Height of the last replayed block. */
   readonly height: number
+  /** Height of the home's checkpoint, if the blocks end before it, so that nothing ties them to it. */
+  readonly unreachedCheckpoint?: number
 }
 
 /** Enough to diagnose the corruption. A truncated database has a problem in every key. */
@@ -64,6 +67,7 @@ export async function checkHome({
 }): Promise<CheckResult> {
   const genesis = readGenesisFile(homePaths(home).genesis)
   const paths = homePaths(home)
+  const checkpoint = checkpointIn(paths)
   let network = networkOf(genesis)
   const found = new Problems()
   let height = 0
@@ -75,7 +79,7 @@ export async function checkHome({
       try {
         await requireOwnChain(stored, network)
         const rebuild = () => openScratch(`${directory}.check`)
-        const checked = await checkStores({ network, stored, rebuild, onProgress, found })
+        const checked = await checkStores({ network, stored, rebuild, onProgress, found, checkpoint })
         height = checked.height
         network = checked.network
         databaseNumber = signingNumberOf(stored)
@@ -91,7 +95,8 @@ export async function checkHome({
     const check = { network, path: paths.signingRecord, votingKey, databaseNumber }
     for (const problem of await checkSigningRecord(check)) found.add(problem)
   }
-  return { problems: found.list(), height }
+  const isUnreached = checkpoint !== undefined && height < checkpoint.height
+  return { problems: found.list(), height, ...(isUnreached && { unreachedCheckpoint: checkpoint.height }) }
 }
 
 /** Checks only the database, in any store. @param rebuild creates an empty store, which is closed afterwards. */
@@ -149,6 +154,7 @@ interface StoresCheck {
   readonly rebuild: () => Promise<KeyValueStore>
   readonly onProgress: OnProgress
   readonly found: Problems
+  readonly checkpoint?: Checkpoint | undefined
   readonly partMessages?: number
 }
 
@@ -179,6 +185,11 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
       for (const problem of step.problems) found.add(problem)
       found.add(`replay stopped at block ${height}; later blocks were not verified`)
     }
+    if (check.checkpoint !== undefined)
+      await requireCheckpoint(rebuilt, check.checkpoint).catch((error: unknown) => {
+        if (!(error instanceof OtherHistory)) throw error
+        found.add(`checkpoint: ${error.message}`)
+      })
     const signatures = signaturesOf(network)
     const { context } = network
     await auditStore({

@@ -1,10 +1,10 @@
 // Opens the state in a node's home directory: the database, the validator sets and the signing keys.
+import { checkpointIn } from '../home/checkpoint.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
 import type { NodeConfig } from '../home/options.ts'
 import { readSentFile } from '../home/sent-json.ts'
-import { isThere } from '../home/text.ts'
 import { ValidatorSets } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
 import {
@@ -15,7 +15,6 @@ import {
   type PeerFile,
 } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
-import { readCheckpoint } from './history/checkpoint.ts'
 import { openDatabase } from './history/open-database.ts'
 import type { NodeMetrics } from './metrics/node-metrics.ts'
 import { timedFile } from './metrics/timed-storage.ts'
@@ -77,7 +76,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     onOpen: (close) => parts.add(close),
   })
   const genesisText = readSentFile(paths.genesis, 'genesis')
-  const checkpoint = isThere(paths.checkpoint) ? readCheckpoint(paths.checkpoint, genesisText) : undefined
+  const checkpoint = checkpointIn(paths)
   const sets = await ValidatorSets.of(genesis, store, checkpoint)
   const role = await openRole(node, { path: paths.signingRecord, localIdentity, store, sets })
   return {

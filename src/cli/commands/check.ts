@@ -27,22 +27,26 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
   requireHome(home)
   terminal.exitOnSignal?.()
   const { checkHome } = await import('../../check/check.ts')
-  const { problems, height } = await checkHome({
+  const { problems, height, unreachedCheckpoint } = await checkHome({
     home,
     onProgress: (at, total) => terminal.progress(`checked block ${at} of ${total}`),
   })
   if (problems.length > 0) context.exitCode = exitCodes.failed
   if (json) {
-    terminal.print(JSON.stringify({ home, height, problems }))
+    terminal.print(JSON.stringify({ home, height, problems, unreachedCheckpoint }))
     return
   }
   for (const problem of problems) terminal.print(problem)
   if (problems.length === 0) {
     terminal.print(`${home}: OK: verified up to block ${height}.`)
+    if (unreachedCheckpoint !== undefined)
+      terminal.note(
+        `These blocks end before the checkpoint at block ${unreachedCheckpoint}, so nothing ties them to it yet. The node verifies that when it reaches a peer.`,
+      )
     return
   }
-  // Signing record problems include their own remedy.
-  const isDatabaseBad = problems.some((problem) => !problem.startsWith('signing record: '))
+  // Problems with the signing record or the checkpoint include their own remedy.
+  const isDatabaseBad = problems.some((problem) => !/^(signing record|checkpoint): /.test(problem))
   terminal.print(
     `${home}: ${plural(problems.length, 'problem')} up to block ${height}${isDatabaseBad ? repairHint(home) : ''}.`,
   )

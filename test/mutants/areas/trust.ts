@@ -61,6 +61,16 @@ export default [
     killedBy: nodes,
   },
   {
+    name: 'rebuild-skips-lost-checkpoint',
+    patch: { file: anchor, from: 'if (own !== earlier.blockId)', to: 'if (false)' },
+    killedBy: 'a rebuild compares its chain with a checkpoint whose block it has lost',
+  },
+  {
+    name: 'check-ignores-checkpoint',
+    patch: { file: 'check/check.ts', from: 'if (check.checkpoint !== undefined)', to: 'if (false)' },
+    killedBy: 'compares the chain with the checkpoint, and says when',
+  },
+  {
     name: 'client-ignores-next-set',
     patch: [
       parentIgnored,

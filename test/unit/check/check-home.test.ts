@@ -61,6 +61,32 @@ describe('checkHome', async () => {
     })
   })
 
+  it('compares the chain with the checkpoint, and says when the blocks end before it', async () => {
+    const { home, chain } = await aHome()
+    const { height, blockId: id, time, set } = chain.state
+    const own = {
+      type: 'diseq/1/checkpoint',
+      genesis: chain.genesis.hash,
+      height,
+      id,
+      time,
+      from: height + 1,
+    }
+    const checkWith = async (fields: object) => {
+      const checkpoint = { ...own, set: Buffer.from(set.bytes).toString('base64'), ...fields }
+      await writeFile(homePaths(home).checkpoint, JSON.stringify(checkpoint))
+      return checkHome({ home })
+    }
+    assert.deepEqual(await checkWith({}), { problems: [], height })
+    const other = 'ab'.repeat(32)
+    assert.match(
+      `${(await checkWith({ id: other })).problems}`,
+      /^checkpoint: .* the local chain has \w{64};/,
+    )
+    const later = await checkWith({ id: other, height: 9, from: 10 })
+    assert.deepEqual(later, { problems: [], height, unreachedCheckpoint: 9 })
+  })
+
   it('finds nothing wrong in a home, and leaves nothing behind in it', async () => {
     const { home } = await aHome()
 

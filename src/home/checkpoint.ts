@@ -1,10 +1,17 @@
 // Loads the checkpoint in a node's home: a block that the operator trusts out of band, such as from another operator's
 // `diseq checkpoint`. It protects a node that syncs from genesis against long-range attacks with former validators'
 // keys.
-import { HomeError } from '../../home/home-error.ts'
-import { readSentFile } from '../../home/sent-json.ts'
-import { trustCheckpoint, trustGenesis } from '../../proofs/index.ts'
-import type { Checkpoint } from '../../types/index.ts'
+import { HomeError } from './home-error.ts'
+import type { HomePaths } from './home-paths.ts'
+import { readSentFile } from './sent-json.ts'
+import { isThere } from './text.ts'
+import { trustCheckpoint, trustGenesis } from '../proofs/index.ts'
+import type { Checkpoint } from '../types/index.ts'
+
+/** A home's checkpoint; undefined if it has none. @throws as `readCheckpoint` */
+export function checkpointIn({ checkpoint, genesis }: HomePaths): Checkpoint | undefined {
+  return isThere(checkpoint) ? readCheckpoint(checkpoint, readSentFile(genesis, 'genesis')) : undefined
+}
 
 /** Reads a checkpoint and verifies that it belongs to this genesis.
  *  @throws HomeError `wrong-file` or `missing`, naming the file. */
