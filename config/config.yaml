@@ -157,6 +157,10 @@
 # least four cores. (DISEQ_TRIE_THREAD)
 #trieThread: auto
 
+# Share of one core for the scrub, which reads the whole database in the background to find and repair damage.
+# 0: off. (DISEQ_SCRUB_CPU_PERCENT)
+#scrubCpuPercent: 1
+
 # --- Logging ---
 
 # Minimum log level. (DISEQ_LOG_LEVEL)

@@ -148,6 +148,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full; the node stops when a write fails"
+      - alert: DiseqStorageDamaged
+        expr: diseq_storage_unrepaired > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Parts of the database of {{ $labels.instance }} are damaged and not repaired yet"
       - alert: DiseqSlowDisk
         expr: >-
           histogram_quantile(0.9, sum by (le, instance, file)

@@ -44,6 +44,7 @@ function compare(source: TriePageSource, checkpoint: Uint8Array, rebuilt: LocalS
   try {
     const { height, firstId, nextId } = extentOf(checkpoint)
     const state = new LocalStateTrie({ source, hash: sha256, checkpoint, pastMax: 0 })
+    if (state.height < height) return [`trie of block ${height}: leaves are missing`]
     // The replay ended below this height, so there is nothing to compare with.
     if (height > rebuilt.height) return []
     const expected = rebuilt.tries()

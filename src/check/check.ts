@@ -20,6 +20,8 @@ import {
   checkFormat,
   checkGenesis,
   defaultPartMessages,
+  describeKey,
+  findingsIn,
   type HeightFrame,
   isDamage,
   type KeyValueStore,
@@ -75,6 +77,11 @@ export async function checkHome({
   // Opening the database would create one.
   if (existsSync(paths.database)) {
     const check = async (directory: string) => {
+      // Opening the database would repair these.
+      const findings = await findingsIn(directory, { repairs: false })
+      for (const { path, fault } of findings)
+        found.add(`${path.replace(directory, paths.database)}: ${fault}`)
+      if (findings.length > 0) return
       const stored = await LevelStore.open(directory)
       try {
         await requireOwnChain(stored, network)
@@ -83,7 +90,11 @@ export async function checkHome({
         height = checked.height
         network = checked.network
         databaseNumber = signingNumberOf(stored)
+        for await (const key of stored.differences())
+          if (key !== undefined) found.add(`${describeKey(key)}: it differs from its copy`)
       } finally {
+        for (const [path, fault] of stored.valueFaults)
+          found.addCause(`${path.replace(directory, paths.database)}: ${fault}`)
         await stored.close()
       }
     }
@@ -130,6 +141,12 @@ class Problems {
   add(problem: string): void {
     this.#count += 1
     if (this.#count <= problemsMax) this.#problems.push(problem)
+  }
+
+  /** Adds a problem before the others, which it explains. */
+  addCause(problem: string): void {
+    this.#count += 1
+    this.#problems.unshift(problem)
   }
 
   list(): string[] {

@@ -186,6 +186,10 @@ const options = {
     description:
       'Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at least four cores.',
   }),
+  scrubCpuPercent: option(integer({ min: 0, max: 100 }), 1, machine, {
+    description:
+      'Share of one core for the scrub, which reads the whole database in the background to find and repair damage. 0: off.',
+  }),
   logLevel: option(oneOf(['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']), 'info', logging, {
     description: 'Minimum log level.',
   }),

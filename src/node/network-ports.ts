@@ -53,6 +53,12 @@ export function createNetworkHandler(options: {
       clocks.onHeartbeat(heartbeat)
       presence.noteHeartbeat(heartbeat.validator)
     },
+    ...peerStorage(peerFile),
+  }
+}
+
+export function peerStorage(peerFile: PeerFile): Pick<NetworkHandler, 'loadPeers' | 'savePeers'> {
+  return {
     loadPeers: async () => {
       const known = (await peerFile.load()) ?? []
       return known.map(({ peerId, addresses }) => ({ peer: peerId, addresses }))

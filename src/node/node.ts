@@ -9,6 +9,7 @@ import { notifyFollowers } from './follower-announcements.ts'
 import { keepHistory } from './history/history.ts'
 import { indexNamespaces } from './history/namespace-indexing.ts'
 import { endRepairWhenDone } from './history/repair.ts'
+import { startScrub } from './history/scrub.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts'
 import { type OpenChain, openChain } from './open-chain.ts'
 import { sharesOf } from './open-files.ts'
@@ -126,7 +127,7 @@ class Node implements RunningNode {
   }
 
   /** Starts the replica (which runs consensus), the network, follower announcements and history maintenance. */
-  async #startAll(home: OpenHome, { network, replica, synchrony }: OpenChain): Promise<void> {
+  async #startAll(home: OpenHome, { network, replica, trie, synchrony }: OpenChain): Promise<void> {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts
     if (old !== undefined) endRepairWhenDone(old, { replica, log })
@@ -171,6 +172,8 @@ class Node implements RunningNode {
       onFatal: home.fail,
     })
     parts.add(endHistory)
+    const onPass = () => home.metrics.onScrubbed()
+    parts.add(startScrub({ ...home, trie, cpuPercent: config.scrubCpuPercent, onPass, onLost: home.fail }))
     const retreat = role.present?.(network)
     if (retreat !== undefined) parts.add(retreat)
   }

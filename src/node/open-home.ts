@@ -9,6 +9,7 @@ import { ValidatorSets } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
 import {
   type ChainStore,
+  type LevelStore,
   type NamespaceIndex,
   NodeRecordFile,
   type OldDatabase,
@@ -47,6 +48,8 @@ export interface OpenHome extends NodeContext {
   readonly localIdentity: LocalIdentity
   readonly genesis: Genesis
   readonly genesisText: string
+  /** The files that hold `store`. */
+  readonly level: LevelStore
   readonly store: ChainStore
   /** A corrupted database that was moved aside and is being salvaged, if any. */
   readonly old: OldDatabase | undefined
@@ -66,7 +69,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const paths = homePaths(home)
   const genesis = readGenesisFile(paths.genesis)
   const localIdentity = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
-  const { store, old, peerFile, namespaces } = await openDatabase({
+  const { level, store, old, peerFile, namespaces } = await openDatabase({
     home,
     localIdentity,
     log,
@@ -85,6 +88,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     localIdentity,
     genesis,
     genesisText,
+    level,
     store,
     old,
     peerFile,

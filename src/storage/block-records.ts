@@ -16,7 +16,8 @@ import {
   maxConfigurableBytes,
   minMessageBytes,
 } from '../codec/index.ts'
-import type { Batch, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
+import { sha256Hex } from '../crypto/native/index.ts'
+import type { Batch, BlockId, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { batchPositionKey, blockBatchKey, blockHeightKey, convictionKey, heightKey } from './keys.ts'
@@ -39,6 +40,13 @@ export interface SequencedBlock {
   /** Whether to store the block's batch and message ids separately. A chain with eras (epochs) retains these ids after
    *  the block is pruned. */
   readonly keepsIds?: boolean
+}
+
+/** An encoded header, and the ids that its roots commit to. */
+export interface BlockWithIds {
+  readonly height: Height
+  readonly header: Uint8Array
+  readonly ids: BlockIds
 }
 
 /** A final block in its stored form. */
@@ -87,6 +95,18 @@ export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): 
     }
   }
   return { operations: [...operations()], ids }
+}
+
+/** Returns the writes that store and index a block of which only the header and the ids are kept. */
+export function putIds({ height, header, ids }: BlockWithIds): WriteOperation[] {
+  return [
+    put(heightKey('header', height), header),
+    put(blockHeightKey(sha256Hex(header) as string as BlockId), encodeNumber(height)),
+    put(heightKey('blockIds', height), encodeBlockIds(ids)),
+    ...ids.batchIds.map((id, position) =>
+      put(batchPositionKey(id), encodeBatchPosition({ height, position })),
+    ),
+  ]
 }
 
 /** A block's ids in a chain with eras; undefined if absent. @throws StorageError `corrupted`. */

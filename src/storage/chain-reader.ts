@@ -39,7 +39,7 @@ import {
 } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
 import { stripChecksum } from './checksummed.ts'
-import { corrupted, isDamage, StorageError } from './errors.ts'
+import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
   allOf,
@@ -79,11 +79,6 @@ export class ChainReader {
   protected readonly context: FrameContext
   /** Height of the first complete block: 1, unless the node used state sync or prunes old blocks. */
   firstHeight: Height
-  /** Refetches a corrupt block from peers, and returns true on success. If unset, corruption fails the read
-   *  immediately. */
-  repair: ((height: Height) => Promise<boolean>) | undefined
-  /** Number of `withRepair` calls in flight, by height. Each repairs any corruption that it finds in its block. */
-  protected readonly repairedReads = new Map<Height, number>()
 
   constructor(store: KeyValueStore, genesis: Genesis) {
     this.store = checked(store)
@@ -95,20 +90,26 @@ export class ChainReader {
 
   /** The final block at a height at or above `firstHeight`; undefined if there is none yet. */
   readFinal(height: Height): Promise<StoredBlock | undefined> {
-    return this.#kept(height, async () => {
-      const bytes = await this.readWhole(height)
-      if (bytes === undefined) return undefined
-      const final = expect(`block ${height}`, decodeFinalBlock(bytes, this.context))
-      // Corrupt bytes may still decode, but never to the same ids.
-      const includedAt = await this.batchHeights(final.batches.map(({ id }) => id))
-      if (
-        this.heightOfBlock(final.block.id) !== height ||
-        includedAt.some((batchHeight) => isNotOf(batchHeight, height))
-      )
-        throw corrupted(`block ${height}`, 'it does not match its stored hash')
-      const skipped = this.store.get(heightKey('skipped', height))
-      return { ...final, skipped: skipped === undefined ? [] : decodeSkipped(skipped) }
-    })
+    return this.#kept(height, () => this.readStored(height))
+  }
+
+  /** Like `readFinal`, without repair. */
+  protected async readStored(height: Height): Promise<StoredBlock | undefined> {
+    const bytes = await this.readWhole(height)
+    if (bytes === undefined) return undefined
+    const final = expect(`block ${height}`, decodeFinalBlock(bytes, this.context))
+    // Corrupt bytes may still decode, but never to the same ids.
+    const includedAt = await this.batchHeights(final.batches.map(({ id }) => id))
+    if (
+      this.heightOfBlock(final.block.id) !== height ||
+      includedAt.some((batchHeight) => isNotOf(batchHeight, height))
+    )
+      throw corrupted(`block ${height}`, 'it does not match its stored hash')
+    const skipped = decodeSkipped(this.store.get(heightKey('skipped', height)) ?? new Uint8Array())
+    const count = final.batches.reduce((sum, { messages }) => sum + messages.length, 0)
+    if (count - skipped.length !== final.block.header.messageCount)
+      throw corrupted(`block ${height}`, 'its list of skipped messages is missing')
+    return { ...final, skipped }
   }
 
   /** The bytes of `encodeFinalBlock`, as block sync sends them. The recipient verifies them. */
@@ -118,41 +119,16 @@ export class ChainReader {
 
   /** Runs `read` on the block at `height`. If the read throws `corrupted`, repairs the block and retries. */
   async withRepair<T>(height: Height, read: () => Promise<T>): Promise<T> {
-    this.repairedReads.set(height, (this.repairedReads.get(height) ?? 0) + 1)
     try {
-      return await this.readRepairing(height, read)
-    } finally {
-      const left = (this.repairedReads.get(height) ?? 1) - 1
-      if (left === 0) this.repairedReads.delete(height)
-      else this.repairedReads.set(height, left)
+      return await read()
+    } catch (error) {
+      if (!isDamage(error) || !(await this.repairBlock(height, error))) throw error
+      return read()
     }
   }
 
-  protected async readRepairing<T>(height: Height, read: () => Promise<T>): Promise<T> {
-    let failure: unknown
-    const remedies = [() => true, () => this.rebuild(height), () => this.repair?.(height)]
-    for (const remedy of remedies) {
-      if ((await remedy()) !== true) continue
-      try {
-        return await read()
-      } catch (error) {
-        failure = error
-        const isDamaged = isDamage(error)
-        if (!isDamaged || height < this.firstHeight) throw error
-      }
-    }
-    throw failure
-  }
-
-  /** Whether an in-flight read will repair this block. */
-  protected isRepairing(height: Height): boolean {
-    return this.repairedReads.has(height)
-  }
-
-  /** Rebuilds a block's indexes from the block itself. This base class cannot write, so only `ChainStore` implements
-   *  the rebuild.
-   *  @returns whether the block is intact. */
-  protected rebuild(_height: Height): Promise<boolean> {
+  /** Repairs a block (chain-repair.ts). This base class cannot write. @returns whether the block is intact now. */
+  protected repairBlock(_height: Height, _error: Error): Promise<boolean> {
     return Promise.resolve(false)
   }
 
@@ -331,9 +307,8 @@ export class ChainReader {
     const pooled = await this.store.getMany(keys)
     const read = ids.map(async (id, at) => {
       const [key, inPool] = [keys[at], pooled[at]]
-      return key === undefined || inPool === undefined
-        ? this.#batchOfChain(id)
-        : this.openBatch(decodePoolBatch(stripChecksum('pool batch', key, inPool)).batch)
+      const stored = key && inPool && unlessDamaged(() => stripChecksum('pool batch', key, inPool))
+      return stored === undefined ? this.#batchOfChain(id) : this.openBatch(decodePoolBatch(stored).batch)
     })
     return Promise.all(read)
   }

@@ -3,7 +3,6 @@
 // after the data that it depends on is saved (protocol §3, "On disk before the wire"). Callers also decide what to
 // retain.
 import assert from 'node:assert/strict'
-import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import type { NewCheckpoint, TrieWrites } from '../trie/stored-trie.ts'
 import type {
   Batch,
@@ -19,20 +18,19 @@ import type {
   ValidatorSet,
 } from '../types/index.ts'
 import { encodeStoredBatch, putBlock, putConvictions, type SequencedBlock } from './block-records.ts'
-import { ChainReader } from './chain-reader.ts'
-import { checked, heightOfBlockKey, putFormat } from './checked-store.ts'
-import { putChecksummed, stripChecksum } from './checksummed.ts'
-import { corrupted, isDamage, type StorageError } from './errors.ts'
+import { RepairingChain } from './chain-repair.ts'
+import { checked, putFormat } from './checked-store.ts'
+import { checksumFault, putChecksummed, stripChecksum } from './checksummed.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { begin, checkFormat, checkGenesis, readFormat } from './format.ts'
 import { FrameIndex, type HeightFrame, openFrame, putFrame } from './frames.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { allOf, formatVersion, heightKey, heightOfKey, metaKeys, poolBatchKey } from './keys.ts'
+import { allOf, formatVersion, heightOfKey, metaKeys, poolBatchKey } from './keys.ts'
 import { entriesOfBlock } from './message-index/entries.ts'
-import { MessageIndex } from './message-index/message-index.ts'
+import type { MessageIndex } from './message-index/message-index.ts'
 import { migrateIndex } from './message-index/migration.ts'
-import type { PageRange } from './pages/page-log.ts'
+import type { PageLog } from './pages/page-log.ts'
 import { deleteOlder, operationsToBegin } from './pruning.ts'
 import {
   decodeNumber,
@@ -42,10 +40,10 @@ import {
   encodeTip,
   type MessagePosition,
   type Refusal,
-  type SkippedMessage,
   type Tip,
 } from './records.ts'
 import { defaultRefusalsMax, RefusalLog } from './refused-messages.ts'
+import { Repairs } from './repairs.ts'
 import { putSet } from './set-records.ts'
 
 /** Proofs are available for the state root of the latest block and of this many earlier blocks (protocol §5). */
@@ -90,33 +88,25 @@ export interface ChainStoreOptions {
   /** Opens the store without migrating an older format. A read-only store allows no saves and no message lookups by
    *  id. */
   readonly isReadOnly?: boolean
+  readonly repairs?: Repairs
   /** Reports migration progress, from 0 to 100. */
   readonly onMigration?: (percent: number) => void
 }
 
-export class ChainStore extends ChainReader {
+export class ChainStore extends RepairingChain {
   readonly #frames = new FrameIndex()
   readonly #refusals: RefusalLog
   readonly #evidence: EvidenceLog
-  /** Undefined in a read-only store. */
-  readonly #messages: MessageIndex | undefined
-  /** Called for a corrupt value that belongs to no single block. Only a new database can restore such a value. */
-  onLost: ((error: StorageError) => void) | undefined
   #tip: Tip
   #signingNumber: number
 
-  private constructor(
-    options: ChainStoreOptions,
-    logs: { refusals: RefusalLog; evidence: EvidenceLog; messages: MessageIndex | undefined },
-  ) {
-    const { store, genesis } = options
-    super(store, genesis)
+  private constructor(options: ChainStoreOptions, logs: { refusals: RefusalLog; evidence: EvidenceLog }) {
+    const { store, genesis, repairs = new Repairs() } = options
+    super(store, genesis, repairs)
     this.#tip = this.readTip() ?? { height: 0, blockId: genesis.hash as BlockId }
     this.#signingNumber = readSigningNumber(store)
     this.#refusals = logs.refusals
     this.#evidence = logs.evidence
-    this.#messages = logs.messages
-    this.store.onDamage = (key) => this.#onDamage(key)
   }
 
   /** Opens a store, migrating it or initializing it if empty.
@@ -131,17 +121,34 @@ export class ChainStore extends ChainReader {
 
     const refusals = await RefusalLog.open(store, refusalsMax)
     const evidence = await EvidenceLog.open(store)
-    let messages: MessageIndex | undefined
+    const chain = new ChainStore(options, { refusals, evidence })
     if (options.isReadOnly !== true) {
       // After this write, older releases refuse to open the database.
       if ((stored ?? formatVersion) < formatVersion)
         await store.write(putFormat(formatVersion), { sync: true })
-      messages = await MessageIndex.open(store, options.partMessages)
-      await migrateIndex(store, messages, onMigration)
+      await migrateIndex(store, await chain.openIndex(options.partMessages), onMigration)
+      await chain.#discardCorrupt()
     }
-    const chain = new ChainStore(options, { refusals, evidence, messages })
     for await (const [key] of store.iterate(allOf('frame'))) chain.#frames.add(key)
     return chain
+  }
+
+  /** Deletes corrupt records that the node can do without: it fetches pending batches and votes from its peers again,
+   *  and rebuilds the trie from the blocks. */
+  async #discardCorrupt(): Promise<void> {
+    const { trieCheckpoint } = metaKeys
+    const ranges = [
+      ['pool', allOf('poolBatch')],
+      ['pool', allOf('frame')],
+      ['trie', { gte: trieCheckpoint, lt: Uint8Array.of(...trieCheckpoint, 0) }],
+    ] as const
+    for (const [kind, range] of ranges)
+      for await (const [key, value] of this.store.iterate(range)) {
+        const fault = checksumFault(key, value)
+        if (fault === undefined) continue
+        await this.store.write([{ type: 'del', key }], { sync: true })
+        this.repairs.note({ kind, part: describeKey(key), reason: `${fault}; it was discarded` })
+      }
   }
 
   /** The last final block; genesis at height 0. */
@@ -222,63 +229,6 @@ export class ChainStore extends ChainReader {
     this.#refusals.added(refusals)
   }
 
-  /** Rewrites the entries of a corrupt block. The caller has tied the block to the tip by hash links. The message index is
-   *  left unchanged and determines which messages the block skips.
-   *  @returns false if the index is corrupt too. */
-  async restoreBlock(final: FinalBlock): Promise<boolean> {
-    const { height, messageCount } = final.block.header
-    const isHere = height >= this.firstHeight && height <= this.#tip.height
-    const skipped = isHere ? await this.#skippedIn(final) : []
-    const count = final.batches.reduce((sum, { messages }) => sum + messages.length, 0)
-    if (!isHere || count - skipped.length !== messageCount) return false
-    const keepsIds = this.store.has(heightKey('blockIds', height))
-    await this.store.write(putBlock({ final, skipped, keepsIds }).operations, { sync: true })
-    return true
-  }
-
-  /** Works out which messages a block skipped: those that the message index does not place at the next position in the
-   *  block's sequence. */
-  async #skippedIn({ block, batches }: FinalBlock): Promise<SkippedMessage[]> {
-    const { height } = block.header
-    const skipped: SkippedMessage[] = []
-    let next = 0
-    for (const [batch, { messageIds }] of batches.entries()) {
-      const positions = await this.messagePositions(messageIds, height)
-      for (const [message, position] of positions.entries())
-        if (position?.height === height && position.index === next) next += 1
-        else skipped.push({ batch, message })
-    }
-    return skipped
-  }
-
-  protected override async rebuild(height: Height): Promise<boolean> {
-    // Without checksums, the block itself may be the corrupt part.
-    if (!this.store.isCheckedAt(height)) return false
-    try {
-      const bytes = await this.readWhole(height)
-      const final = bytes && decodeFinalBlock(bytes, this.context)
-      return final?.ok === true && (await this.restoreBlock(final.value))
-    } catch (error) {
-      if (isDamage(error)) return false
-      throw error
-    }
-  }
-
-  /** Repairs corruption that a read detected. */
-  #onDamage(key: Uint8Array): void {
-    const height = heightOfBlockKey(key)
-    // A node with `history: eras` has only headers and ids of older blocks.
-    if (height === undefined || height < this.firstHeight) {
-      this.onLost?.(corrupted(describeKey(key), 'checksum mismatch'))
-      return
-    }
-    if (this.isRepairing(height)) return
-    // The read that detected the corruption may fail; later reads succeed. The block fetcher reports its own failures.
-    this.withRepair(height, async () => {
-      if ((await this.readWhole(height)) !== undefined) await this.rebuild(height)
-    }).catch(() => undefined)
-  }
-
   /** Prunes older data, yielding after each write so that the caller can pause. Readers stop seeing blocks below
    *  `kept.whole` immediately. After a crash, the same call resumes. */
   async *prune(kept: KeptFrom): AsyncGenerator<void, void> {
@@ -314,7 +264,7 @@ export class ChainStore extends ChainReader {
 
   /** Removes pages beyond the range, left by an incomplete checkpoint. If a page in the range is missing, durably
    *  removes all pages and the checkpoint, and returns false. */
-  async cutTriePages(range: PageRange): Promise<boolean> {
+  async cutTriePages(range: Parameters<PageLog['cut']>[0]): Promise<boolean> {
     if (await this.store.pages.cut(range)) return true
     // Delete the checkpoint before new pages are written, or they could be mistaken for the checkpoint's own pages.
     await this.store.write([{ type: 'del', key: metaKeys.trieCheckpoint }], { sync: true })
@@ -354,8 +304,8 @@ export class ChainStore extends ChainReader {
   }
 
   get #index(): MessageIndex {
-    assert(this.#messages !== undefined, 'a read-only store has no index of messages')
-    return this.#messages
+    assert(this.messages !== undefined, 'a read-only store has no index of messages')
+    return this.messages
   }
 
   /** Why a message can never be included, if it was refused recently. Callers must check `messagePositions` first. */

@@ -13,7 +13,7 @@ import {
   checksumOf,
   putChecksummed,
 } from './checksummed.ts'
-import { corrupted } from './errors.ts'
+import { corrupted, type StorageError } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
 import { formatVersion, heightOfKey, type KeyKind, kinds, metaKeys, type NamespaceKind } from './keys.ts'
@@ -73,7 +73,9 @@ export function checked(store: KeyValueStore): CheckedStore {
 export class CheckedStore implements KeyValueStore {
   readonly pages: PageLog
   /** Called for each corrupt value that is read, before the read fails. */
-  onDamage: ((key: Uint8Array) => void) | undefined
+  onDamage: ((key: Uint8Array, error: StorageError) => void) | undefined
+  /** Whether an entry of a block must exist, so that reading it fails if it does not (expected.ts). */
+  isExpected: (key: Uint8Array) => boolean = () => false
   /** The underlying store, whose values include their checksums. */
   readonly raw: KeyValueStore
   /** First height from which all block entries have checksums; undefined while unknown. */
@@ -86,12 +88,15 @@ export class CheckedStore implements KeyValueStore {
 
   get(key: Uint8Array): Uint8Array | undefined {
     const stored = this.raw.get(key)
-    return stored === undefined ? undefined : this.#open(key, stored)
+    return stored === undefined ? this.#miss(key) : this.#open(key, stored)
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     const values = await this.raw.getMany(keys)
-    return values.map((stored, at) => stored && this.#open(keys[at] ?? stored, stored))
+    return keys.map((key, at) => {
+      const stored = values[at]
+      return stored === undefined ? this.#miss(key) : this.#open(key, stored)
+    })
   }
 
   async *iterate(range: KeyRange): AsyncGenerator<KeyValueEntry> {
@@ -140,9 +145,17 @@ export class CheckedStore implements KeyValueStore {
     try {
       return this.valueOf(key, stored)
     } catch (error) {
-      this.onDamage?.(key)
+      this.onDamage?.(key, error as StorageError)
       throw error
     }
+  }
+
+  #miss(key: Uint8Array): undefined {
+    // The key may have been written since an asynchronous read.
+    if (!heightKinds.has(key[0] ?? 0) || !this.isExpected(key) || this.has(key)) return undefined
+    const error = corrupted(describeKey(key), 'it is missing')
+    this.onDamage?.(key, error)
+    throw error
   }
 
   *#checksummed(operations: Iterable<WriteOperation>): Generator<WriteOperation, void> {

@@ -9,6 +9,9 @@ export const checksumBytes = 4
  *  values. */
 const fewBytes = 128
 
+/** Stands in for a value that cannot be read. It fails its checksum, and is repaired like any other corruption. */
+export const lostValue: Uint8Array = Uint8Array.of(0)
+
 /** A u32 that depends on every bit of the key and the value. */
 export type Checksum = (key: Uint8Array, value: Uint8Array) => number
 
@@ -46,7 +49,7 @@ export function checksumFault(
   checksum: Checksum = checksumOf,
 ): string | undefined {
   const end = checksummed.length - checksumBytes
-  if (end < 0) return 'truncated'
+  if (end < 0) return checksummed === lostValue ? 'unreadable' : 'truncated'
   const stored = new DataView(checksummed.buffer, checksummed.byteOffset, checksummed.byteLength).getUint32(
     end,
   )

@@ -1,7 +1,7 @@
 // Builds the database for state sync (protocol §3.9). The database starts at a **base**: the last block before an era
 // (epoch) begins. To continue from the base, a node needs the validator sets so far, the last blocks in full, and one
 // era's worth of ids for deduplication. The tip is written last: a database without it is incomplete.
-import { type BlockIds, encodeBlockIds, type FinalBlock } from '../codec/index.ts'
+import type { FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type {
   BlockId,
@@ -13,14 +13,14 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
-import { putBlock, putConvictions, readBlockIds } from './block-records.ts'
+import { type BlockWithIds, putBlock, putConvictions, putIds, readBlockIds } from './block-records.ts'
 import { checked, putFormat } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { batchPositionKey, blockHeightKey, formatVersion, heightKey, metaKeys } from './keys.ts'
+import { formatVersion, heightKey, metaKeys } from './keys.ts'
 import { type Entries, entriesOfBlock, joinEntries } from './message-index/entries.ts'
 import { defaultPartMessages, MessageIndex } from './message-index/message-index.ts'
-import { encodeBatchPosition, encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
+import { encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
 import { putLinkProof, putSet } from './set-records.ts'
 
 /** A verified validator set, its proof and the height at which it takes effect. */
@@ -60,28 +60,8 @@ export class EraBase {
   }
 
   /** Adds a verified header and the ids that its roots commit to. Headers may be added in any order. */
-  async addIds({
-    height,
-    header,
-    ids,
-  }: {
-    readonly height: Height
-    readonly header: Uint8Array
-    readonly ids: BlockIds
-  }): Promise<void> {
-    const id = sha256Hex(header) as string as BlockId
-    const operations: WriteOperation[] = [
-      { type: 'put', key: heightKey('header', height), value: header },
-      { type: 'put', key: blockHeightKey(id), value: encodeNumber(height) },
-      { type: 'put', key: heightKey('blockIds', height), value: encodeBlockIds(ids) },
-    ]
-    for (const [position, batchId] of ids.batchIds.entries())
-      operations.push({
-        type: 'put',
-        key: batchPositionKey(batchId),
-        value: encodeBatchPosition({ height, position }),
-      })
-    await this.#store.write(operations, { sync: false })
+  async addIds(block: BlockWithIds): Promise<void> {
+    await this.#store.write(putIds(block), { sync: false })
   }
 
   /** Adds the content of a verified block, after `addIds` has added its ids.

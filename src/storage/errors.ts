@@ -3,7 +3,7 @@
 export type StorageCode =
   /** Another process has this home (the node's directory) open. */
   | 'home-locked'
-  /** Stored data differs from what was written. */
+  /** Stored data differs from what was written, is missing, or the disk cannot read it. */
   | 'corrupted'
   /** The directory cannot be created, read or written: permissions, a full disk, a missing mount. */
   | 'open-failed'
@@ -49,6 +49,13 @@ export function likelyCause(error: unknown): string {
 /** Error for a stored value that does not decode. */
 export function corrupted(what: string, reason: string): StorageError {
   return new StorageError('corrupted', `the database contains a corrupted ${what}: ${reason}`)
+}
+
+/** Whether a system error means that the data is gone, unlike a lack of permissions or descriptors. File systems with
+ *  checksums report a flipped bit in this way too: as EIO, or as EBADMSG or EUCLEAN, for which Node has no name. */
+export function isBadSector(error: unknown): boolean {
+  const { code, errno } = (error ?? {}) as NodeJS.ErrnoException
+  return code === 'EIO' || errno === -74 || errno === -117
 }
 
 /** Whether a read failed because the stored data is corrupt. */

@@ -28,8 +28,8 @@ export class ForkFile {
     this.#path = path
   }
 
-  /** The saved forks, oldest first; empty if there is no file. @throws StorageError `corrupted` or `read-failed`, in
-   *  which case the node must not continue. */
+  /** The saved forks, oldest first; empty if there is no file. @throws StorageError `read-failed`, in which case the
+   *  node must not continue. Rebuilding the database, as for `corrupted`, would not help. */
   async load(): Promise<readonly Fork[]> {
     let text: string
     try {
@@ -44,7 +44,7 @@ export class ForkFile {
       return (JSON.parse(text) as StoredFork[]).map(forkOf)
     } catch (error) {
       const message = `${this.#path} is corrupted; it records the block at which the chain forked. Restore or remove it, and compare this node's latest blocks with those of other operators`
-      throw new StorageError('corrupted', message, { cause: error })
+      throw new StorageError('read-failed', message, { cause: error })
     }
   }
 

@@ -1,45 +1,42 @@
-// The on-disk store: LevelDB, with large values in separate files (values/). LevelDB recovers from a crash by itself
-// and drops a torn write. Worse corruption could make LevelDB replace the database with an empty one, so this file
-// checks for it before opening.
-import { randomInt } from 'node:crypto'
-import { mkdir, readdir, readFile } from 'node:fs/promises'
+// The on-disk store: LevelDB (leveldb/), with large values (values/) and the trie's pages (pages/) in separate files.
 import { join } from 'node:path'
-import { Level } from 'level'
-import { likelyCause, StorageError } from './errors.ts'
-import { lockFailure } from './home-lock.ts'
+import { lostValue } from './checksummed.ts'
+import { isDamage, StorageError } from './errors.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
+import { Copies } from './leveldb/copies.ts'
+import {
+  compactRange,
+  type Database,
+  openFailure,
+  openLevel,
+  rawStoreOf,
+  readFailure,
+  writeFailure,
+} from './leveldb/database.ts'
+import { type Finding, inspectFiles } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
 import { PageFiles } from './pages/page-files.ts'
-import { decodeReference, firstListKey } from './values/references.ts'
-import { ValueFiles } from './values/value-files.ts'
+import { firstListKey } from './values/references.ts'
+import { type ReferenceStore, ValueFiles } from './values/value-files.ts'
 import { WriteGuard } from './write-guard.ts'
 
-/** Entries that an iterator fetches at a time. */
-const iterationStep = 256
 /** Up to this many keys, reading on the main thread (6 µs each) is cheaper than using the thread pool: waking a thread
  *  takes 100 µs or more on a machine with few cores. */
 const syncReadsMax = 24
 
-/** Memtable size, randomized at each start. All validators write the same bytes, so with a fixed size they would all
- *  flush at the same block and delay every quorum. At 1,000 messages/s, that made the slowest messages take three times
- *  as long. The size is about four times LevelDB's default, so short-lived entries such as mempool batches go through
- *  fewer compactions. This makes a message 14% cheaper at full load. In return, startup replays up to two memtables,
- *  because the write-ahead log is not flushed to tables on exit. */
-const writeBufferBytes = { min: 10 * 1024 * 1024, max: 20 * 1024 * 1024 } as const
-
 /** LevelDB's default. */
 const defaultMaxOpenFiles = 1_000
 
-/** Returned for a value whose file is missing or truncated. This placeholder fails its checksum and is repaired like
- *  any other corruption. */
-const lostValue = Uint8Array.of(0)
+/** Keys that `reconcile` writes at a time. */
+const reconciledMax = 1_024
 
 export class LevelStore implements KeyValueStore {
   readonly pages: PageFiles
-  /** Bytes of recent writes that recovery dropped at this start, because a power loss or a failing disk corrupted
-   *  them. */
-  readonly droppedBytes: number
-  readonly #database: Level<Uint8Array, Uint8Array>
+  /** Damage to LevelDB's files that was found and repaired at this start. */
+  readonly findings: readonly Finding[]
+  readonly #directory: string
+  readonly #database: Database
+  readonly #copies: Copies
   readonly #values: ValueFiles
   readonly #guard: WriteGuard
   /** Resolves when all writes so far have settled. */
@@ -49,20 +46,32 @@ export class LevelStore implements KeyValueStore {
   /** Resolves when all sweeps (garbage collections of value files) so far have finished. */
   #swept: Promise<void> = Promise.resolve()
   #isClosing = false
+  /** Whether anything was written since LevelDB last started a new log at this class's request. */
+  #hasWritten = false
+  readonly #references: ReferenceStore = {
+    get: (key) => this.#copies.get(key),
+    iterate: (range) => this.#copies.iterate(range),
+    writeAlone: (make) => this.#writeAlone(make),
+    written: () => this.#written.then(() => this.#guard.assertWhole()),
+  }
 
   private constructor(
-    database: Level<Uint8Array, Uint8Array>,
+    database: Database,
     options: {
+      readonly directory: string
       readonly pages: PageFiles
+      readonly copies: Copies
       readonly values: ValueFiles
       readonly guard: WriteGuard
-      readonly droppedBytes: number
+      readonly findings: readonly Finding[]
     },
   ) {
     this.#database = database
+    this.#directory = options.directory
     this.pages = options.pages
+    this.#copies = options.copies
     this.#values = options.values
-    this.droppedBytes = options.droppedBytes
+    this.findings = options.findings
     this.#guard = options.guard
   }
 
@@ -70,6 +79,7 @@ export class LevelStore implements KeyValueStore {
    *  home-lock.ts).
    *  Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
    *  `maxOpenFiles`: maximum open tables. `fileBytesMax`: size of a value file; only tests set it.
+   *  `isSalvaged`: LevelDB's repair has run on the database.
    *  @param onFailure called for the first failed write. The store rejects all later writes (write-guard.ts). */
   static async open(
     directory: string,
@@ -77,42 +87,37 @@ export class LevelStore implements KeyValueStore {
     {
       maxOpenFiles = defaultMaxOpenFiles,
       fileBytesMax,
-    }: { maxOpenFiles?: number; fileBytesMax?: number } = {},
+      isSalvaged = false,
+    }: { maxOpenFiles?: number; fileBytesMax?: number; isSalvaged?: boolean } = {},
   ): Promise<LevelStore> {
-    await prepareDirectory(directory)
-    // Compression barely shrinks a chain but stays on: LevelDB does not verify its checksums here, so a corrupt table
-    // is detected only when it fails to decompress.
-    const database = new Level<Uint8Array, Uint8Array>(directory, {
-      keyEncoding: 'view',
-      valueEncoding: 'view',
-      writeBufferSize: randomInt(writeBufferBytes.min, writeBufferBytes.max),
-      maxOpenFiles,
-    })
-    try {
-      await database.open()
-    } catch (error) {
-      throw openFailure(error, directory)
-    }
+    const { database, isNew, findings } = await openLevel(directory, { maxOpenFiles, isSalvaged })
     const guard = new WriteGuard(onFailure)
     try {
-      const droppedBytes = await droppedAtOpen(directory)
-      const values = await ValueFiles.open(join(directory, 'values'), fileBytesMax).catch(
-        (error: unknown) => {
-          throw openFailure(error, directory)
-        },
-      )
+      const copies = new Copies(rawStoreOf(database), isSalvaged ? 'salvaged' : isNew ? 'new' : 'existing')
+      const values = await ValueFiles.open(join(directory, 'values'), copies, fileBytesMax)
       const pages = await PageFiles.open(pagesDirectory(directory), { guard })
-      return new LevelStore(database, { pages, values, guard, droppedBytes })
+      return new LevelStore(database, { directory, pages, copies, values, guard, findings })
     } catch (error) {
       await database.close()
-      throw error
+      throw openFailure(error, directory)
     }
+  }
+
+  /** Bytes of recent writes that recovery dropped at this start, because a power loss or a failing disk corrupted
+   *  them. */
+  get droppedBytes(): number {
+    return this.findings.reduce((sum, { droppedBytes = 0 }) => sum + droppedBytes, 0)
+  }
+
+  /** Why a value file could not be read, by path. */
+  get valueFaults(): ReadonlyMap<string, string> {
+    return this.#values.faults
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     try {
-      return this.#valueOf(key, this.#database.getSync(key))
+      return this.#valueOf(key, this.#copies.get(key))
     } catch (error) {
       throw readFailure(error)
     }
@@ -122,8 +127,7 @@ export class LevelStore implements KeyValueStore {
     this.#assertOpen()
     try {
       if (keys.length <= syncReadsMax) return keys.map((key) => this.get(key))
-      // The method's type ignores that a key may have no value.
-      const values: (Uint8Array | undefined)[] = await this.#database.getMany([...keys])
+      const values = await this.#copies.getMany(keys)
       return keys.map((key, at) => this.#valueOf(key, values[at]))
     } catch (error) {
       throw readFailure(error)
@@ -134,6 +138,7 @@ export class LevelStore implements KeyValueStore {
     this.#assertOpen()
     if (this.#isClosing) throw new StorageError('closed', 'the store is closed')
     this.#guard.assertWhole()
+    this.#hasWritten = true
     const diverted = this.#values.divert([...operations])
     const writing = this.#write(diverted.operations, { sync, appended: diverted.appended })
     if (diverted.hasNewFile === true) this.#sweep()
@@ -159,7 +164,7 @@ export class LevelStore implements KeyValueStore {
       // A chained batch costs a tenth of an array batch (12 µs versus 130 µs, measured with eleven operations per
       // message).
       const batch = this.#database.batch()
-      for (const operation of operations) {
+      for (const operation of this.#copies.doubled(operations)) {
         if (operation.type === 'put') batch.put(operation.key, operation.value)
         else batch.del(operation.key)
       }
@@ -184,7 +189,7 @@ export class LevelStore implements KeyValueStore {
     const writing = this.#written.then(async () => {
       try {
         this.#guard.assertWhole()
-        await this.#database.batch(make(), { sync: true })
+        await this.#database.batch([...this.#copies.doubled(make())], { sync: true })
       } catch (error) {
         throw this.#guard.fail(writeFailure(error))
       } finally {
@@ -199,67 +204,114 @@ export class LevelStore implements KeyValueStore {
     this.#assertOpen()
     const lt = Buffer.compare(range.lt, firstListKey) < 0 ? range.lt : firstListKey
     try {
-      for await (const entries of this.#entriesOf({ ...range, lt }))
-        for (const [key, stored] of entries) {
-          const value = this.#valueOf(key, stored)
-          if (value !== undefined) yield [plain(key), value]
-        }
+      for await (const [key, stored] of this.#copies.iterate({ ...range, lt })) {
+        const value = this.#valueOf(key, stored)
+        if (value !== undefined) yield [plain(key), value]
+      }
     } catch (error) {
       throw readFailure(error)
     }
   }
 
-  async *#entriesOf(range: KeyRange): AsyncGenerator<readonly KeyValueEntry[]> {
-    const iterator = this.#database.iterator({ ...range })
-    try {
-      for (;;) {
-        const entries = await iterator.nextv(iterationStep)
-        if (entries.length === 0) return
-        yield entries
-      }
-    } finally {
-      await iterator.close()
-    }
-  }
-
-  /** Resolves a value file reference. If the file is gone because the key changed after it was read, returns the
-   *  current value. */
   #valueOf(key: Uint8Array, stored: Uint8Array | undefined): Uint8Array | undefined {
-    const reference = decodeReference(key, stored)
-    if (stored === undefined || reference === undefined) return plain(stored)
-    const value = this.#values.read(key, reference)
-    if (value !== undefined) return plain(value)
-    const present = this.#database.getSync(key)
-    return present !== undefined && Buffer.compare(present, stored) === 0
-      ? lostValue
-      : this.#valueOf(key, present)
+    const value = this.#values.valueOf(this.#copies, key, stored)
+    return value === undefined || value === lostValue ? value : plain(value)
   }
 
   /** Garbage-collects value files in the background. Only writers call this, so that reads never modify the store. */
   #sweep(): void {
     const sweep = async () => {
-      const files = this.#values.sweep({
-        get: (key) => this.#database.getSync(key),
-        iterate: (range) => this.#entriesOf(range),
-        writeAlone: (make) => this.#writeAlone(make),
-        written: () => this.#written.then(() => this.#guard.assertWhole()),
-      })
+      const files = this.#values.sweep(this.#references)
       while (!this.#isClosing && (await files.next()).done !== true);
     }
-    this.#swept = this.#swept
-      .then(sweep)
-      .catch((error: unknown) => void this.#guard.fail(writeFailure(error)))
+    this.#swept = this.#swept.then(sweep).catch((error: unknown) => {
+      // A list that cannot be read keeps its file.
+      if (!isDamage(readFailure(error))) this.#guard.fail(writeFailure(error))
+    })
   }
 
-  async compact({ gte, lt }: Pick<KeyRange, 'gte' | 'lt'>): Promise<void> {
-    this.#assertOpen()
-    // The types of `level` omit methods that browsers lack.
-    const database = this.#database as unknown as {
-      compactRange(start: Uint8Array, end: Uint8Array, options: { keyEncoding: 'view' }): Promise<void>
-    }
-    await database.compactRange(gte, lt, { keyEncoding: 'view' })
+  /** Deletes the value files that are no longer needed, including the mempool's current one. */
+  async tidy(): Promise<void> {
+    this.#values.closePoolFile()
     this.#sweep()
     await this.#swept
+  }
+
+  async compact(range: Pick<KeyRange, 'gte' | 'lt'>): Promise<void> {
+    this.#assertOpen()
+    await compactRange(this.#database, range)
+    this.#sweep()
+    await this.#swept
+  }
+
+  /** Verifies and repairs LevelDB's files. Yields findings, and undefined between steps.
+   *  @param tableBytesMax see `Inspection`. */
+  async *scrubFiles(tableBytesMax = Number.POSITIVE_INFINITY): AsyncGenerator<Finding | undefined, void> {
+    this.#assertOpen()
+    let isLogShort = false
+    const onShortLog = (sizeBytes: number) => {
+      isLogShort ||= sizeBytes > 0 || this.#hasWritten
+    }
+    const rewriteTable = (key: Uint8Array) => this.#rewriteTable(key)
+    const inspection = { tableBytesMax, mayWrite: async () => true, onShortLog, rewriteTable }
+    for await (const finding of inspectFiles(this.#directory, inspection)) {
+      if (finding?.droppedBytes !== undefined && finding.isLost !== true) await this.#replaceLog()
+      yield finding
+    }
+    if (isLogShort) await this.#replaceLog()
+  }
+
+  /** Writes a table's first key again, and compacts it down through that table. */
+  async #rewriteTable(key: Uint8Array): Promise<void> {
+    // This fails if the table is not open. A failed compaction would stop all writes.
+    const range = { gte: key, lt: Uint8Array.of(...key, 0) }
+    if (
+      (await this.#database
+        .keys(range)
+        .all()
+        .catch(() => undefined)) === undefined
+    )
+      return
+    await this.#writeAlone(() => {
+      const value = this.#database.getSync(key)
+      return [value === undefined ? { type: 'del', key } : { type: 'put', key, value }]
+    })
+    await compactRange(this.#database, range)
+  }
+
+  /** The memtable still has all writes of a damaged log. No key is in this range, so nothing else is compacted. */
+  async #replaceLog(): Promise<void> {
+    this.#hasWritten = false
+    await compactRange(this.#database, { gte: Uint8Array.of(0), lt: Uint8Array.of(0) })
+  }
+
+  /** Yields the keys whose value file is missing. */
+  lostKeys(): AsyncGenerator<Uint8Array, void> {
+    return this.#values.lostKeys(this.#references)
+  }
+
+  /** Yields each key that differs from its copy (leveldb/copies.ts), and undefined between steps. */
+  async *differences(): AsyncGenerator<Uint8Array | undefined, void> {
+    if (this.#copies.isComplete) yield* this.#copies.differences()
+  }
+
+  /** Rewrites a key from its intact copy. @returns false if it is unknown which that is. */
+  async reconcile(key: Uint8Array): Promise<boolean> {
+    await this.#writeAlone(() => this.#copies.reconcile(key))
+    return this.#copies.get(key) !== lostValue
+  }
+
+  /** Adds the copies to a database that an earlier release wrote. Yields between steps. */
+  async *addCopies(): AsyncGenerator<undefined, void> {
+    if (this.#copies.isComplete) return
+    const keys: Uint8Array[] = []
+    const write = () => this.#writeAlone(() => keys.splice(0).flatMap((key) => this.#copies.reconcile(key)))
+    for await (const key of this.#copies.differences())
+      if (key === undefined) yield
+      else if (keys.push(key) === reconciledMax) await write()
+    await write()
+    this.#copies.complete()
+    await write()
   }
 
   async close(): Promise<void> {
@@ -277,85 +329,7 @@ export class LevelStore implements KeyValueStore {
   }
 }
 
-/** Creates the directory. Rejects a database without a valid CURRENT file, because LevelDB would replace such a
- *  database with an empty one and delete the remaining data. */
-async function prepareDirectory(directory: string): Promise<void> {
-  let names: string[]
-  let current: string | undefined
-  try {
-    await mkdir(directory, { recursive: true })
-    names = await readdir(directory)
-    if (names.includes('CURRENT')) current = (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd()
-  } catch (error) {
-    const message = `${directory} cannot be opened: ${reasonOf(error)}`
-    throw new StorageError('open-failed', message, { cause: error })
-  }
-  // LevelDB creates the first log after CURRENT, so a crash during creation never leaves a log without CURRENT.
-  const hasData = names.some((name) => name.endsWith('.log') || name.endsWith('.ldb'))
-  if (current === undefined && hasData) throw damaged(directory, 'its CURRENT file is missing')
-  if (current !== undefined && !names.includes(current)) {
-    throw damaged(directory, 'its CURRENT file refers to a missing file')
-  }
-}
-
-/** Bytes that recovery dropped. LevelDB drops unreadable parts of its write-ahead log, and reports that only in its LOG
- *  file, which is recreated at each start. */
-async function droppedAtOpen(directory: string): Promise<number> {
-  const text = await readFile(join(directory, 'LOG'), 'utf8').catch(() => '')
-  return [...text.matchAll(/: dropping (\d+) bytes; /g)].reduce(
-    (total, [, bytes]) => total + Number(bytes),
-    0,
-  )
-}
-
-function openFailure(error: unknown, directory: string): StorageError {
-  const cause = causeOf(error)
-  const locked = lockFailure(cause, directory)
-  if (locked !== undefined) return locked
-  if (isCorruption(cause)) return damaged(directory, reasonOf(cause), cause)
-  const message = `${directory} cannot be opened: ${reasonOf(cause)}`
-  return new StorageError('open-failed', message, { cause })
-}
-
-function damaged(directory: string, reason: string, cause?: unknown): StorageError {
-  const message = `the database in ${directory} is corrupted: ${reason}`
-  return new StorageError('corrupted', message, cause === undefined ? {} : { cause })
-}
-
-/** LevelDB also rejects all writes once a compaction has hit a corrupt table. */
-function writeFailure(error: unknown): StorageError {
-  if (error instanceof StorageError) return error
-  const [code, question] = isCorruption(causeOf(error))
-    ? (['corrupted', ''] as const)
-    : (['write-failed', `; ${likelyCause(error)}`] as const)
-  return new StorageError(code, `the database could not be written (${reasonOf(error)})${question}`, {
-    cause: error,
-  })
-}
-
-function readFailure(error: unknown): StorageError {
-  if (error instanceof StorageError) return error
-  const cause = causeOf(error)
-  const code = isCorruption(cause) ? 'corrupted' : 'read-failed'
-  return new StorageError(code, `the database could not be read: ${reasonOf(cause)}`, { cause: error })
-}
-
-/** The error that Level wrapped. */
-function causeOf(error: unknown): unknown {
-  return error instanceof Error && error.cause !== undefined ? error.cause : error
-}
-
-function isCorruption(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'LEVEL_CORRUPTION'
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}
-
 /** Level returns Buffers, whose `slice` and `toString` differ from those of a `Uint8Array`. */
-function plain(bytes: Uint8Array): Uint8Array
-function plain(bytes: Uint8Array | undefined): Uint8Array | undefined
-function plain(bytes: Uint8Array | undefined): Uint8Array | undefined {
-  return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+function plain(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -16,6 +16,7 @@ import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { allOf } from './keys.ts'
 import { LevelStore } from './level.ts'
+import { salvageFiles } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
 import { lastStoredHeight } from './stored-block.ts'
@@ -53,10 +54,11 @@ export class OldDatabase extends ChainReader {
     try {
       if (!existsSync(join(directory, repairedFile))) {
         await rm(pagesDirectory(directory), { recursive: true, force: true })
+        await salvageFiles(directory)
         await repairLevel(directory)
         await writeFile(join(directory, repairedFile), '')
       }
-      store = await LevelStore.open(directory)
+      store = await LevelStore.open(directory, undefined, { isSalvaged: true })
       const remove = () => rm(directory, { recursive: true, force: true })
       return await OldDatabase.of({ store, genesis, remove })
     } catch (error) {

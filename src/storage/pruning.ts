@@ -1,12 +1,12 @@
 // Pruning of old blocks (`history: eras`). Blocks at or above `KeptFrom.whole` stay in full. Blocks from `KeptFrom.ids`
 // to `whole - 1` keep only their headers and their batch and message ids. The result is the same data that state sync
 // produces (era-base.ts). Pruning starts by advancing the chain's first height, so after a crash the next run deletes
-// whatever is left.
+// whatever is left. Damage to the data that it deletes does not stop it.
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BatchId, BlockId, Height, KeptFrom } from '../types/index.ts'
 import { batchCountOf, openStoredBatch, readBlockIds } from './block-records.ts'
-import { checked } from './checked-store.ts'
-import { corrupted } from './errors.ts'
+import { type CheckedStore, checked } from './checked-store.ts'
+import { corrupted, unlessDamaged } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import {
   allOf,
@@ -15,6 +15,7 @@ import {
   blockHeightKey,
   heightKey,
   heightOfKey,
+  kinds,
   metaKeys,
 } from './keys.ts'
 import type { MessageIndex } from './message-index/message-index.ts'
@@ -57,8 +58,8 @@ export async function* deleteOlder(
   { whole, ids }: KeptFrom,
 ): AsyncGenerator<void, void> {
   // In ascending height order, deleting each block's entries together.
-  yield* inPieces(store, operationsOfGone(store, ids))
-  yield* inPieces(store, operationsOfContent(store, whole))
+  yield* inPieces(store, operationsOfGone(checked(store), ids))
+  yield* inPieces(store, operationsOfContent(checked(store), whole))
   yield* messages.prune(ids)
   for (const range of [
     { gte: allOf('blockHead').gte, lt: heightKey('blockHead', whole) },
@@ -97,20 +98,22 @@ async function* inPieces(
 }
 
 /** Operations that delete all entries of each block below the height `ids`. */
-async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenerator<WriteOperation[], void> {
-  for await (const [key, header] of store.iterate({ ...allOf('header'), lt: heightKey('header', ids) })) {
+async function* operationsOfGone(store: CheckedStore, ids: Height): AsyncGenerator<WriteOperation[], void> {
+  for await (const key of store.keys({ ...allOf('header'), lt: heightKey('header', ids) })) {
     const height = heightOfKey(key)
-    const positionKeys = (await batchIdsOf(store, height)).map(batchPositionKey)
-    const stored = await store.getMany(positionKeys)
+    const header = intact(store).get(key)
+    const content = await contentKeys(store, height)
     // An expired batch may have been included again in a later block.
-    const own = positionKeys.filter((_, at) => {
-      const entry = stored[at]
-      return entry !== undefined && decodeBatchPosition(entry).height === height
-    })
+    const own = batchIdsOf(store, height, content)
+      .map(batchPositionKey)
+      .filter((positionKey) => {
+        const entry = intact(store).get(positionKey)
+        return entry !== undefined && decodeBatchPosition(entry).height === height
+      })
     yield [
-      ...contentKeys(store, height),
+      ...content,
       ...own,
-      blockHeightKey(sha256Hex(header) as string as BlockId),
+      ...(header === undefined ? [] : [blockHeightKey(sha256Hex(header) as string as BlockId)]),
       heightKey('blockIds', height),
       key,
     ].map((gone) => ({ type: 'del', key: gone }))
@@ -119,32 +122,40 @@ async function* operationsOfGone(store: KeyValueStore, ids: Height): AsyncGenera
 
 /** Operations that reduce each block below the height `whole` to its header and ids. */
 async function* operationsOfContent(
-  store: KeyValueStore,
+  store: CheckedStore,
   whole: Height,
 ): AsyncGenerator<WriteOperation[], void> {
-  for await (const [key] of store.iterate({ ...allOf('blockHead'), lt: heightKey('blockHead', whole) }))
-    yield contentKeys(store, heightOfKey(key)).map((gone) => ({ type: 'del', key: gone }))
+  for await (const key of store.keys({ ...allOf('blockHead'), lt: heightKey('blockHead', whole) }))
+    yield (await contentKeys(store, heightOfKey(key))).map((gone) => ({ type: 'del', key: gone }))
 }
 
-function contentKeys(store: KeyValueStore, height: Height): Uint8Array[] {
-  const head = store.get(heightKey('blockHead', height))
-  if (head === undefined) return []
-  const batches = Array.from({ length: batchCountOf(head) }, (_, position) => blockBatchKey(height, position))
-  return [
-    ...batches,
-    heightKey('spans', height),
-    heightKey('skipped', height),
-    heightKey('blockHead', height),
-  ]
+/** Reads a corrupt entry as absent, and does not have it repaired. */
+function intact(store: CheckedStore): Pick<KeyValueStore, 'get'> {
+  return {
+    get: (key) => {
+      const stored = store.raw.get(key)
+      return stored && unlessDamaged(() => store.valueOf(key, stored))
+    },
+  }
 }
 
-async function batchIdsOf(store: KeyValueStore, height: Height): Promise<readonly BatchId[]> {
-  const ids = readBlockIds(store, height)
-  if (ids !== undefined) return ids.batchIds
-  const head = store.get(heightKey('blockHead', height))
-  const count = head === undefined ? 0 : batchCountOf(head)
-  const keys = Array.from({ length: count }, (_, position) => blockBatchKey(height, position))
-  return (await store.getMany(keys)).flatMap((stored) =>
-    stored === undefined ? [] : [sha256Hex(openStoredBatch(stored).bytes) as string as BatchId],
+async function contentKeys(store: CheckedStore, height: Height): Promise<Uint8Array[]> {
+  const headKey = heightKey('blockHead', height)
+  if (!store.has(headKey)) return []
+  const head = intact(store).get(headKey)
+  const batches =
+    head === undefined
+      ? await Array.fromAsync(store.keys({ gte: blockBatchKey(height, 0), lt: blockBatchKey(height + 1, 0) }))
+      : Array.from({ length: batchCountOf(head) }, (_, position) => blockBatchKey(height, position))
+  return [...batches, heightKey('spans', height), heightKey('skipped', height), headKey]
+}
+
+function batchIdsOf(store: CheckedStore, height: Height, content: readonly Uint8Array[]): readonly BatchId[] {
+  return (
+    readBlockIds(intact(store), height)?.batchIds ??
+    content.flatMap((key) => {
+      const stored = key[0] === kinds.blockBatch ? intact(store).get(key) : undefined
+      return stored === undefined ? [] : [sha256Hex(openStoredBatch(stored).bytes) as string as BatchId]
+    })
   )
 }

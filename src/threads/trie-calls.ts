@@ -30,7 +30,7 @@ export interface Opened {
   readonly top: TrieTop
 }
 
-/** Result of `append`. The pages follow in pieces. */
+/** Result of `append` or `rewrite`. The pages follow in pieces. */
 export interface Appended {
   readonly top: TrieTop
   readonly checkpoint: NewCheckpoint | undefined
@@ -42,9 +42,12 @@ export interface Appended {
 export interface TrieCalls {
   execute(base: number, data: PackedData, rules: TrieRules): ExecutedTrie | undefined
   append(executed: ExecutedTrie): Appended | undefined
-  /** The next piece of the last `append`; undefined after the last. */
+  /** The next piece of the last `append` or `rewrite`; undefined after the last. */
   nextPiece(): PagePiece | undefined
   search(key: Uint8Array, height: number, scope: SearchScope): SearchResult | undefined
+  scrub(): TrieFailure | 'done' | undefined
+  rebuild(height: number, data: PackedData): boolean
+  rewrite(): Appended | undefined
 }
 
 export type CallName = keyof TrieCalls

@@ -12,8 +12,9 @@ import {
   type PagePiece,
   type SearchResult,
   type SearchScope,
-  type StateTrie,
+  type RepairableTrie,
   TrieError,
+  type TrieFailure,
   type TrieRules,
   type TrieSettings,
   type TrieTop,
@@ -59,7 +60,7 @@ export function wantsTrieThread(trieThread: 'auto' | 'always' | 'never', cores: 
 export async function openTrieThread(
   { log, ...options }: TrieThreadOptions & { readonly log: Pick<Log, 'warn'> },
   onMissing?: () => void,
-): Promise<StateTrie> {
+): Promise<RepairableTrie> {
   try {
     return await TrieThread.open(options, onMissing)
   } catch (error) {
@@ -78,7 +79,7 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-export class TrieThread implements StateTrie {
+export class TrieThread implements RepairableTrie {
   readonly #worker: Worker
   readonly #waiting = new Map<number, Waiting>()
   readonly #onFailed: (error: Error) => void
@@ -168,6 +169,20 @@ export class TrieThread implements StateTrie {
       this.#pathsUnderWay -= 1
       this.#pathsWaiting.shift()?.()
     }
+  }
+
+  scrub(): Promise<TrieFailure | 'done' | undefined> {
+    return this.#call('scrub', [])
+  }
+
+  rebuild(height: number, data: readonly Uint8Array[]): Promise<boolean> {
+    const packed = pack(data)
+    return this.#call('rebuild', [height, packed], [packed.bytes.buffer, packed.ends.buffer])
+  }
+
+  async rewrite(): Promise<TrieWrites | undefined> {
+    const written = await this.#call('rewrite', [])
+    return written && { pages: this.#piecesOf(written), checkpoint: written.checkpoint }
   }
 
   async close(): Promise<void> {

@@ -4,7 +4,7 @@ import { type MessagePort, parentPort, type Transferable, workerData } from 'nod
 import { sha256 } from '../crypto/native/hash.ts'
 import { StorageError } from '../storage/errors.ts'
 import { PageFileReader } from '../storage/pages/page-reader.ts'
-import { LocalStateTrie, type PagePiece, TrieError } from '../trie/index.ts'
+import { LocalStateTrie, type PagePiece, type StoredTrieWrites, TrieError } from '../trie/index.ts'
 import {
   type Answer,
   type Call,
@@ -28,6 +28,12 @@ function serve(port: MessagePort, data: TrieThreadData): void {
     const { done, value } = pieces.next()
     return done === true ? undefined : value
   }
+  const begin = (writes: StoredTrieWrites | undefined) => {
+    if (writes === undefined) return undefined
+    pieces = writes.pages[Symbol.iterator]()
+    releasable = writes.checkpoint?.firstPageId ?? releasable
+    return { top: trie.top, checkpoint: writes.checkpoint, piece: nextPiece() }
+  }
   // No call waits for I/O, so each finishes before the next arrives.
   const calls: { [K in CallName]: (...args: Parameters<TrieCalls[K]>) => Promise<ReturnType<TrieCalls[K]>> } =
     {
@@ -35,14 +41,13 @@ function serve(port: MessagePort, data: TrieThreadData): void {
       append: async (executed) => {
         // By now the last append's pages are in the files, and the released files are gone.
         reader.release(releasable)
-        const writes = await trie.append(executed)
-        if (writes === undefined) return undefined
-        pieces = writes.pages[Symbol.iterator]()
-        releasable = writes.checkpoint?.firstPageId ?? releasable
-        return { top: trie.top, checkpoint: writes.checkpoint, piece: nextPiece() }
+        return begin(await trie.append(executed))
       },
       nextPiece: async () => nextPiece(),
       search: (key, height, scope) => trie.search(key, height, scope),
+      scrub: () => trie.scrub(),
+      rebuild: (height, packed) => trie.rebuild(height, unpack(packed)),
+      rewrite: async () => begin(await trie.rewrite()),
     }
   const answer = (reply: Answer, transferred: readonly Transferable[] = []) =>
     port.postMessage(reply, [...transferred])
@@ -58,7 +63,7 @@ function serve(port: MessagePort, data: TrieThreadData): void {
 
 /** Buffers to transfer rather than copy, because this thread does not use them again. */
 function buffersOf(value: ReturnType<TrieCalls[CallName]>): ArrayBuffer[] {
-  if (value === undefined) return []
+  if (typeof value !== 'object') return []
   const piece = 'firstId' in value ? value : 'piece' in value ? value.piece : undefined
   return piece === undefined ? [] : [piece.bytes.buffer as ArrayBuffer]
 }

@@ -4,6 +4,9 @@
 //   a closed trie   its pages · the blocks of its key filter · its descriptor
 //   descriptor      previous descriptor u48 (0: none) · filter u48 · filter blocks u48 · the trie's checkpoint record
 //   the open trie   records of up to 16 leaves: key 32 · hash 32 · height u48 · index u32
+//
+// A restart reads the descriptors, and the leaves after the newest one. To repair any of this, the log gains another
+// copy: of a closed trie's pages if they were rebuilt, and of all descriptors and leaves.
 
 import { equalBytes } from '../util/bytes.ts'
 import {
@@ -13,7 +16,7 @@ import {
   type ForestCheckpoint,
 } from './checkpoint.ts'
 import { HASH_BYTES } from './encoding.ts'
-import { TrieError } from './errors.ts'
+import { inClosedTrie, TrieError } from './errors.ts'
 import { appendHead, createHead, type ForestNode, type TrieHeights } from './forest.ts'
 import { insertGroup } from './insert.ts'
 import { buildFilter, FILTER_BLOCK_BYTES, filterBlockOf, mayHave } from './key-filter.ts'
@@ -34,6 +37,10 @@ const HEIGHT_AT = 2 * HASH_BYTES
 const INDEX_AT = HEIGHT_AT + 6
 const LEAF_BYTES = INDEX_AT + 4
 
+/** All descriptors are written again when the forest has grown by this share, at a constant cost per trie. A restart
+ *  therefore needs only the end of the log. */
+const relinkedShare = 1 / 64
+
 export interface ClosedTrie extends TrieHeights {
   /** The join of this trie's head with those of all earlier tries. */
   readonly joined: ForestNode
@@ -44,8 +51,8 @@ export class ForestLog {
   readonly #firstId: number
   #nextId: number
   #closed: readonly ClosedTrie[] = []
-  /** Number of the newest descriptor. The open trie's leaves follow it. */
-  #descriptorId = 0
+  /** Numbers of the descriptors, oldest first. The open trie's leaves follow the newest. */
+  #descriptorIds: number[] = []
   /** The log has the open trie's leaves up to this height. */
   #loggedHeight = 0
   /** The checkpoint for the pages that the last block appended. It is written with the next block, by which time most
@@ -58,8 +65,12 @@ export class ForestLog {
     this.#nextId = next
   }
 
-  /** Reads the descriptors, and rebuilds the open trie in `pages`. @throws TrieError */
-  static load(checkpoint: ForestCheckpoint, pages: TriePages): { log: ForestLog; root: TrieRoot } {
+  /** Reads the descriptors, and rebuilds the open trie in `pages`. If its leaves are damaged, returns it empty, at the
+   *  height before its first block. @throws TrieError */
+  static load(
+    checkpoint: ForestCheckpoint,
+    pages: TriePages,
+  ): { log: ForestLog; root: TrieRoot; height: number } {
     const { height, firstId, nextId, descriptorId } = checkpoint
     const log = new ForestLog({ first: firstId, next: nextId })
     const descriptors: Uint8Array[] = []
@@ -68,19 +79,26 @@ export class ForestLog {
       const previous = readU48(descriptor, 0)
       if (previous >= id) throw new TrieError({ code: 'bad-page', id })
       descriptors.push(descriptor)
+      log.#descriptorIds.push(id)
       id = previous
     }
-    const leavesId = descriptorId + (descriptors[0]?.length ?? 0) + PAGE_CAPACITY_BYTES
+    log.#descriptorIds.reverse()
     const closed: ClosedTrie[] = []
     for (const descriptor of descriptors.reverse()) closed.push(closedTrie(descriptor, closed.at(-1), pages))
-    const inserted = insertGroup(EMPTY_TRIE, readLeaves({ first: leavesId, next: nextId }, pages), pages)
+    log.#closed = closed
+    const leavesId = descriptorId + (descriptors.at(-1)?.length ?? 0) + PAGE_CAPACITY_BYTES
+    const leaves = readLeaves({ first: leavesId, next: nextId }, pages)
+    log.#loggedHeight = leaves === undefined ? (closed.at(-1)?.last ?? 0) : height
+    if (leaves === undefined) return { log, root: EMPTY_TRIE, height: log.#loggedHeight }
+    const inserted = insertGroup(EMPTY_TRIE, leaves, pages)
     if (!equalBytes(inserted.root.hash ?? new Uint8Array(), checkpoint.openHash))
       throw new TrieError({ code: 'bad-page', id: leavesId })
     pages.keep(inserted)
-    log.#closed = closed
-    log.#descriptorId = descriptorId
-    log.#loggedHeight = height
-    return { log, root: inserted.root }
+    return { log, root: inserted.root, height }
+  }
+
+  get descriptorIds(): readonly number[] {
+    return this.#descriptorIds
   }
 
   /** Oldest first. */
@@ -101,24 +119,47 @@ export class ForestLog {
     this.#checkpoint = undefined
     if (closing === undefined && open.height - this.#loggedHeight < blocksMax)
       return { pages: [], checkpoint }
-    const pieces = closing === undefined ? [] : this.#close(closing)
-    pieces.push(this.#add(leafRecords(listLeaves(open, { after: this.#loggedHeight }))))
+    const pieces = closing === undefined ? [] : this.#store(closing, this.#closed.length)
+    const count = this.#closed.length
+    const linkedFrom = count % Math.ceil(count * relinkedShare) === 0 ? 0 : count - 1
+    if (closing !== undefined) pieces.push(this.#link(linkedFrom))
+    pieces.push(this.#addLeaves(open))
+    this.#checkpoint = this.#checkpointOf(open)
+    return { pages: inSequence(pieces), checkpoint }
+  }
+
+  /** Returns the writes that replace all that a restart reads, and the pages of a closed trie if it was rebuilt. */
+  rewrite(open: StoredTrie, rebuilt: StoredTrie | undefined): StoredTrieWrites {
+    const index = this.#closed.findIndex(({ last }) => last === rebuilt?.height)
+    const pieces = rebuilt === undefined || index < 0 ? [] : this.#store(rebuilt, index)
+    this.#loggedHeight = 0
+    this.#checkpoint = undefined
+    pieces.push(this.#link(0), this.#addLeaves(open))
+    return { pages: inSequence(pieces), checkpoint: this.#checkpointOf(open) }
+  }
+
+  #addLeaves(open: StoredTrie): PagePiece[] {
+    const leaves = listLeaves(open, { after: this.#loggedHeight })
     this.#loggedHeight = open.height
+    return this.#add(leafRecords(leaves))
+  }
+
+  #checkpointOf(open: StoredTrie): NewCheckpoint {
     const bytes = encodeForestCheckpoint({
       height: open.height,
       firstId: this.#firstId,
       nextId: this.#nextId,
-      descriptorId: this.#descriptorId,
+      descriptorId: this.#descriptorIds.at(-1) ?? 0,
       openHash: open.root.hash ?? new Uint8Array(HASH_BYTES),
     })
-    this.#checkpoint = { bytes, firstPageId: this.#firstId }
-    return { pages: inSequence(pieces), checkpoint }
+    return { bytes, firstPageId: this.#firstId }
   }
 
-  #close(trie: StoredTrie): Iterable<PagePiece>[] {
+  /** Adds a trie's pages and filter, and makes it the closed trie at `index`. */
+  #store(trie: StoredTrie, index: number): Iterable<PagePiece>[] {
     const { root, height, firstHeight } = trie
     // The first trie can be any size if the chain predates protocol 3, so it gets no filter.
-    const filter = this.#closed.length === 0 ? [] : buildFilter(listLeaves(trie))
+    const filter = index === 0 ? [] : buildFilter(listLeaves(trie))
     const pagesId = this.#nextId
     const pages: Page[] = []
     for (const ref of dirtyPages(root)) {
@@ -130,14 +171,29 @@ export class ForestLog {
     const range = { firstId: this.#firstId, nextId: this.#nextId, storedBytes: 0 }
     const record = encodeCheckpoint({ root, height, firstHeight, ...range })
     const descriptor = new Uint8Array(RECORD_AT + record.length)
-    writeU48(descriptor, 0, this.#descriptorId)
     writeU48(descriptor, FILTER_AT, this.#nextId)
     writeU48(descriptor, BLOCKS_AT, filter.length)
     descriptor.set(record, RECORD_AT)
-    const pieces = [packPages(pages, pagesId), this.#add(filter)]
-    this.#descriptorId = this.#nextId
-    this.#closed = [...this.#closed, closedTrie(descriptor, this.#closed.at(-1), trie.pages)]
-    return [...pieces, this.#add([descriptor])]
+    this.#closed = this.#closed.toSpliced(
+      index,
+      1,
+      closedTrie(descriptor, this.#closed[index - 1], trie.pages),
+    )
+    return [packPages(pages, pagesId), this.#add(filter)]
+  }
+
+  /** Adds the descriptors from this index on. */
+  #link(from: number): PagePiece[] {
+    this.#descriptorIds.length = from
+    let id = this.#nextId
+    const records = this.#closed.slice(from).map(({ descriptor }) => {
+      const record = descriptor.slice()
+      writeU48(record, 0, this.#descriptorIds.at(-1) ?? 0)
+      this.#descriptorIds.push(id)
+      id += record.length + PAGE_CAPACITY_BYTES
+      return record
+    })
+    return this.#add(records)
   }
 
   #add(records: readonly Uint8Array[]): PagePiece[] {
@@ -154,11 +210,20 @@ export function readClosedTrie({ descriptor }: ClosedTrie, source: TriePages): P
 }
 
 /** Bloom filter check: false means that the key is definitely absent. Reads at most one record. */
-export function passesFilter({ descriptor }: ClosedTrie, key: Uint8Array, pages: TriePages): boolean {
-  const blocks = readU48(descriptor, BLOCKS_AT)
+export function passesFilter(trie: ClosedTrie, key: Uint8Array, pages: TriePages): boolean {
+  const blocks = readU48(trie.descriptor, BLOCKS_AT)
   if (blocks === 0) return true
-  const offset = filterBlockOf(key, 0, blocks) * (FILTER_BLOCK_BYTES + PAGE_CAPACITY_BYTES)
-  return mayHave(pages.record(readU48(descriptor, FILTER_AT) + offset), key)
+  const id = filterIdOf(trie, filterBlockOf(key, 0, blocks))
+  return inClosedTrie(trie, () => mayHave(pages.record(id), key))
+}
+
+/** Page numbers of the blocks of a trie's filter. */
+export function filterIdsOf(trie: ClosedTrie): number[] {
+  return Array.from({ length: readU48(trie.descriptor, BLOCKS_AT) }, (_, block) => filterIdOf(trie, block))
+}
+
+function filterIdOf({ descriptor }: ClosedTrie, block: number): number {
+  return readU48(descriptor, FILTER_AT) + block * (FILTER_BLOCK_BYTES + PAGE_CAPACITY_BYTES)
 }
 
 function closedTrie(descriptor: Uint8Array, previous: ClosedTrie | undefined, pages: TriePages): ClosedTrie {
@@ -186,10 +251,17 @@ function leafRecords(leaves: readonly Entry[]): Uint8Array[] {
   return Array.from({ length }, (_, at) => bytes.subarray(at * size, (at + 1) * size))
 }
 
-function readLeaves({ first, next }: PageRange, pages: TriePages): LeafGroup {
+/** Undefined if a record is damaged. */
+function readLeaves({ first, next }: PageRange, pages: TriePages): LeafGroup | undefined {
   const leaves: NewLeaf[] = []
   for (let id = first; id < next; ) {
-    const bytes = Uint8Array.from(pages.record(id))
+    let bytes: Uint8Array
+    try {
+      bytes = Uint8Array.from(pages.record(id))
+    } catch (error) {
+      if (error instanceof TrieError) return undefined
+      throw error
+    }
     if (bytes.length % LEAF_BYTES !== 0) throw new TrieError({ code: 'bad-page', id })
     for (let at = 0; at < bytes.length; at += LEAF_BYTES)
       leaves.push({

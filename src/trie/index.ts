@@ -5,6 +5,7 @@ export { createBranchHasher } from './branch-lanes.ts'
 export {
   type Checkpoint,
   decodeCheckpoint,
+  decodeForestCheckpoint,
   emptyCheckpoint,
   encodeCheckpoint,
   extentOf,
@@ -48,6 +49,7 @@ export type { SearchResult, SearchScope } from './search.ts'
 export {
   type ExecutedTrie,
   executionsMax,
+  type RepairableTrie,
   type StateTrie,
   type TrieRules,
   type TrieSettings,

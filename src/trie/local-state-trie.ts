@@ -1,8 +1,10 @@
 // `StateTrie` implemented on the caller's thread: the open trie and the closed tries before it (protocol §5).
 
 import { BoundedMap } from '../util/bounded-map.ts'
+import { equalBytes } from '../util/bytes.ts'
 import { createBranchHasher } from './branch-lanes.ts'
 import { type Checkpoint, decodeForestCheckpoint, emptyCheckpoint } from './checkpoint.ts'
+import { inClosedTrie, type TrieFailure } from './errors.ts'
 import { appendHead, createHead, type ForestNode, forestTop } from './forest.ts'
 import { type ClosedTrie, ForestLog, readClosedTrie } from './forest-log.ts'
 import { type Inserted, insertGroup } from './insert.ts'
@@ -12,11 +14,12 @@ import { TriePages } from './pages.ts'
 import { PastTries } from './past.ts'
 import type { Hasher, TriePageSource } from './ports.ts'
 import { EMPTY_TRIE, stateRootOf, type TrieTop, topOf } from './root.ts'
+import { scrubTries } from './scrub.ts'
 import { type SearchResult, type SearchScope, searchKey } from './search.ts'
 import {
   type ExecutedTrie,
   executionsMax,
-  type StateTrie,
+  type RepairableTrie,
   type TrieRules,
   type TrieSettings,
 } from './state-trie.ts'
@@ -29,6 +32,10 @@ import {
 
 /** A trie is closed once it has this many leaves (protocol F1). */
 const fullTrieLeaves = 2 ** 17
+
+/** A closed trie is rebuilt in memory up to this multiple of a full one. Only the first trie of a chain that predates
+ *  protocol 3 can be larger. */
+const rebuiltSizeMax = 8
 
 /** The open trie of a forest stays in memory, and `ForestLog` stores it. */
 const neverStored: CheckpointRule = {
@@ -67,7 +74,7 @@ interface Execution {
   readonly top: TrieTop
 }
 
-export class LocalStateTrie implements StateTrie {
+export class LocalStateTrie implements RepairableTrie {
   readonly #rule: CheckpointRule
   readonly #pastMax: number
   readonly #fullLeaves: number
@@ -87,6 +94,8 @@ export class LocalStateTrie implements StateTrie {
     pages.discard(inserted),
   )
   #nextExecution = 0
+  #scrubbing: Generator<TrieFailure | undefined, void> | undefined
+  #rebuilding: { readonly trie: StoredTrie; leaves: number } | undefined
 
   /** @throws TrieError if the checkpoint, or a page that it references, cannot be read. */
   constructor(options: LocalStateTrieOptions) {
@@ -100,10 +109,10 @@ export class LocalStateTrie implements StateTrie {
     if (forest === undefined) {
       this.#open = new StoredTrie({ pages, checkpoint, pastMax, rule })
     } else {
-      const { log, root } = ForestLog.load(forest, pages)
+      const { log, root, height } = ForestLog.load(forest, pages)
       const start = emptyCheckpoint(log.closed.at(-1)?.last ?? 0, forest.nextId)
       this.#log = log
-      this.#open = this.#inMemory({ ...start, root, height: forest.height }, pages)
+      this.#open = this.#inMemory({ ...start, root, height }, pages)
     }
     this.#latest = this.#snapshot(undefined)
     const { root, closed, firstHeight } = this.#latest
@@ -186,8 +195,57 @@ export class LocalStateTrie implements StateTrie {
     // The trie that was open at that height may since have been closed.
     const later = state.closed[closed.length]
     const now = later === undefined ? state : { ...read(later), height: later.last }
-    const root = this.#pastOf(later).at(height, key, now)
-    return searchKey({ closed, open: { root, pages: now.pages }, read, unwritten }, key, scope)
+    const root = inClosedTrie(later, () => this.#pastOf(later).at(height, key, now))
+    return searchKey({ closed, open: { root, pages: now.pages }, since: later, read, unwritten }, key, scope)
+  }
+
+  async scrub(): Promise<TrieFailure | 'done' | undefined> {
+    this.#scrubbing ??= scrubTries(() => {
+      const { closed, pages } = this.#latest
+      const { descriptorIds = [], pageRange = this.#open.liveRange } = this.#log ?? {}
+      return {
+        closed,
+        pages,
+        descriptorIds,
+        range: { ...pageRange, first: descriptorIds.at(-1) ?? pageRange.first },
+      }
+    })
+    const { done, value } = this.#scrubbing.next()
+    if (done !== true) return value
+    this.#scrubbing = undefined
+    return 'done'
+  }
+
+  async rebuild(height: number, data: readonly Uint8Array[]): Promise<boolean> {
+    const closed = this.#latest.closed.find(({ first, last }) => first <= height && height <= last)
+    if (height === closed?.first)
+      this.#rebuilding = {
+        trie: this.#inMemory(emptyCheckpoint(height - 1, 0), this.#latest.pages.emptyCopy()),
+        leaves: 0,
+      }
+    const rebuilding = this.#rebuilding
+    this.#rebuilding = undefined
+    // A new era has deleted the trie.
+    if (closed === undefined || rebuilding === undefined) return true
+    const { trie } = rebuilding
+    const inserted = insertGroup(trie.root, LeafGroup.ofBlock(height, data, trie.pages.hash), trie.pages)
+    trie.append({ height, inserted })
+    rebuilding.leaves += inserted.added
+    const due = height < closed.last ? trie.root : readClosedTrie(closed, trie.pages).root
+    const isRight = equalBytes(trie.root.hash ?? new Uint8Array(), due.hash ?? new Uint8Array())
+    if (isRight && rebuilding.leaves <= rebuiltSizeMax * fullTrieLeaves) this.#rebuilding = rebuilding
+    return this.#rebuilding !== undefined
+  }
+
+  async rewrite(): Promise<StoredTrieWrites | undefined> {
+    const writes = this.#log?.rewrite(this.#open, this.#rebuilding?.trie)
+    const closed = this.#log?.closed ?? []
+    const before = this.#before
+    this.#rebuilding = undefined
+    this.#latest = { ...this.#latest, closed }
+    if (before !== undefined && writes !== undefined)
+      this.#before = { ...before, closed: closed.slice(0, before.closed.length) }
+    return writes
   }
 
   async close(): Promise<void> {

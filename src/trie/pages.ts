@@ -86,14 +86,14 @@ export class TriePages {
 
   /** The bytes stored under a page number; valid only until the next read. @throws TrieError if there are none. */
   record(id: number): Uint8Array {
-    const bytes = this.#source.get(id)
+    const bytes = fromSource(id, () => this.#source.get(id))
     if (bytes === undefined) throw new TrieError({ code: 'missing-page', id })
     return bytes
   }
 
   /** Stored pages from `id` on, as `TriePageSource.from` returns them. */
   storedFrom(id: number): readonly StoredPage[] {
-    return this.#source.from(id)
+    return fromSource(id, () => this.#source.from(id))
   }
 
   /** Loads a stored page and marks it dirty, so that it is rewritten. Its ancestors must already be dirty.
@@ -196,6 +196,14 @@ export class TriePages {
     }
     this.#heldBytes -= pageCostBytes(page)
     ref.ringAt = undefined
+  }
+}
+
+function fromSource<T>(id: number, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw (error as { code?: unknown }).code === 'corrupted' ? new TrieError({ code: 'bad-page', id }) : error
   }
 }
 

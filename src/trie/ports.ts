@@ -59,7 +59,7 @@ export function nextPageId({ id, bytes }: StoredPage): number {
   return id + bytes.length + PAGE_CAPACITY_BYTES
 }
 
-/** Stored pages by their number. */
+/** Stored pages by their number. A corrupt one throws an error with the code `corrupted`. */
 export interface TriePageSource {
   /** The bytes written under this number, or undefined if there are none. The next call may overwrite them. */
   get(id: number): Uint8Array | undefined

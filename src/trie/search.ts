@@ -1,5 +1,6 @@
 // Finds the paths to a key in a forest, or in a single trie (protocol §5, F5 and F6).
 
+import { inClosedTrie } from './errors.ts'
 import { createHead, stepsToHead } from './forest.ts'
 import { type ClosedTrie, passesFilter } from './forest-log.ts'
 import type { PagedTrie } from './leaves.ts'
@@ -25,6 +26,8 @@ export interface SearchResult {
 interface SearchedState {
   readonly closed: readonly ClosedTrie[]
   readonly open: PagedTrie
+  /** What the open trie has become, if it has been closed since. */
+  readonly since: ClosedTrie | undefined
   readonly read: (closed: ClosedTrie) => PagedTrie
   /** A closed trie that may not be in the log yet, so its filter cannot be read. */
   readonly unwritten: ClosedTrie | undefined
@@ -39,7 +42,7 @@ export function searchKey(state: SearchedState, key: Uint8Array, scope: SearchSc
   const pathIn = (index: number): TriePath => {
     const trie = closed[index]
     const { root, pages } = trie === undefined ? open : read(trie)
-    return pathTo(root, key, pages)
+    return inClosedTrie(trie ?? state.since, () => pathTo(root, key, pages))
   }
   for (let index = newest; index >= oldest; index -= 1) {
     const trie = closed[index]

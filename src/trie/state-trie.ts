@@ -3,6 +3,7 @@
 // (threads/trie-thread.ts).
 
 import type { Hash } from '../types/index.ts'
+import type { TrieFailure } from './errors.ts'
 import type { TrieTop } from './root.ts'
 import type { SearchResult, SearchScope } from './search.ts'
 import type { CheckpointRule, TrieWrites } from './stored-trie.ts'
@@ -55,6 +56,18 @@ export interface StateTrie {
   search(key: Uint8Array, height: number, scope: SearchScope): Promise<SearchResult | undefined>
   /** Call last; no other call may follow. */
   close(): Promise<void>
+}
+
+/** Finds and repairs damage to the stored pages. `scrub` and `rewrite` need the last append's writes in the store. */
+export interface RepairableTrie extends StateTrie {
+  /** Reads the next few pages. @returns `done` after the last, and then starts over. */
+  scrub(): Promise<TrieFailure | 'done' | undefined>
+  /** Adds a block to a new copy of its closed trie. Call it for each of the trie's blocks in order, then `rewrite`.
+   *  @returns false if the trie is too large for memory, or the blocks do not produce its root. */
+  rebuild(height: number, data: readonly Uint8Array[]): Promise<boolean>
+  /** Returns the writes that replace the rebuilt trie, if any, and the open one. They must be in the store before the
+   *  next append. Undefined if no trie has been closed. */
+  rewrite(): Promise<TrieWrites | undefined>
 }
 
 /** Maximum executions kept per height; beyond that the oldest is evicted. Each may take megabytes, any view's leader

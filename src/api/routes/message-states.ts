@@ -5,6 +5,7 @@ import type { MessageId } from '../../types/index.ts'
 import type { ApiContext } from '../context.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
 import { hexHash, listOf, objectOf, ref } from '../schemas/shared.ts'
+import { requireOwnBlocks } from '../withholding.ts'
 import { numberOf, numberText, sendJson } from './replies.ts'
 
 export function registerMessageStates(scope: FastifyInstance, context: ApiContext): void {
@@ -46,6 +47,7 @@ export function registerMessageStates(scope: FastifyInstance, context: ApiContex
         await waits.run(wait, (signal) => finality.settled(ids, signal))
       }
       const states = await ports.messageStates(ids)
+      if (states.some(({ state }) => state !== 'final')) requireOwnBlocks(ports)
       return sendJson(reply, JSON.stringify({ messages: ids.map((id, index) => ({ id, ...states[index] })) }))
     },
   )

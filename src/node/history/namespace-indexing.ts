@@ -17,7 +17,7 @@ export function indexNamespaces({
   log,
 }: {
   readonly index: NamespaceIndex
-  readonly store: Pick<ChainStore, 'tip' | 'firstHeight'>
+  readonly store: Pick<ChainStore, 'tip' | 'firstHeight' | 'repairs'>
   readonly replica: Pick<Replica, 'onFinal'>
   readonly log: Log
 }): () => Promise<void> {
@@ -55,7 +55,8 @@ export function indexNamespaces({
     if (!signal.aborted) running ??= work()
   }
   index.onDamage = (error) => {
-    log.warn({ reason: error.message }, 'the namespace index is corrupted; rebuilding it from the blocks')
+    const reason = `${error.message}; it is rebuilt in the background`
+    store.repairs.note({ kind: 'namespace-index', part: 'the namespace index', reason })
     wake()
   }
   const unsubscribe = replica.onFinal(({ height, messages }) => {

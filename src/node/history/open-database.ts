@@ -1,21 +1,29 @@
 // Opens a node's database, first completing any pending state sync switch, and resumes repair if one is in progress.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type HomePaths, homePaths } from '../../home/home-paths.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
   ChainStore,
+  corrupted,
+  heightKey,
   LevelStore,
   movePeers,
   NamespaceIndex,
   type OldDatabase,
   PeerFile,
+  Repairs,
   StorageError,
 } from '../../storage/index.ts'
 import { type OnWrite, timedStore } from '../metrics/timed-storage.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 import { takeJoinedDatabase } from './joined-database.ts'
 import { openOldDatabase } from './repair.ts'
+import { noteFinding } from './scrub.ts'
+
+/** Two logs of 20 MiB hold fewer blocks than this. */
+const loggedBlocksMax = 50_000
 
 interface OpenDatabaseOptions {
   readonly home: string
@@ -32,6 +40,7 @@ interface OpenDatabaseOptions {
 
 /** @returns `old`: the corrupted database under repair, if any. @throws StorageError. */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<{
+  readonly level: LevelStore
   readonly store: ChainStore
   readonly old: OldDatabase | undefined
   readonly peerFile: PeerFile
@@ -44,20 +53,29 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   await takeJoinedDatabase({ paths, genesis, log })
   const level = await LevelStore.open(paths.database, onFailure, { maxOpenFiles })
   onOpen(() => level.close())
-  if (level.droppedBytes > 0) {
-    const about = { path: paths.database, bytes: level.droppedBytes }
-    log.warn(
-      about,
-      'discarded corrupted writes at the end of the database; the blocks will be fetched from peers',
-    )
-  }
+  const repairs = new Repairs({
+    pause: nextTurn,
+    onOutcome: ({ part, reason }, isRepaired) => {
+      if (isRepaired) log.warn({ part, reason }, 'repaired a corrupted part of the database')
+      else log.error({ part, reason }, 'a part of the database is corrupted and cannot be repaired yet')
+    },
+  })
+  for (const finding of level.findings)
+    if (finding.droppedBytes === undefined) noteFinding({ repairs }, finding)
+    else
+      log.warn(
+        { path: finding.path, bytes: finding.droppedBytes },
+        'discarded corrupted writes at the end of the database; the blocks will be fetched from peers',
+      )
   const database = timedStore(level, onWrite)
   const store = await ChainStore.open({
     store: database,
     genesis,
+    repairs,
     onMigration: (percent) => log.info({ percent }, 'migrating the database; it resumes if interrupted'),
   })
-  // Corruption outside any single block stops the node. The next start rebuilds the database from its blocks.
+  if (level.droppedBytes > 0) requireNoGap(level, store)
+  // Corruption of no part that can be repaired alone stops the node. The next start rebuilds the database from its blocks.
   store.onLost = onFailure
   const old = await openOldDatabase({ home, localIdentity, store, log })
   if (old !== undefined) onOpen(() => old.close())
@@ -66,7 +84,15 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
     log.warn({ error }, 'could not migrate the known peers to their own file'),
   )
   if (level.droppedBytes > 0) await NamespaceIndex.discard(level)
-  return { store, old, peerFile, namespaces: new NamespaceIndex(level, store) }
+  return { level, store, old, peerFile, namespaces: new NamespaceIndex(level, store) }
+}
+
+/** LevelDB skips a corrupted write in its log and applies the later ones. If that write was a block, its validator
+ *  changes and convictions are lost too. @throws StorageError `corrupted`. */
+function requireNoGap(level: LevelStore, { tip, firstHeight }: ChainStore): void {
+  for (let height = Math.max(firstHeight, tip.height - loggedBlocksMax); height < tip.height; height += 1)
+    if (level.get(heightKey('header', height)) === undefined)
+      throw corrupted('write-ahead log', `it lacks block ${height}, but has later ones`)
 }
 
 /** Rejects a symlink to an unmounted disk, which would otherwise start a new chain on the underlying file system.

@@ -1,8 +1,8 @@
-// Automatic repair of a corrupted database. Corrupted trie pages are rebuilt from the blocks. For any other
-// corruption, a new database is built from the old one's blocks, each verified as if received from a peer; only
-// corrupted blocks are fetched from peers. The signing record is a separate file and is never touched.
+// The repairs that need the node stopped, for damage to no part that a running node repairs alone. All trie pages are
+// rebuilt from the blocks. For any other corruption, a new database is built from the old one's blocks, each verified
+// as if received from a peer; only corrupted blocks are fetched from peers. The signing record is never touched.
 import { existsSync } from 'node:fs'
-import { readdir, rename, rm, statfs } from 'node:fs/promises'
+import { rename, rm, statfs } from 'node:fs/promises'
 import { homePaths } from '../../home/home.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
@@ -15,6 +15,7 @@ const damageCodes: readonly unknown[] = [
   'corrupted',
   'missing-page',
   'bad-page',
+  'bad-trie',
   'bad-checkpoint',
   'missing-data',
 ]
@@ -36,7 +37,7 @@ export async function prepareRepair({
   if (!damageCodes.includes(code) || !existsSync(paths.database)) return false
   const pages = pagesDirectory(paths.database)
   // Match on the message, because errors from the trie thread arrive as text.
-  if (/\btrie page \d+/.test(message) && (await readdir(pages).catch(() => [])).length > 0) {
+  if (/\btrie page \d+/.test(message) && existsSync(pages)) {
     log.warn({ reason: message }, 'trie pages are corrupted; rebuilding them from the blocks')
     await rm(pages, { recursive: true })
     return true

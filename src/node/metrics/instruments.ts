@@ -232,6 +232,14 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
       fineMilliseconds,
     ),
     databaseBytes: gauge('diseq_storage_database_size_bytes', 'Size of the database on disk'),
+    repairs: counter('diseq_storage_repairs_total', 'Damaged parts of the database that were repaired', [
+      'kind',
+    ]),
+    unrepaired: gauge(
+      'diseq_storage_unrepaired',
+      'Damaged parts of the database that could not be repaired yet',
+    ),
+    scrubs: counter('diseq_storage_scrubs_total', 'Times that the scrub has read the whole database'),
     freeBytes: gauge('diseq_storage_free_bytes', "Free space on the disk that holds the node's home"),
     daysLeft: gauge(
       'diseq_storage_days_left',

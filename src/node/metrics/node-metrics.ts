@@ -10,6 +10,7 @@ import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import { powerOf } from '../../quorum/index.ts'
 import type { FinalEvent, Replica } from '../../replica/index.ts'
+import type { Repairs } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import type { Disk } from '../status/disk-forecast.ts'
@@ -25,6 +26,8 @@ interface MetricsSources {
   readonly network: Network
   readonly accounts: Pick<Accounts, 'all'>
   readonly databasePath: string
+  readonly store: { readonly repairs: Pick<Repairs, 'counts'> }
+  readonly unrepaired: () => readonly string[]
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
   readonly version: string
@@ -113,6 +116,10 @@ export class NodeMetrics {
     return ({ isSynced, ms }) => write.observe({ file, sync: String(isSynced) }, ms / 1000)
   }
 
+  onScrubbed(): void {
+    this.#instruments.scrubs.inc()
+  }
+
   /** Returns a function that counts calls to open sealed messages. */
   countSealedCalls(): (outcome: string, count: number) => void {
     const { sealedCalls } = this.#instruments
@@ -191,6 +198,9 @@ export class NodeMetrics {
     set.streamBuffered.set(streams.bufferedBytes)
     setTotal(set.streamLetGo, streams.letGo)
     const { freeBytes, daysLeft } = sources.disk.forecast
+    set.repairs.reset()
+    for (const [kind, count] of sources.store.repairs.counts) set.repairs.inc({ kind }, count)
+    set.unrepaired.set(sources.unrepaired().length)
     set.freeBytes.set(freeBytes)
     set.daysLeft.set(daysLeft ?? Number.POSITIVE_INFINITY)
     set.databaseBytes.set(await this.#databaseBytes(sources.databasePath))

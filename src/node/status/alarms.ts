@@ -36,6 +36,8 @@ export const remedies = {
   DiseqPoolNearlyFull:
     'check that the chain is producing blocks. If it is, clients are sending more than it can carry; raise `poolMaxBytes`',
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
+  DiseqStorageDamaged:
+    'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/backup.md',
 } as const
 
 const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
@@ -73,6 +75,8 @@ interface AlarmFacts {
   readonly pool: { readonly messageCount: number; readonly sizeBytes: number; readonly maxBytes: number }
   /** Time since the latest final block, or since startup. */
   readonly idleMs: number
+  /** Damaged parts of the database. */
+  readonly unrepaired?: readonly string[]
   readonly disk: { readonly freeBytes: number; readonly daysLeft: number | null }
 }
 
@@ -103,6 +107,9 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
   if (pool.sizeBytes > poolShareMax * pool.maxBytes)
     raise('DiseqPoolNearlyFull', 'the pool is over 80% full; new messages will soon be rejected with 503')
+  const [part, ...others] = facts.unrepaired ?? []
+  const more = others.length > 0 ? ` and ${others.length} more` : ''
+  if (part !== undefined) raise('DiseqStorageDamaged', `damaged and not repaired yet: ${part}${more}`)
   const free = `${Math.round(disk.freeBytes / 1024 / 1024)} MiB free`
   if (disk.freeBytes < freeBytesMin)
     raise('DiseqDiskNearlyFull', `only ${free} on the disk that holds the home`)

@@ -3,7 +3,7 @@
 // common; missing all three is not. Blocks at which a validator had no voting power do not count against it.
 import type { NetworkRules } from '../../codec/index.ts'
 import { storedRules } from '../../replica/index.ts'
-import type { ChainStore } from '../../storage/index.ts'
+import { type ChainStore, unlessDamaged } from '../../storage/index.ts'
 import type { Block, Finalization, Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 
 /** Size of the window, in final blocks. */
@@ -26,7 +26,8 @@ export class Attendance {
     const rulesAt = await storedRules(genesis, store)
     const { height: tip } = store.tip
     for (let height = Math.max(1, tip - attendanceBlocksMax + 1); height <= tip; height += 1) {
-      const stored = store.readCertified(height)
+      // A damaged block is repaired later, and is no reason not to start.
+      const stored = unlessDamaged(() => store.readCertified(height))
       if (stored !== undefined) attendance.note(stored.block(), stored.finalization(), rulesAt(height))
     }
     return attendance

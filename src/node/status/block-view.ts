@@ -5,6 +5,7 @@ import { oldestThatCounts } from '../../sequencing/index.ts'
 import { type ChainStore, messagesOf, type NamespaceIndex, type StoredBlock } from '../../storage/index.ts'
 import type { BlockId, Genesis, Height, MessageId } from '../../types/index.ts'
 import type { HeightLog } from './height-log.ts'
+import type { LostBlocks } from './lost-blocks.ts'
 import { namespacePorts } from './namespace-view.ts'
 
 interface BlockOptions {
@@ -13,6 +14,7 @@ interface BlockOptions {
   readonly store: ChainStore
   readonly namespaces: NamespaceIndex
   readonly heights: HeightLog
+  readonly lost?: Pick<LostBlocks, 'height'>
 }
 type BlockPorts = Pick<
   ApiPorts,
@@ -43,7 +45,11 @@ export function blockPorts(options: BlockOptions): BlockPorts {
     latest = isSmall ? { kind: 'final', block, finalization, messages } : undefined
   })
   return {
-    ...namespacePorts({ store, index: options.namespaces, tipHeight: () => replica.head.state.height }),
+    ...namespacePorts({
+      store,
+      index: options.namespaces,
+      tipHeight: () => Math.max(replica.head.state.height, options.lost?.height ?? 0),
+    }),
     messageStates: (ids) => messageStates(options, ids),
     onFinalBlock: (listener) =>
       replica.onFinal(({ height, messageIds, expired, refused }) => {

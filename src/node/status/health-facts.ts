@@ -15,6 +15,8 @@ export interface HealthSources {
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
   readonly startedAt: number
+  /** Damaged parts of the database. */
+  readonly unrepaired: () => readonly string[]
 }
 
 /** Status already computed for this node and the validators. */
@@ -60,6 +62,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
     caught: replica.evidence.map(({ validator }) => nameIn(replica, validator)),
     pool: { messageCount: messages, sizeBytes: bytes, maxBytes: poolMaxBytes },
     idleMs: Date.now() - Math.max(startedAt, replica.head.state.time),
+    unrepaired: sources.unrepaired(),
     disk: disk.forecast,
   })
 }

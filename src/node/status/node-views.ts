@@ -14,13 +14,13 @@ import { softwareVersion } from '../version.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
 import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
+import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
 import { permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
-import { reportingDamage } from './trie-view.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
@@ -46,7 +46,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   const disk = Disks.of([home.home, home.paths.database])
   disk.start()
   parts.add(() => disk.stop())
-  const trie = reportingDamage(replica.trie, home.fail)
+  const { trie } = replica
+  const lost = lostBlocksOf({ replica, old: home.old, signing: role.signing })
   const view: ApiViewOptions = {
     genesis,
     genesisText,
@@ -62,6 +63,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     log,
     trie,
     namespaces: home.namespaces,
+    lost,
+    unrepaired: () => [...(lost.isRebuilding() ? ['the whole database'] : []), ...store.repairs.unrepaired],
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
     signing: role.signing,

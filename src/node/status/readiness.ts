@@ -7,6 +7,7 @@ import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { behindMax, type Replica } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { LagWatch } from './lag-watch.ts'
+import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
 
 interface ReadinessSources {
@@ -17,6 +18,7 @@ interface ReadinessSources {
   >
   readonly network: Pick<Network, 'peers'>
   readonly presence: Pick<Presence, 'relayed'>
+  readonly lost?: Pick<LostBlocks, 'reason'>
   readonly lag: Pick<LagWatch, 'stuckMs'>
   readonly validator: ValidatorIndex | undefined
 }
@@ -29,8 +31,8 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   if (fork !== undefined) return notReady('forked', forkedAt(fork.height))
   const outdated = releaseProblem(replica.sets)
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
-  const unanchored = anchorProblem(replica)
-  if (unanchored !== undefined) return notReady('catching-up', unanchored)
+  const lacking = sources.lost?.reason() ?? anchorProblem(replica)
+  if (lacking !== undefined) return notReady('catching-up', lacking)
   const heard = heardValidators(sources)
   const { powers, thresholds } = replica.sets.newest
   const power = powerOf(powers, new Set(validator === undefined ? heard : [...heard, validator]))

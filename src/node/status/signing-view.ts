@@ -7,6 +7,7 @@ import { isDecidedAt } from '../../storage/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
 import type { Attendance } from './attendance.ts'
+import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
 import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
 
@@ -21,6 +22,7 @@ export interface SigningSources {
     | undefined
   /** Why `signing` is undefined for a validator. */
   readonly signingProblem: SigningProblem | undefined
+  readonly lost?: Pick<LostBlocks, 'isRebuilding'>
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
   readonly presence: Pick<Presence, 'awayMs' | 'contactOf'>
 }
@@ -69,6 +71,7 @@ export function ownSigning(sources: SigningSources): SigningView {
   if (outdated !== undefined && replica.sets.isOutdated) return not('outdated', outdated.reason)
   const behind = blocksBehind(replica)
   if (behind > 0) return not('catching-up', `it is ${behind} blocks behind`)
+  if (sources.lost?.isRebuilding() === true) return not('catching-up', 'it is rebuilding its database')
   const { height } = replica.head.state
   const signedHeight = finalByRecord(replica, signing, validator)
   if (signedHeight > replica.bestKnownHeight)

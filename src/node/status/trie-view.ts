@@ -2,8 +2,8 @@
 import type { ApiPorts } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
-import { type ChainStore, isDamage } from '../../storage/index.ts'
-import { inclusionOf, proofToJsonText, type StateTrie, TrieError, type TriePath } from '../../trie/index.ts'
+import type { ChainStore } from '../../storage/index.ts'
+import { inclusionOf, proofToJsonText, type StateTrie, type TriePath } from '../../trie/index.ts'
 import type { PendingKeys } from './pending-keys.ts'
 import { leafData } from './proof-data.ts'
 
@@ -12,21 +12,6 @@ interface TrieOptions {
   readonly trie: Pick<StateTrie, 'search'>
   readonly store: ChainStore
   readonly pendingKeys: PendingKeys
-}
-
-/** Reports corruption found by searches. Only searches read the forest's closed tries, which take no more keys, so
- *  nothing else would trigger their repair. */
-export function reportingDamage(
-  trie: Pick<StateTrie, 'search'>,
-  onDamage: (error: unknown) => void,
-): Pick<StateTrie, 'search'> {
-  return {
-    search: (...query) =>
-      trie.search(...query).catch((error: unknown) => {
-        if (isDamage(error) || error instanceof TrieError) onDamage(error)
-        throw error
-      }),
-  }
 }
 
 export function triePorts(options: TrieOptions): Pick<ApiPorts, 'stateRoot' | 'merkleProof' | 'waitForKey'> {

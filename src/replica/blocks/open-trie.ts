@@ -4,6 +4,7 @@ import { sha256 } from '../../crypto/native/index.ts'
 import { eraStart } from '../../sequencing/index.ts'
 import { type ChainStore, provableRoots } from '../../storage/index.ts'
 import {
+  decodeForestCheckpoint,
   emptyCheckpoint,
   encodeCheckpoint,
   extentOf,
@@ -17,8 +18,12 @@ import type { Height } from '../../types/index.ts'
  *  chain with eras (epochs), from the last era's blocks.
  *  @param onMissing called if pages are missing. */
 export async function prepareTrie(store: ChainStore, onMissing: () => void = () => undefined): Promise<void> {
-  const stored = extentOf(store.readTrieCheckpoint())
-  if (!(await store.cutTriePages({ first: stored.firstId, next: stored.nextId }))) onMissing()
+  const checkpoint = store.readTrieCheckpoint()
+  const stored = extentOf(checkpoint)
+  // A running node rebuilds closed tries one by one.
+  const allowsGaps = checkpoint !== undefined && decodeForestCheckpoint(checkpoint) !== undefined
+  const range = { first: stored.firstId, next: stored.nextId, allowsGaps }
+  if (!(await store.cutTriePages(range))) onMissing()
   const { height, nextId } = extentOf(store.readTrieCheckpoint())
   if (!(await isOfEarlierEra(store, height))) return
   const bytes = encodeCheckpoint(emptyCheckpoint(await lastBeforeEra(store), nextId))

@@ -307,7 +307,7 @@ function hasTerm(sets: SetChain, { from, to, hash }: Term): boolean {
 }
 
 /** Returns the header if it has the expected id and the batch and message ids match the hashes in the header. */
-function verifiedHeader(
+export function verifiedHeader(
   { header, batchIds, messageIds }: HeaderWithIds,
   { height, id }: { readonly height: Height; readonly id: BlockId },
 ): Header {

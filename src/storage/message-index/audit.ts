@@ -9,7 +9,7 @@ import { allOf, type KeyKind, messagePositionKey, metaKeys } from '../keys.ts'
 import { checksumFault } from '../checksummed.ts'
 import { decodeMessagePositions } from '../records.ts'
 import { decodeEntries, type Entry } from './entries.ts'
-import { decodeManifest, type Manifest, pageKey, type Segment } from './manifest.ts'
+import { decodeManifest, isPageOf, type Manifest, pageKey, type Segment } from './manifest.ts'
 import { dueMerges } from './merge.ts'
 import { MessageIndex } from './message-index.ts'
 import { oldEntries } from './migration.ts'
@@ -81,9 +81,7 @@ async function* faultsOfKeys(store: CheckedStore): AsyncGenerator<readonly [key:
 
 /** Includes the pages of an unfinished merge. */
 function isNamed(key: Uint8Array, { log, runs, garbage }: Manifest): boolean {
-  const isIn = (segment: Segment) =>
-    Buffer.compare(key, pageKey(segment, 0)) >= 0 &&
-    Buffer.compare(key, pageKey(segment, segment.pageCount)) < 0
+  const isIn = (segment: Segment) => isPageOf(segment, key)
   return isIn(log) || runs.some(isIn) || garbage.some(isIn) || dueMerges(runs).map(runOf).some(isIn)
 }
 

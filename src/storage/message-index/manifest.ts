@@ -31,6 +31,13 @@ export function pageKey({ level, number }: Pick<Segment, 'level' | 'number'>, pa
   return indexPageKey(level, number, page)
 }
 
+export function isPageOf(segment: Segment, key: Uint8Array): boolean {
+  return (
+    Buffer.compare(key, pageKey(segment, 0)) >= 0 &&
+    Buffer.compare(key, pageKey(segment, segment.pageCount)) < 0
+  )
+}
+
 export function encodeManifest({ log, runs, garbage }: Manifest): Uint8Array {
   const writer = new ByteWriter(256).u32(runs.length).u32(garbage.length)
   for (const { level, number, pageCount, entryCount, lastHeight } of [log, ...runs, ...garbage])

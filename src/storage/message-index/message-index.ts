@@ -5,11 +5,13 @@
 // - New entries are appended to a log, mirrored by an in-memory hash table (log-table.ts).
 // - A full log is sorted into a run (run.ts), and runs are merged (merge.ts), so that a lookup checks few filters.
 //
+// A damaged page is rebuilt from the blocks (repair.ts), while the lookups that need it wait.
+//
 // There is no background task. Each change, its share of merging and deletion, and the new manifest are part of the
 // caller's atomic write, so the index is consistent with the chain after any crash.
 import type { Height, MessageId } from '../../types/index.ts'
 import { type CheckedStore, checked } from '../checked-store.ts'
-import { corrupted } from '../errors.ts'
+import { corrupted, isDamage, unlessDamaged } from '../errors.ts'
 import { describeKey } from '../key-names.ts'
 import type { KeyValueStore, WriteOperation } from '../key-value.ts'
 import { allOf, metaKeys } from '../keys.ts'
@@ -30,8 +32,17 @@ import {
 } from './entries.ts'
 import { mayHave } from './filter.ts'
 import { LogTable } from './log-table.ts'
-import { decodeManifest, emptyLog, encodeManifest, type Manifest, pageKey, type Segment } from './manifest.ts'
+import {
+  decodeManifest,
+  emptyLog,
+  encodeManifest,
+  isPageOf,
+  type Manifest,
+  pageKey,
+  type Segment,
+} from './manifest.ts'
 import { dueMerges, Merge } from './merge.ts'
+import { type IndexSource, restoreSegment } from './repair.ts'
 import { entryPageCount, Run, runOf, sortLog } from './run.ts'
 
 /** Number of entries at which the log is full, including the write that reaches it. The log is read at startup. */
@@ -70,28 +81,55 @@ interface Candidate {
 export class MessageIndex {
   readonly #store: CheckedStore
   readonly #partMessages: number
+  readonly #source: IndexSource | undefined
   readonly #table = new LogTable()
   #log: Segment
-  #runs: readonly Run[]
+  #runs: readonly Run[] = []
   #garbage: readonly Segment[]
   #merge: Merge | undefined
   /** The change being written. Changes are serialized, because each builds on the previous one. */
   #changing: Promise<unknown> | undefined
 
-  private constructor(store: CheckedStore, { log, runs, garbage }: Manifest, partMessages: number) {
+  private constructor(
+    store: CheckedStore,
+    { log, garbage }: Manifest,
+    partMessages: number,
+    source?: IndexSource,
+  ) {
     this.#store = store
     this.#partMessages = partMessages
+    this.#source = source
     this.#log = log
-    this.#runs = runs.map((run) => new Run(run, bytesOf(this.#readPage(run, entryPageCount(run)))))
     this.#garbage = garbage
   }
 
-  /** Reads the log and the summaries of the runs. @throws StorageError `corrupted`. */
-  static async open(store: KeyValueStore, partMessages = defaultPartMessages): Promise<MessageIndex> {
+  /** Reads the log and the summaries of the runs. @throws StorageError `corrupted`.
+   *  @param source without one, damage is not repaired. */
+  static async open(
+    store: KeyValueStore,
+    partMessages = defaultPartMessages,
+    source?: IndexSource,
+  ): Promise<MessageIndex> {
     const manifest = await readManifest(checked(store))
-    const index = new MessageIndex(checked(store), manifest, partMessages)
-    for await (const entries of index.#pagesOf(manifest.log)) index.#table.add(entries)
+    const index = new MessageIndex(checked(store), manifest, partMessages, source)
+    index.#runs = manifest.runs.map((segment) => new Run(segment, new Uint8Array()))
+    for (const segment of [...manifest.runs, manifest.log])
+      await index.#load(segment).catch(async (error: unknown) => {
+        if (!(await index.#repair(segment, error))) throw error
+        await index.#load(segment)
+      })
     return index
+  }
+
+  /** Reads the part of a segment that stays in memory. */
+  async #load(segment: Segment): Promise<void> {
+    if (segment.level === 0) {
+      this.#table.clear()
+      for await (const entries of this.#pagesOf(segment)) this.#table.add(entries)
+      return
+    }
+    const loaded = new Run(segment, bytesOf(this.#readPage(segment, entryPageCount(segment))))
+    this.#runs = this.#runs.map((run) => (run.segment === segment ? loaded : run))
   }
 
   /** Adds entries. If `write` fails, the index is unchanged. */
@@ -126,10 +164,12 @@ export class MessageIndex {
     }
   }
 
-  /** Finds each message's latest position up to a height; undefined if it has none. */
+  /** Finds each message's latest position up to a height; undefined if it has none.
+   *  @param options.repairs false for a caller that a repair of the index might be waiting for. */
   async find(
     ids: readonly MessageId[],
     upTo: Height = Number.MAX_SAFE_INTEGER,
+    { repairs = true } = {},
   ): Promise<(MessagePosition | undefined)[]> {
     const wanted = decodeIds(ids)
     const positions: (MessagePosition | undefined)[] = ids.map(() => undefined)
@@ -142,16 +182,70 @@ export class MessageIndex {
     const candidates = this.#runs.flatMap((run) => candidatesIn(run, wanted))
     do {
       const some = candidates.splice(-readPagesMax)
-      const pages = await this.#store.getMany(some.map(({ key }) => key))
+      const pages = await this.#store.getMany(some.map(({ key }) => key)).catch((error: unknown) => {
+        if (!isDamage(error)) throw error
+        return some.map(({ key }) => unlessDamaged(() => this.#store.get(key)))
+      })
       for (const [position, { run, key, idsAt }] of some.entries()) {
         const page = pages[position]
         // A concurrent merge or pruning deleted the page, so search again. Pages are deleted only by writes after the
         // one that retires their run, so by then the run is no longer in `#runs`.
-        if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo)
+        if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo, { repairs })
+        if (page === undefined && repairs && (await this.#repair(run.segment, lostPage(key))))
+          return this.find(ids, upTo)
         searchPage(this.#ensure(key, page), { wanted, idsAt, onFound })
       }
     } while (candidates.length > 0)
     return positions
+  }
+
+  /** Reads every page, and repairs the damaged ones. Yields between steps. */
+  async *scrub(): AsyncGenerator<void, void> {
+    for (const segment of this.#segments)
+      for (
+        let page = 0;
+        page < segment.pageCount && (await this.scrubPage(pageKey(segment, page)));
+        page += 1
+      )
+        yield
+  }
+
+  /** Reads a page, and repairs its segment if it is damaged. @returns false if that failed, or the segment is retired. */
+  async scrubPage(key: Uint8Array): Promise<boolean> {
+    const segment = this.#segments.find((each) => isPageOf(each, key))
+    if (segment === undefined) return false
+    return unlessDamaged(() => this.#store.get(key)) !== undefined || this.#repair(segment, lostPage(key))
+  }
+
+  get #segments(): Segment[] {
+    return [...segmentsOf(this.#runs), this.#log]
+  }
+
+  /** A segment as it is now, because a log grows; undefined if it was retired. */
+  #current({ level, number }: Segment): Segment | undefined {
+    return this.#segments.find((each) => each.level === level && each.number === number)
+  }
+
+  /** @returns whether the segment is intact or retired now. */
+  async #repair(damaged: Segment, error: unknown): Promise<boolean> {
+    const source = this.#source
+    if (source === undefined || !isDamage(error)) return false
+    const part = `segment ${damaged.number} of level ${damaged.level} of the message index`
+    return source.repairs.run({ kind: 'message-index', part, reason: error.message }, async () => {
+      const segment = this.#current(damaged)
+      if (segment === undefined) return true
+      const after = this.#segments[this.#segments.indexOf(segment) - 1]?.lastHeight ?? 0
+      const operations = await restoreSegment({ store: this.#store, source, segment, after })
+      let isRestored = true
+      await this.#inTurn(async () => {
+        if (this.#current(segment) === undefined) return
+        isRestored = operations !== undefined
+        if (operations === undefined) return source.onLost(error.message)
+        await this.#store.write(operations, { sync: true })
+        if (segment.level > 0) await this.#load(segment)
+      })
+      return isRestored
+    })
   }
 
   /** All entries, page by page, in no particular order. The index must not change during iteration. */
@@ -178,8 +272,7 @@ export class MessageIndex {
   /** A missing page must never be treated as a miss, or the node would sequence a message twice. */
   #ensure(key: Uint8Array, page: Uint8Array | undefined): Entries {
     if (page !== undefined) return viewOf(page)
-    this.#store.onDamage?.(key)
-    throw corrupted(describeKey(key), 'it is missing')
+    throw lostPage(key)
   }
 
   async #inTurn(action: () => Promise<void>): Promise<void> {
@@ -220,16 +313,32 @@ export class MessageIndex {
 
   #advanceMerge(change: Change, entryCount: number): void {
     const [due] = change.merge === undefined ? dueMerges(segmentsOf(change.runs)) : []
-    if (due !== undefined) change.merge = new Merge(due, (segment, page) => this.#readPage(segment, page))
+    try {
+      if (due !== undefined) change.merge = new Merge(due, (segment, page) => this.#readInput(segment, page))
+      change.merge?.advance(entryCount)
+    } catch (error) {
+      if (this.#source === undefined || !isDamage(error)) throw error
+      // The block is written without its share of the merge, which starts over.
+      change.merge = undefined
+    }
     if (change.merge === undefined) return
     const { inputs, writer } = change.merge
-    change.merge.advance(entryCount)
     change.operations.push(...writer.takeOperations())
     if (!writer.isComplete) return
     const first = change.runs.findIndex(({ segment }) => segment === inputs[0])
     change.runs = change.runs.toSpliced(first, inputs.length, writer.run)
     change.garbage = [...change.garbage, ...inputs]
     change.merge = undefined
+  }
+
+  #readInput(segment: Segment, page: number): Entries {
+    try {
+      return this.#readPage(segment, page)
+    } catch (error) {
+      // A failed write is reported by the store.
+      this.#repair(segment, error).catch(() => undefined)
+      throw error
+    }
   }
 
   /** Writes the change, and deletes up to `deletedMax` pages of the segments that earlier changes retired. */
@@ -264,6 +373,10 @@ async function readManifest(store: CheckedStore): Promise<Manifest> {
   for await (const _ of store.keys({ ...allOf('indexPage'), limit: 1 }))
     throw corrupted(describeKey(metaKeys.indexManifest), 'it is missing')
   return { log: emptyLog(0), runs: [], garbage: [] }
+}
+
+function lostPage(key: Uint8Array): Error {
+  return corrupted(describeKey(key), 'it is missing or unreadable')
 }
 
 function segmentsOf(runs: readonly Run[]): Segment[] {

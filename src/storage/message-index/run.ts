@@ -8,7 +8,7 @@ import { addToFilter, filterBytes } from './filter.ts'
 import { pageKey, type Segment } from './manifest.ts'
 
 /** A lookup that passes the filter reads 5 KiB. */
-const pageEntries = 128
+export const pageEntries = 128
 
 /** Describes the run that results from merging these segments (oldest first), one level above them. */
 export function runOf(inputs: readonly Segment[]): Segment {
@@ -95,12 +95,16 @@ export class RunWriter {
   }
 }
 
-/** Sorts the entries of a full log into a run. */
-export function sortLog(log: Segment, entries: Entries): RunWriter {
+/** The entries' byte offsets, in the order of their prefixes. */
+export function sortedOffsets(entries: Entries): Uint32Array {
   const prefixes = new Float64Array(countOf(entries)).map((_, at) => prefixAt(entries, at * entryBytes))
   const order = new Uint32Array(prefixes.length).map((_, at) => at)
-  order.sort((a, b) => (prefixes[a] ?? 0) - (prefixes[b] ?? 0))
+  return order.sort((a, b) => (prefixes[a] ?? 0) - (prefixes[b] ?? 0)).map((at) => at * entryBytes)
+}
+
+/** Sorts the entries of a full log into a run. */
+export function sortLog(log: Segment, entries: Entries): RunWriter {
   const writer = new RunWriter(runOf([log]))
-  for (const at of order) writer.add(entries, at * entryBytes)
+  for (const at of sortedOffsets(entries)) writer.add(entries, at)
   return writer
 }

@@ -87,7 +87,7 @@ export class NamespaceIndex {
     const generation = this.#generation
     const { firstHeight } = this.#chain
     const view = { store: this.#store, recent: this.#recent, firstHeight, height: this.#height }
-    const result = await run(view).catch((error: unknown) => this.#noteDamage(error))
+    const result = await run(view).catch((error: unknown) => this.noteDamage(error))
     return generation === this.#generation && firstHeight === this.#chain.firstHeight ? result : undefined
   }
 
@@ -129,7 +129,7 @@ export class NamespaceIndex {
     try {
       await this.#store.write(operations(), { sync: false })
     } catch (error) {
-      return this.#noteDamage(error)
+      return this.noteDamage(error)
     }
     // Blocks may have been added during the write.
     const later = new Map<string, Run[]>()
@@ -173,7 +173,7 @@ export class NamespaceIndex {
   async #prune({ to }: Coverage): Promise<void> {
     const from = this.#sweep?.below ?? this.#chain.firstHeight
     const isDone = await this.#sweepOn(from, (entry) => lastHeightOf(openSegment(entry)) < from).catch(
-      (error: unknown) => this.#noteDamage(error),
+      (error: unknown) => this.noteDamage(error),
     )
     if (isDone !== true) return
     await this.#store.write([putCoverage({ from, to })], { sync: false })
@@ -192,8 +192,8 @@ export class NamespaceIndex {
     return last === undefined
   }
 
-  /** @throws the error, unless it reports corruption. */
-  #noteDamage(error: unknown): undefined {
+  /** Has the index rebuilt. @throws the error, unless it reports corruption. */
+  noteDamage(error: unknown): undefined {
     if (!isDamage(error)) throw error
     if (this.#isDamaged || this.#stored === undefined) return
     this.#isDamaged = true

@@ -4,6 +4,7 @@
 // length u16, big-endian · bytes · CRC-32 of the page number and the bytes, u32, big-endian
 //
 // A crash may tear pages that no checkpoint refers to yet. The next start truncates them.
+import { existsSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PagePiece } from '../../trie/ports.ts'
@@ -11,7 +12,7 @@ import { likelyCause, StorageError } from '../errors.ts'
 import { syncDirectory, writeAll } from '../whole-file.ts'
 import { WriteGuard } from '../write-guard.ts'
 import { firstPageOf, PageSource, pageFileName, setChecksums } from './page-bytes.ts'
-import { assertNext, type PageLog, type PageRange } from './page-log.ts'
+import { assertNext, type PageLog } from './page-log.ts'
 import { ReadDescriptors } from './read-descriptors.ts'
 
 /** A new file is started once the current one reaches this size. */
@@ -107,7 +108,7 @@ export class PageFiles extends PageSource implements PageLog {
     return this.#change(() => this.#keep(this.#files.slice(this.#indexOf(first))))
   }
 
-  cut(range: PageRange): Promise<boolean> {
+  cut(range: Parameters<PageLog['cut']>[0]): Promise<boolean> {
     return this.#change(() => this.#cut(range))
   }
 
@@ -127,8 +128,9 @@ export class PageFiles extends PageSource implements PageLog {
     if (piece.bytes.length === 0) return
     const last = this.#files.at(-1)
     assertNext(piece, last === undefined ? undefined : endOf(last))
-    const file =
-      last === undefined || last.sizeBytes >= this.#fileBytesMax ? await this.#begin(piece.firstId) : last
+    // Pages appended to a file that somebody deleted would be lost too.
+    const hasRoom = last !== undefined && last.sizeBytes < this.#fileBytesMax && existsSync(last.path)
+    const file = hasRoom ? last : await this.#begin(piece.firstId)
     file.handle ??= await open(file.path, 'r+')
     setChecksums(piece)
     await writeAll(file.handle, piece.bytes, file.sizeBytes)
@@ -145,12 +147,13 @@ export class PageFiles extends PageSource implements PageLog {
       })
   }
 
-  async #cut({ first, next }: PageRange): Promise<boolean> {
+  async #cut({ first, next, allowsGaps = false }: Parameters<PageLog['cut']>[0]): Promise<boolean> {
     const upTo = this.#files.filter((file) => file.first < next)
     const kept = first < next ? upTo.slice(this.#indexOf(first)) : []
     const last = kept.at(-1)
     const isWhole =
       first === next ||
+      (allowsGaps && last !== undefined) ||
       ((kept[0]?.first ?? next) <= first &&
         kept.slice(1).every((file, at) => kept[at] !== undefined && endOf(kept[at]) === file.first) &&
         last !== undefined &&

@@ -15,8 +15,9 @@ export interface PageLog extends TriePageSource {
   sync(): Promise<void>
   /** Allows the log to delete pages before this one. */
   release(first: number): Promise<void>
-  /** Truncates the log at `next`. If a page in the range is missing, removes all pages and returns false. */
-  cut(range: PageRange): Promise<boolean>
+  /** Truncates the log at `next`. If a page in the range is missing, removes all pages and returns false. With
+   *  `allowsGaps`, the log may instead keep what it has; reading a missing page then fails. */
+  cut(range: PageRange & { readonly allowsGaps?: boolean }): Promise<boolean>
 }
 
 /** @param next end of the log; undefined if it is empty. @throws RangeError if the piece does not start there. */

@@ -68,6 +68,15 @@ export function listKey(file: number, offset: number): Uint8Array {
   return key
 }
 
+/** The lists of this file and all later ones. No file number reaches the copies' keys (leveldb/copies.ts). */
+export function listsFrom(file: number): { readonly gte: Uint8Array; readonly lt: Uint8Array } {
+  return { gte: listKey(file, 0), lt: Uint8Array.of(0xff, 0xff, 0xff) }
+}
+
+export function fileOfList(key: Uint8Array): number {
+  return Buffer.from(key).readUInt32BE(firstListKey.length)
+}
+
 /** Each key is preceded by its length, u8. */
 export function putList(key: Uint8Array, keys: readonly Uint8Array[]): WriteOperation {
   return putChecksummed(key, Buffer.concat(keys.flatMap((each) => [Uint8Array.of(each.length), each])))

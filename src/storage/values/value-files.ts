@@ -4,18 +4,22 @@
 // - A value is durable in its file before the reference is written to the database.
 // - A process appends only to files that it created, so a torn tail is never extended or read.
 // - A file is deleted only after an fsynced write, when no key refers to it.
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { lostValue } from '../checksummed.ts'
+import { isBadSector } from '../errors.ts'
 import type { KeyRange, KeyValueEntry, WriteOperation } from '../key-value.ts'
 import { syncDirectory, writeAll } from '../whole-file.ts'
 import {
   decodeList,
   decodeReference,
   encodeReference,
+  fileOfList,
   type Lane,
   laneOf,
   listKey,
+  listsFrom,
   poolLane,
   putList,
   type Reference,
@@ -37,8 +41,7 @@ type Put = Extract<WriteOperation, { readonly type: 'put' }>
 /** Raw access to the database, including references and lists. */
 export interface ReferenceStore {
   get(key: Uint8Array): Uint8Array | undefined
-  /** Yields entries in chunks. */
-  iterate(range: KeyRange): AsyncIterable<readonly KeyValueEntry[]>
+  iterate(range: KeyRange): AsyncIterable<KeyValueEntry>
   /** An exclusive, fsynced write: no other write runs between the call to `make` and its completion. */
   writeAlone(make: () => WriteOperation[]): Promise<void>
   /** Resolves when all writes so far have succeeded. */
@@ -50,11 +53,15 @@ interface OpenFile {
   readonly number: number
   sizeBytes: number
   handle?: FileHandle
+  /** It takes no more values. */
+  isClosed?: boolean
   /** Serializes appends, because only one of two concurrent fsyncs would report a failure. */
   appended: Promise<void>
 }
 
 export class ValueFiles {
+  /** Why a file that a key refers to could not be read, by path. */
+  readonly faults = new Map<string, string>()
   readonly #directory: string
   readonly #fileBytesMax: number
   /** Lane of each file, by its number. */
@@ -66,23 +73,31 @@ export class ValueFiles {
   #latestPoolFiles: number[] = []
   #nextNumber: number
 
-  private constructor(directory: string, lanes: Map<number, Lane>, fileBytesMax: number) {
+  private constructor(directory: string, lanes: Map<number, Lane>, fileBytesMax: number, lastNumber: number) {
     this.#directory = directory
     this.#fileBytesMax = fileBytesMax
     this.#lanes = lanes
     this.#unswept = new Set(lanes.values())
-    this.#nextNumber = [...lanes.keys()].reduce((highest, number) => Math.max(highest, number), 0) + 1
+    this.#nextNumber =
+      [...lanes.keys()].reduce((highest, number) => Math.max(highest, number), lastNumber) + 1
   }
 
   /** Opens the files in `directory`, creating it if necessary. The database lock excludes other processes. */
-  static async open(directory: string, fileBytesMax = defaultFileBytesMax): Promise<ValueFiles> {
+  static async open(
+    directory: string,
+    store: Pick<ReferenceStore, 'iterate'>,
+    fileBytesMax = defaultFileBytesMax,
+  ): Promise<ValueFiles> {
     if ((await mkdir(directory, { recursive: true })) !== undefined) await syncDirectory(dirname(directory))
     const lanes = new Map<number, Lane>()
     for (const name of await readdir(directory)) {
       const [, lane, number] = /^([0-9a-f]{4})-(\d{10})\.values$/.exec(name) ?? []
       if (lane !== undefined) lanes.set(Number(number), Number.parseInt(lane, 16))
     }
-    return new ValueFiles(directory, lanes, fileBytesMax)
+    // The number of a missing file is still in use.
+    const [last] = await Array.fromAsync(store.iterate({ ...listsFrom(0), reverse: true, limit: 1 }))
+    const lastNumber = last === undefined || decodeList(...last) === undefined ? 0 : fileOfList(last[0])
+    return new ValueFiles(directory, lanes, fileBytesMax, lastNumber)
   }
 
   /** Starts appending a write's large values to files.
@@ -129,20 +144,56 @@ export class ValueFiles {
     }
   }
 
-  /** Reads a referenced value; undefined if its file is missing or truncated. @throws other system errors. */
-  read(key: Uint8Array, reference: Reference): Uint8Array | undefined {
+  /** Resolves a key's stored bytes, which may be a reference; `lostValue` if its file is missing, truncated or
+   *  unreadable. If the file is gone because the key changed after it was read, returns the current value.
+   *  @throws other system errors. */
+  valueOf(
+    store: Pick<ReferenceStore, 'get'>,
+    key: Uint8Array,
+    stored: Uint8Array | undefined,
+  ): Uint8Array | undefined {
+    const reference = decodeReference(key, stored)
+    if (stored === undefined || reference === undefined) return stored
     const lane = laneOf(key) ?? 0
-    const value = readAt(this.#pathOf(lane, reference.file), reference)
-    const file = this.#open.get(lane)
-    // Mark the file as full, so that the repaired value is not appended to a deleted file.
-    if (value === undefined && file?.number === reference.file) file.sizeBytes = this.#fileBytesMax
-    return value
+    const path = this.#pathOf(lane, reference.file)
+    const value = readAt(path, reference)
+    if (typeof value !== 'string') return value
+    const present = store.get(key)
+    if (present === undefined || Buffer.compare(present, stored) !== 0)
+      return this.valueOf(store, key, present)
+    this.faults.set(path, value)
+    return lostValue
+  }
+
+  /** Yields the keys that refer to a missing file. Takes one seek per file, and reads no values. */
+  async *lostKeys(store: ReferenceStore): AsyncGenerator<Uint8Array, void> {
+    for (let file = 0; ; file += 1) {
+      const [list] = await Array.fromAsync(store.iterate({ ...listsFrom(file), limit: 1 }))
+      if (list === undefined) return
+      file = Math.max(file, fileOfList(list[0]))
+      const lane = laneOf(decodeList(...list)?.[0] ?? lostValue)
+      if (lane === undefined || existsSync(this.#pathOf(lane, file))) continue
+      for (const key of await keysIn(store, file))
+        if (decodeReference(key, store.get(key))?.file === file) yield key
+      // The next sweep deletes its lists.
+      this.#lanes.set(file, lane)
+      this.#unswept.add(lane)
+    }
+  }
+
+  /** Lets the next sweep delete the mempool's current file too, which an idle node would otherwise keep. */
+  closePoolFile(): void {
+    const file = this.#open.get(poolLane)
+    if (file === undefined) return
+    file.isClosed = true
+    this.#unswept.add(poolLane)
   }
 
   /** Garbage collection: deletes unreferenced files. Sweeps must not overlap. @yields after each file. */
   async *sweep(store: ReferenceStore): AsyncGenerator<void, void> {
+    const isOpen = (number: number, file?: OpenFile) => file?.number === number && file.isClosed !== true
     const closed = [...this.#lanes].filter(
-      ([number, lane]) => this.#unswept.has(lane) && this.#open.get(lane)?.number !== number,
+      ([number, lane]) => this.#unswept.has(lane) && !isOpen(number, this.#open.get(lane)),
     )
     this.#unswept.clear()
     // The last references to these files, and the recorded deletions, may still be in flight.
@@ -153,7 +204,11 @@ export class ValueFiles {
       const lists = await listsIfUnused(store, number)
       if (lists !== undefined) {
         await store.writeAlone(() => lists.map((key) => ({ type: 'del', key })))
+        const last = this.#open.get(lane)
+        // A deleted file occupies disk space until it is closed.
+        if (last?.number === number) await last.handle?.close()
         await rm(this.#pathOf(lane, number), { force: true })
+        this.faults.delete(this.#pathOf(lane, number))
         this.#lanes.delete(number)
       }
       yield
@@ -162,13 +217,12 @@ export class ValueFiles {
 
   /** Moves a file's live values into the database. */
   async #evacuate(store: ReferenceStore, file: number): Promise<void> {
-    const keys: Uint8Array[] = []
-    for await (const entries of store.iterate(listsOf(file)))
-      for (const entry of entries) keys.push(...(decodeList(...entry) ?? []))
+    const keys = await keysIn(store, file)
     await store.writeAlone(() =>
       keys.flatMap((key) => {
-        const reference = decodeReference(key, store.get(key))
-        const value = reference?.file === file ? this.read(key, reference) : undefined
+        const stored = store.get(key)
+        const value =
+          decodeReference(key, stored)?.file === file ? this.valueOf(store, key, stored) : undefined
         return value === undefined ? [] : [{ type: 'put', key, value }]
       }),
     )
@@ -186,7 +240,13 @@ export class ValueFiles {
 
   #fileOf(lane: Lane): OpenFile {
     const last = this.#open.get(lane)
-    if (last !== undefined && last.sizeBytes < this.#fileBytesMax) return last
+    if (
+      last !== undefined &&
+      last.isClosed !== true &&
+      last.sizeBytes < this.#fileBytesMax &&
+      !isDeleted(last)
+    )
+      return last
     const appended = (last?.appended ?? Promise.resolve()).finally(() => last?.handle?.close())
     const file = { number: this.#nextNumber, sizeBytes: 0, appended }
     this.#nextNumber += 1
@@ -223,39 +283,47 @@ function listsOf(file: number): KeyRange {
   return { gte: listKey(file, 0), lt: listKey(file + 1, 0), reverse: true }
 }
 
+/** Values appended to a file that somebody deleted would be lost too. */
+function isDeleted({ handle }: OpenFile): boolean {
+  return handle !== undefined && fstatSync(handle.fd).nlink === 0
+}
+
+/** Every key whose value was ever appended to a file. */
+async function keysIn(store: ReferenceStore, file: number): Promise<Uint8Array[]> {
+  return (await Array.fromAsync(store.iterate(listsOf(file)))).flatMap((list) => decodeList(...list) ?? [])
+}
+
 /** Keys of a file's lists; undefined if a key still refers to the file, or might. */
 async function listsIfUnused(store: ReferenceStore, file: number): Promise<Uint8Array[] | undefined> {
   const lists: Uint8Array[] = []
-  for await (const entries of store.iterate(listsOf(file)))
-    for (const [key, stored] of entries) {
-      const keys = decodeList(key, stored)
-      if (keys === undefined || keys.some((each) => decodeReference(each, store.get(each))?.file === file))
-        return undefined
-      lists.push(key)
-    }
+  const mayRefer = (key: Uint8Array, stored = store.get(key)) =>
+    stored === lostValue || decodeReference(key, stored)?.file === file
+  for await (const [key, stored] of store.iterate(listsOf(file))) {
+    if (decodeList(key, stored)?.some((each) => mayRefer(each)) !== false) return undefined
+    lists.push(key)
+  }
   return lists
 }
 
 /** Opens the file for each read. That takes a few microseconds, and avoids a descriptor cache for thousands of
- *  files. */
-function readAt(path: string, { offset, length }: Reference): Uint8Array | undefined {
-  let descriptor: number
+ *  files. @returns the value, or what is wrong with the file. */
+function readAt(path: string, { offset, length }: Reference): Uint8Array | string {
+  let descriptor: number | undefined
   try {
     descriptor = openSync(path, 'r')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
-  }
-  try {
     const value = Buffer.allocUnsafeSlow(length)
     for (let filled = 0; filled < length; ) {
       const read = readSync(descriptor, value, filled, length - filled, offset + filled)
-      if (read === 0) return undefined
+      if (read === 0) return 'it is truncated'
       filled += read
     }
     return value
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 'it is missing'
+    if (isBadSector(error)) return 'a sector is unreadable'
+    throw error
   } finally {
-    closeSync(descriptor)
+    if (descriptor !== undefined) closeSync(descriptor)
   }
 }
 

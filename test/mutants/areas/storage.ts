@@ -37,7 +37,11 @@ export default [
   },
   {
     name: 'value-file-deleted-in-use',
-    patch: { file: 'storage/values/value-files.ts', from: '?.file === file)', to: '?.file === -file)' },
+    patch: {
+      file: 'storage/values/value-files.ts',
+      from: '|| decodeReference(key, stored)?.file === file',
+      to: '',
+    },
     killedBy: 'keep their file until the last of them is deleted',
   },
   {
@@ -120,5 +124,83 @@ export default [
       to: 'true',
     },
     killedBy: 'a pruned node starts at its oldest block',
+  },
+  {
+    name: 'missing-key-trusted',
+    patch: { file: 'storage/checked-store.ts', from: '|| !this.isExpected(key) ||', to: '|| true ||' },
+    killedBy: 'a missing record of the kind',
+  },
+  {
+    name: 'missing-skipped-list-trusted',
+    patch: {
+      file: 'storage/chain-reader.ts',
+      from: 'count - skipped.length !== final.block.header.messageCount',
+      to: 'count < 0',
+    },
+    killedBy: 'a missing record of the kind',
+  },
+  {
+    name: 'copy-not-compared',
+    patch: {
+      file: 'storage/leveldb/copies.ts',
+      from: 'return this.#isComplete && hasCopy(key)',
+      to: 'return false',
+    },
+    killedBy: 'shows that a namespace is missing',
+  },
+  {
+    name: 'outdated-copies-trusted',
+    patch: {
+      file: 'storage/leveldb/copies.ts',
+      from: '![metaKeys.tip, metaKeys.signingNumber].some(isAhead)',
+      to: 'true',
+    },
+    killedBy: 'is ignored after an earlier release has run',
+  },
+  {
+    name: 'bloom-filter-unverified',
+    patch: { file: 'storage/leveldb/table.ts', from: '!isSound(layout.filter)', to: 'false' },
+    killedBy: 'hide no key behind a wiped Bloom filter',
+  },
+  {
+    name: 'pool-file-kept',
+    patch: { file: 'storage/values/value-files.ts', from: 'file.isClosed = true\n', to: '' },
+    killedBy: 'leave no file of the pool behind',
+  },
+  {
+    name: 'index-tie-restored-twice',
+    patch: {
+      file: 'storage/message-index/repair.ts',
+      from: 'prefix === gap.low || prefix === gap.high',
+      to: 'false',
+    },
+    killedBy: 'gets any set of pages of a run back',
+  },
+  {
+    name: 'trie-rewritten-within-a-block',
+    patch: {
+      file: 'node/history/trie-repair.ts',
+      from: 'while (!this.#isSaved && !this.#isClosed) await pause(1)\n',
+      to: '',
+    },
+    killedBy: 'holds its rewrite back',
+  },
+  {
+    name: 'ready-without-own-blocks',
+    patch: {
+      file: 'node/status/lost-blocks.ts',
+      from: 'Math.max(rebuilt, ...voted)',
+      to: 'Math.max(0, ...voted)',
+    },
+    killedBy: 'is not ready until it has the blocks of its damaged database',
+  },
+  {
+    name: 'pruning-stopped-by-damage',
+    patch: {
+      file: 'storage/pruning.ts',
+      from: 'unlessDamaged(() => store.valueOf(key, stored))',
+      to: 'store.valueOf(key, stored)',
+    },
+    killedBy: 'pruning deletes damaged blocks',
   },
 ] satisfies Mutant[]

@@ -315,3 +315,16 @@ test('passes a group on as one, and refuses it as lines or where it cannot be on
   const refused = await post('/v1/messages?group=true', body)
   assert.deepEqual([refused.statusCode, refused.json().code, refused.json().index], [409, 'not-a-group', 1])
 })
+
+test('reports no message as pending or unknown while the node lacks blocks that it has had', async (t) => {
+  const { node, get, post } = callsTo(t)
+  const [pending] = (await post('/v1/messages', { data: encode('a') })).json().ids
+  const statuses = async (id: string) => [
+    (await get(`/v1/messages/${id}`)).statusCode,
+    (await get(`/v1/messages/${id}/proof`)).statusCode,
+    (await post('/v1/messages/states', { ids: [id] })).statusCode,
+  ]
+  assert.deepEqual(await statuses(pending), [200, 404, 200])
+  Object.assign(node, { lacksBlocks: () => true })
+  for (const id of [pending, '0'.repeat(64)]) assert.deepEqual(await statuses(id), [503, 503, 503])
+})

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { appendFile, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { checkHome } from '../../../src/check/check.ts'
@@ -11,7 +11,7 @@ import { writeKeys } from '../../../src/home/keys.ts'
 import { LevelStore, NodeRecordFile, SigningRecord } from '../../../src/storage/index.ts'
 import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
 import type { BlockId } from '../../../src/types/index.ts'
-import type { ChainBuilder } from '../../support/chain-builder.ts'
+import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { tempDir } from '../../support/scope.ts'
 import { aFullStore, entriesOf, placesIn } from '../replica/full-store.ts'
 
@@ -114,6 +114,27 @@ describe('checkHome', async () => {
 
     const { problems } = await checkHome({ home })
     assert.deepEqual(placesIn(problems), [describeKey(key)])
+  })
+
+  it("names a missing value file first, and a flipped bit in LevelDB's files without changing them", async () => {
+    const { home } = await aHome()
+    const { database } = homePaths(home)
+    await rm(database, { recursive: true })
+    const store = await LevelStore.open(database)
+    await (await ChainBuilder.create({ store })).addBlock({ messages: [aMessage('x'.repeat(40_000))] })
+    await store.close()
+    const pathIn = async (folder: string, ending: string) =>
+      join(folder, (await readdir(folder)).find((name) => name.endsWith(ending)) ?? '')
+    const values = await pathIn(join(database, 'values'), '.values')
+    await rm(values)
+    assert.equal((await checkHome({ home })).problems[0], `${values}: it is missing`)
+
+    const table = await pathIn(database, '.ldb')
+    const content = await readFile(table)
+    const flipped = Buffer.from(content.with(9, (content[9] ?? 0) ^ 1))
+    await writeFile(table, flipped)
+    assert.deepEqual((await checkHome({ home })).problems, [`${table}: a bit was flipped`])
+    assert.deepEqual(await readFile(table), flipped)
   })
 
   it('refuses a home whose node runs, in one line', async () => {

@@ -17,7 +17,7 @@ test('a chain with a hole among its last blocks is damage, not a bug of the prog
   assert.equal(restored.height, 5)
 
   await backing.write([{ type: 'del', key: heightKey('blockHead', 3) }])
-  const damage = { code: 'corrupted', message: /corrupted block 3: .*missing/ }
+  const damage = { code: 'corrupted', message: /corrupted block head \(height 3\): .*missing/ }
   await assert.rejects(loadChain({ genesis, store, trie: await openStateTrie({ store }) }), damage)
 })
 

@@ -30,20 +30,23 @@ describe('appendChecksum', () => {
 })
 
 describe('a node that meets a changed value', () => {
-  it('fails with the kind of the value, and only drops a list of peers', async () => {
-    const readers: Record<string, (chain: ChainStore) => unknown> = {
+  it('discards a pending batch or a frame at startup, and reports it', async () => {
+    const readers: Record<string, (chain: ChainStore) => Promise<readonly unknown[]>> = {
       poolBatch: (chain) => chain.loadPool(),
       frame: (chain) => chain.loadFrames(0),
-      refusal: async (chain) => {
-        for (const [key] of (await entriesOf(short)).filter(([key]) => kindOf(key) === 'refusal'))
-          chain.refusalOf(Buffer.from(key.subarray(1)).toString('hex') as MessageId)
-      },
     }
     for (const [kind, read] of Object.entries(readers)) {
-      const damaged = await changedEach(kind)
-      const chain = await ChainStore.open({ store: damaged, genesis: genesis })
-      await assert.rejects(async () => read(chain), corrupted, kind)
+      const count = (await entriesOf(short)).filter(([key]) => kindOf(key) === kind).length
+      const chain = await ChainStore.open({ store: await changedEach(kind), genesis })
+      assert(count > 0, kind)
+      assert.deepEqual([await read(chain), chain.repairs.counts.get('pool')], [[], count], kind)
     }
+  })
+
+  it('fails on a value that it cannot do without', async () => {
+    const chain = await ChainStore.open({ store: await changedEach('refusal'), genesis })
+    const [key] = (await entriesOf(short)).find(([key]) => kindOf(key) === 'refusal') ?? assert.fail()
+    assert.throws(() => chain.refusalOf(Buffer.from(key.subarray(1)).toString('hex') as MessageId), corrupted)
     for (const place of ['evidence', 'meta (signing-number)']) {
       const damaged = await changedEach(place)
       await assert.rejects(ChainStore.open({ store: damaged, genesis: genesis }), corrupted, place)

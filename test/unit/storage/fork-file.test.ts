@@ -39,6 +39,6 @@ test('a damaged file, or one whose entries are no forks, is refused', async () =
     good.replace(first, first.slice(0, 40)),
   ]) {
     writeFileSync(path, text)
-    await assert.rejects(file.load(), { code: 'corrupted', message: /damaged\.json is corrupted/ })
+    await assert.rejects(file.load(), { code: 'read-failed', message: /damaged\.json is corrupted/ })
   }
 })

@@ -87,14 +87,13 @@ describe('LevelStore', () => {
     await first.write(manyPuts(), { sync: false })
     await first.close()
     // Opening turns the log into a table.
-    await (await LevelStore.open(directory)).close()
+    const store = await LevelStore.open(directory)
     const [table] = (await readdir(directory)).filter((name) => name.endsWith('.ldb'))
     assert.ok(table !== undefined)
     const content = await readFile(join(directory, table))
-    for (let at = 0; at < content.length - 200; at += 500) content[at] = (content[at] ?? 0) ^ 0xff
-    await writeFile(join(directory, table), content)
+    content.fill(0xff, 0, content.length >> 1)
+    await writeFile(join(directory, table), content, { flag: 'r+' })
 
-    const store = await LevelStore.open(directory)
     // LevelDB merges in a thread of its own, and other processes affect when.
     const writeUntilMerged = async () => {
       for (let round = 0; round < 1_000; round++) await store.write(manyPuts(), { sync: false })

@@ -1,9 +1,9 @@
 // One changed bit in any kind of record: whatever a node is asked afterwards, it gives the right answer, or says that the
-// database is damaged and mends it. The kinds are those of keys.ts, so none can be forgotten.
+// database is damaged and repairs it. The kinds are those of keys.ts, so none can be forgotten.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { FinalBlock } from '../../../src/codec/index.ts'
+import { decodeHeaderWithIds, type FinalBlock } from '../../../src/codec/index.ts'
 import { putChecksummed } from '../../../src/storage/checksummed.ts'
 import { ChainStore, StorageError } from '../../../src/storage/index.ts'
 import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
@@ -48,6 +48,12 @@ const chain = await everyKind(disk)
 const entries = await entriesOf(disk)
 const wholes = new Map<number, FinalBlock>()
 for (const height of heights) wholes.set(height, (await chain.store.readFinal(height)) ?? assert.fail())
+const pruned = new Map(
+  [5, 6, 7, 8].map((height) => [
+    height,
+    decodeHeaderWithIds(chain.store.readHeaderWithIds(height) ?? assert.fail()),
+  ]),
+)
 const batches = [...wholes.values()].flatMap((final) => final.batches)
 const blockIds = [...wholes.values()].map(({ block }) => block.id as BlockId)
 const batchIds = batches.map(({ id }) => id as BatchId)
@@ -87,6 +93,23 @@ function questionsTo(store: ChainStore): Record<string, () => unknown> {
   }
 }
 
+const placeOf = (key: Uint8Array) => (kindOf(key) === 'meta' ? describeKey(key) : (kindOf(key) ?? ''))
+const wholeOf = (key: Uint8Array) => entries.find(([each]) => each === key)?.[1]
+/** The questions about records that a start discards if they are corrupt. */
+const discardable: Record<string, string> = {
+  poolBatch: 'pool',
+  frame: 'frames',
+  'meta (trie-checkpoint)': 'trie checkpoint',
+}
+
+/** As a peer would. */
+function restore(store: ChainStore, height: number): Promise<boolean> {
+  const [final, record] = [wholes.get(height), pruned.get(height)]
+  if (final !== undefined) return store.restoreBlock(final)
+  assert(record?.ok)
+  return store.restoreIds({ height, header: record.value.header, ids: record.value })
+}
+
 const isDamage = (error: unknown) => error instanceof StorageError && error.code === 'corrupted'
 const ask = async (question: () => unknown) => {
   try {
@@ -106,24 +129,33 @@ function bitsOf({ length }: Uint8Array): readonly (readonly [at: number, mask: n
   return [...new Set(ends.filter((at) => at >= 0 && at < length))].map((at) => [at, 4] as const)
 }
 
-async function afterChange([key, value]: readonly [Uint8Array, Uint8Array], at: number, mask: number) {
-  const where = `${describeKey(key)}, byte ${at} of ${value.length}`
-  await disk.write([{ type: 'put', key, value: value.with(at, (value[at] ?? 0) ^ mask) }])
+/** @param value undefined for a key that is gone. */
+async function afterChange(key: Uint8Array, value: Uint8Array | undefined, where: string) {
+  await disk.write([value === undefined ? { type: 'del', key } : { type: 'put', key, value }])
   const lost: string[] = []
   let isOpen = false
   try {
     const store = await ChainStore.open({ store: disk, genesis: chain.genesis, partMessages })
     isOpen = true
-    store.repair = async (height) => store.restoreBlock(wholes.get(height) ?? assert.fail())
+    store.repair = (height) => restore(store, height)
     store.onLost = ({ message }) => lost.push(message)
     const damaged: string[] = []
     for (const [name, question] of Object.entries(questionsTo(store))) {
       const answer = await ask(question)
       if (answer === 'damaged') damaged.push(name)
+      else if (name === discardable[placeOf(key)])
+        assert.equal(
+          [...store.repairs.counts.values()].reduce((sum, count) => sum + count),
+          1,
+        )
       else assert.deepEqual(answer, due[name], `${name}, after a change of ${where}`)
     }
     await turn()
-    const isSealed = /pool|frame|evidence|refusal|trie checkpoint/
+    if (/^(block|header|spans|skipped|batchPosition|indexPage)/.test(placeOf(key))) {
+      await Array.fromAsync(store.scrub())
+      if (placeOf(key) !== 'indexPage') assert.deepEqual(disk.get(key), wholeOf(key), `repair of ${where}`)
+    }
+    const isSealed = /evidence|refusal/
     for (const name of damaged) {
       if (lost.length > 0 || isSealed.test(name)) continue
       assert.deepEqual(
@@ -147,10 +179,17 @@ test('the database has every kind of record', () => {
   )
 })
 
-const byPlace = Map.groupBy(entries, ([key]) => (kindOf(key) === 'meta' ? describeKey(key) : kindOf(key)))
-for (const [kind, some] of byPlace)
+for (const [kind, some] of Map.groupBy(entries, ([key]) => placeOf(key))) {
   test(`one changed bit in a record of the kind "${kind}" changes no answer`, async () => {
-    for (const entry of new Set([some[0], some[some.length >> 1], some.at(-1)]))
-      for (const [at, mask] of bitsOf(entry?.[1] ?? new Uint8Array()))
-        await afterChange(entry ?? assert.fail(), at, mask)
+    for (const [key, value] of new Set(
+      [some[0], some[some.length >> 1], some.at(-1)].flatMap((entry) => (entry ? [entry] : [])),
+    ))
+      for (const [at, mask] of bitsOf(value))
+        await afterChange(key, value.with(at, (value[at] ?? 0) ^ mask), `${describeKey(key)}, byte ${at}`)
   })
+  // Records of the other kinds have copies: leveldb/damage.test.ts.
+  if (/^(block(Head|Batch|Ids)|header|spans|skipped|indexPage)$/.test(kind))
+    test(`a missing record of the kind "${kind}" changes no answer`, async () => {
+      for (const [key] of some) await afterChange(key, undefined, describeKey(key))
+    })
+}

@@ -98,8 +98,8 @@ test('damage that the thread finds is told as what it is', async () => {
   }
   trie = await onThread(store, settings)
   await assert.rejects(pathIn(trie, new Uint8Array(32), trie.height), {
-    name: 'StorageError',
-    code: 'corrupted',
+    name: 'TrieError',
+    code: 'bad-page',
   })
   await rm(directory, { recursive: true })
   await trie.close()

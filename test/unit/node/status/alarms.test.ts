@@ -50,6 +50,7 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   ])
   assert.deepEqual(namesOf({ disk: { freeBytes: 1e12, daysLeft: 2.9 } }), ['DiseqDiskNearlyFull'])
   assert.deepEqual(namesOf({ disk: { freeBytes: 1e9, daysLeft: null } }), ['DiseqDiskNearlyFull'])
+  assert.deepEqual(namesOf({ unrepaired: ['block 7'] }), ['DiseqStorageDamaged'])
 })
 
 test('watches the disks of the database and of the home, and reports the one that fills up', async () => {

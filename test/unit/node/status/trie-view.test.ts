@@ -1,11 +1,10 @@
-// The API's searches in the latest state, when that state is missing or corrupted.
+// The API's searches in the latest state, when that state is missing.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { reportingDamage, triePorts } from '../../../../src/node/status/trie-view.ts'
+import { triePorts } from '../../../../src/node/status/trie-view.ts'
 import { openStateTrie } from '../../../../src/replica/index.ts'
 import { emptyCheckpoint, encodeCheckpoint } from '../../../../src/trie/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
-import { MemoryStore } from '../../../support/memory-store.ts'
 
 const key = new Uint8Array(32)
 
@@ -25,18 +24,4 @@ test('a node that has just joined at an era finds no key, instead of searching f
   const ports = triePorts({ replica, trie: { search }, store, pendingKeys: new Set() })
   assert.equal(await ports.merkleProof(key), undefined)
   assert.equal(await ports.waitForKey(key, new AbortController().signal), false)
-})
-
-test('a search reports the loss of a closed trie, which no block would notice', async () => {
-  const disk = new MemoryStore()
-  const rules = { protocol: 3 }
-  const chain = await ChainBuilder.create({ store: disk, rules, fullTrieLeaves: 3, validatorCount: 1 })
-  await chain.addBlocksUpTo(12)
-  const reported = []
-  const trie = reportingDamage(chain.trie, (error) => reported.push(error.code))
-  await trie.search(key, 12, { pathsMax: 0 })
-  assert.deepEqual(reported, [])
-  await disk.pages.cut({ first: 1, next: 1 })
-  await assert.rejects(trie.search(key, 12, { pathsMax: 0 }))
-  assert.deepEqual(reported, ['missing-page'])
 })

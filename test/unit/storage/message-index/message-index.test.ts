@@ -175,15 +175,6 @@ describe('the index of messages', () => {
     }
   })
 
-  it('has a page that went missing in a running node repaired', async () => {
-    const { store, index } = await filled(4, [4])
-    const damaged: string[] = []
-    checked(store).onDamage = (key) => damaged.push(describeKey(key))
-    await store.write([{ type: 'del', key: indexPageKey(1, 0, 0) }])
-    await assert.rejects(index.find([idOf('1/0')]), corrupted)
-    assert.deepEqual(damaged, ['index page (level 1, segment 0, page 0)'])
-  })
-
   it('is found out by the audit if an entry is missing, added or at another place', async () => {
     const { store, entries } = await filled(4, [4, 2])
     const [first = assert.fail(), ...rest] = entries

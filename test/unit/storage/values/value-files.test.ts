@@ -16,6 +16,7 @@ import { Level } from 'level'
 import { checkDatabase } from '../../../../src/check/check.ts'
 import { ChainStore, LevelStore, OldDatabase, type StorageError } from '../../../../src/storage/index.ts'
 import { allOf, blockBatchKey, heightKey, indexPageKey, kinds } from '../../../../src/storage/keys.ts'
+import { listKey } from '../../../../src/storage/values/references.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
@@ -118,6 +119,63 @@ describe('values in files', () => {
     assert.equal(filesIn(folder).length, 8)
     for (let number = 1; number < 40; number += 1)
       assert.equal(isEqual(store.get(poolKey(number)), large(number)), number % 2 === 1, `batch ${number}`)
+  })
+
+  it('leave no file of the pool behind once its last batch is gone', async (t) => {
+    const { store, folder } = await aStore(t)
+    const key = (number: number) => Uint8Array.of(kinds.poolBatch, number)
+    for (const number of [1, 2, 3]) await store.write([{ ...put(number), key: key(number) }], synced)
+    await store.tidy()
+    assert.equal(filesIn(folder).length, 2)
+    await store.write(
+      [1, 2, 3].map((number) => ({ type: 'del', key: key(number) })),
+      synced,
+    )
+    await store.tidy()
+    assert.deepEqual(filesIn(folder), [])
+    await store.write([{ ...put(4), key: key(4) }], synced)
+    assert.ok(isEqual(store.get(key(4)), large(4)))
+  })
+
+  it('are listed without a read if their file is missing, whose number is not used again', async (t) => {
+    const first = await aStore(t)
+    for (const number of [1, 2, 3, 4]) await first.store.write([put(number)], synced)
+    await first.store.write([del(4)], synced)
+    await first.store.close()
+    const [, lost = ''] = filesIn(first.folder)
+    rmSync(lost)
+    const { store, folder } = await aStore(t, first.folder)
+    await store.write([put(5)], synced)
+    assert.ok(!filesIn(folder).includes(lost))
+    assert.deepEqual(
+      (await Array.fromAsync(store.lostKeys())).map((key) => [...key]),
+      [[...keyOf(3)]],
+    )
+    assert.equal(store.get(keyOf(3))?.length, 1)
+    assert.deepEqual([...store.valueFaults], [[lost, 'it is missing']])
+  })
+
+  it('are not appended to a file that was deleted', async (t) => {
+    const { store, folder } = await aStore(t)
+    await store.write([put(1)], synced)
+    for (const path of filesIn(folder)) rmSync(path)
+    await store.write([put(2)], synced)
+    assert.ok(isEqual(store.get(keyOf(2)), large(2)))
+  })
+
+  it('keep their file although damage hides its list', async (t) => {
+    const first = await aStore(t)
+    await first.store.write([put(1)], synced)
+    await first.store.close()
+    const level = new Level<Uint8Array, Uint8Array>(first.folder, {
+      keyEncoding: 'view',
+      valueEncoding: 'view',
+    })
+    await level.del(listKey(1, 0))
+    await level.close()
+    const { store, sweep } = await aStore(t, first.folder)
+    await sweep()
+    assert.ok(isEqual(store.get(keyOf(1)), large(1)))
   })
 
   it('are skipped, not reported as damaged, if their file is deleted during an iteration', async (t) => {

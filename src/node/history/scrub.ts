@@ -1,0 +1,104 @@
+// Finds latent damage: reads all of the database in the background, slowly, through the code that serves requests, so
+// that each read repairs what it finds. Also retries failed repairs, and deletes unused value files.
+import { randomInt } from 'node:crypto'
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
+import type { Log } from '../../replica/ports.ts'
+import {
+  type ChainStore,
+  corrupted,
+  describeKey,
+  type Finding,
+  isNamespaceKey,
+  type LevelStore,
+  lostError,
+  type NamespaceIndex,
+} from '../../storage/index.ts'
+import type { RepairingTrie } from './trie-repair.ts'
+
+interface ScrubOptions {
+  readonly level: LevelStore
+  readonly store: ChainStore
+  readonly namespaces: NamespaceIndex
+  readonly trie: Pick<RepairingTrie, 'scrub'>
+  /** Share of one core; 0 disables the scrub. */
+  readonly cpuPercent: number
+  readonly log: Log
+  readonly onPass: () => void
+  /** Called for damage that only a new database repairs. */
+  readonly onLost: (error: Error) => void
+}
+
+/** CPU time between two pauses. */
+const sliceMs = 4
+/** The rests before the first pass and between passes, at 1% of a core. A small database takes no time to read. */
+const restMs = { first: 5_000, later: 30_000 }
+const choresEveryMs = 5_000
+
+/** Starts the scrub. Returns a function that stops it. */
+export function startScrub(options: ScrubOptions): () => Promise<void> {
+  const { level, store, cpuPercent, log, onPass } = options
+  const stopping = new AbortController()
+  const { signal } = stopping
+  const rest = (ms: number) => pause(ms, undefined, { signal })
+  const repeat = async (work: () => Promise<void>, { first, later }: typeof restMs) => {
+    for (let ms = first; !signal.aborted; ms = later)
+      await rest(ms)
+        .then(work)
+        .catch((error: unknown) => signal.aborted || log.warn({ error }, 'the scrub failed; retrying'))
+  }
+  const repairCount = () => [...store.repairs.counts.values()].reduce((sum, count) => sum + count)
+
+  async function pass(): Promise<void> {
+    let slice = { cpuMs: cpuMs(), repairs: repairCount() }
+    for await (const _ of steps(options)) {
+      const usedMs = cpuMs() - slice.cpuMs
+      if (usedMs < sliceMs && !signal.aborted) continue
+      // Repairs are not throttled.
+      if (repairCount() > slice.repairs) await nextTurn(undefined, { signal })
+      else await rest(usedMs * (100 / cpuPercent - 1))
+      slice = { cpuMs: cpuMs(), repairs: repairCount() }
+    }
+    onPass()
+  }
+
+  const chores = () => level.tidy().then(() => store.repairs.retry())
+  void repeat(chores, { first: choresEveryMs, later: choresEveryMs })
+  if (cpuPercent > 0)
+    void repeat(pass, { first: restMs.first / cpuPercent, later: restMs.later / cpuPercent })
+  return async () => {
+    stopping.abort()
+    // Last chance to save the writes of a damaged log from memory.
+    for await (const finding of level.scrubFiles(0)) if (finding?.isLost !== true) noteFinding(store, finding)
+  }
+}
+
+/** Includes the process's other work, so the scrub slows down on a busy node. */
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1_000
+}
+
+async function* steps({ level, store, namespaces, trie, onLost }: ScrubOptions): AsyncGenerator<void, void> {
+  for await (const key of level.lostKeys()) yield store.scrubKey(key)
+  for await (const finding of level.scrubFiles()) {
+    if (finding?.isLost === true) return onLost(lostError(finding))
+    yield noteFinding(store, finding)
+  }
+  yield* level.addCopies()
+  for await (const key of level.differences()) {
+    yield
+    if (key === undefined) continue
+    const [part, reason] = [describeKey(key), 'it differs from its copy']
+    if (await level.reconcile(key)) store.repairs.note({ kind: 'leveldb', part, reason })
+    else if (isNamespaceKey(key)) namespaces.noteDamage(corrupted(part, reason))
+    else return onLost(corrupted(part, reason))
+  }
+  // The start is random, so that a node that restarts often still reads everything.
+  yield* store.scrub((count) => randomInt(count))
+  yield* trie.scrub()
+}
+
+/** Records the repair of one of LevelDB's files. */
+export function noteFinding({ repairs }: Pick<ChainStore, 'repairs'>, finding: Finding | undefined): void {
+  if (finding !== undefined) repairs.note({ kind: 'leveldb', part: finding.path, reason: finding.fault })
+}
