@@ -1,0 +1,287 @@
+// The table of docs/reliability.md: damages one file of a real node, and finds out what the node does. Whatever that is,
+// no answer may be wrong.
+import assert from 'node:assert/strict'
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { checkHome } from '../../../src/check/check.ts'
+import { homePaths } from '../../../src/home/home.ts'
+import { dataKey } from '../../../src/proofs/index.ts'
+import { finalize, waitForMesh } from '../cluster.ts'
+import type { NodeProcess } from '../node-process.ts'
+import { defer, tempDir, type TestScope } from '../scope.ts'
+import { waitFor } from '../wait.ts'
+import {
+  ask,
+  type ChainKind,
+  largeBlocks,
+  latestTexts,
+  makeTemplate,
+  nodesIn,
+  questionsOf,
+  sendLatest,
+  type Template,
+  textOf,
+} from './homes.ts'
+
+export const damages = [
+  'bit in a key',
+  'bit in a value',
+  'overwritten',
+  'truncated',
+  'missing',
+  'EIO',
+] as const
+type Damage = (typeof damages)[number]
+
+export interface Cell {
+  readonly file: keyof typeof files
+  readonly damage: Damage
+  readonly validators: 1 | 4
+  readonly moment: 'startup' | 'running'
+}
+
+/** `repaired`: that part alone, and the node stayed online. `restart`: it rebuilt all tries while offline. `rebuilt`: it
+ *  rebuilt its database. `error`: no copy of the data exists; requests for it fail, and the node raises an alarm. */
+export type Outcome = 'repaired' | 'restart' | 'rebuilt' | 'error'
+
+/** Finds an offset in a file; negative if the file has no such place.
+ *  @param round names the messages that were sent last. */
+type Place = (bytes: Buffer, round: string) => number
+
+interface Target {
+  readonly chain: ChainKind
+  /** Matches the file's path within the database. */
+  readonly name: RegExp
+  /** Undefined if the file holds only values. */
+  readonly key?: Place
+  readonly value: Place
+}
+
+const first =
+  (wanted: string, offset = 0): Place =>
+  (bytes) =>
+    bytes.includes(wanted) ? bytes.indexOf(wanted) + offset : -1
+const at =
+  (offset: number): Place =>
+  (bytes) =>
+    offset < bytes.length ? offset : -1
+const leafKey = (text: string) => Buffer.from(dataKey(Buffer.from(text)), 'hex')
+/** Earlier versions of a page are no longer read. */
+const leaf =
+  (text: string, offset: number): Place =>
+  (bytes) =>
+    bytes.lastIndexOf(leafKey(text)) + offset
+const latest: Place = (bytes, round) => bytes.indexOf(latestTexts(round)[1]?.slice(700, 720) ?? '')
+const large = (height: number) => first(textOf(`large ${height}`, 100_000).slice(50_000, 50_020))
+/** In the record of a namespace's newest positions. LevelDB's suffix of its key starts with 1, and only its copy follows. */
+const head =
+  (offset: number): Place =>
+  (bytes) => {
+    const key = `${textOf('namespace 1', 12)}\x01`
+    return bytes.includes(key) ? bytes.lastIndexOf(key, bytes.lastIndexOf(key) - 1) + offset : -1
+  }
+/** An id, and its position. */
+const entry = { key: at(20_500), value: at(20_535) }
+
+export const files = {
+  'LevelDB table': { chain: 'small', name: /\.ldb$/, key: first('genesis'), value: first(textOf('20')) },
+  'LevelDB log': {
+    chain: 'small',
+    name: /\.log$/,
+    key: (bytes, round) => bytes.indexOf('\x01tip', latest(bytes, round)),
+    value: latest,
+  },
+  'LevelDB manifest': {
+    chain: 'small',
+    name: /^MANIFEST/,
+    key: first('checked-from'),
+    value: first('Bytewise'),
+  },
+  'value file, old block': { chain: 'small', name: /values.1100/, value: large(largeBlocks.old) },
+  'value file, recent block': { chain: 'small', name: /values.1100/, value: large(largeBlocks.recent) },
+  'pages of a closed trie': {
+    chain: 'forest',
+    name: /\.pages$/,
+    key: leaf('1/0', 0),
+    value: leaf('1/0', 40),
+  },
+  'pages of the first trie': {
+    chain: 'small',
+    name: /\.pages$/,
+    key: leaf('30/0', 0),
+    value: leaf('30/0', 40),
+  },
+  'index run': { chain: 'small', name: /values.7002/, ...entry },
+  'namespace index': { chain: 'small', name: /\.ldb$/, key: head(5), value: head(24) },
+  'pruning node: ids': { chain: 'pruned', name: /values.1500/, value: at(10_000) },
+  'pruning node: index run': { chain: 'pruned', name: /values.7001/, ...entry },
+} satisfies Record<string, Target>
+
+function inflict(
+  { file, damage }: Cell,
+  { home, round, badDisk }: { home: string; round: string; badDisk: string },
+) {
+  const target: Target = files[file]
+  const { database } = homePaths(home)
+  const place = (damage === 'bit in a key' ? target.key : target.value) ?? assert.fail('it has no keys')
+  const offsetIn = (path: string) => place(readFileSync(path), round)
+  const paths = readdirSync(database, { recursive: true, encoding: 'utf8' })
+    .filter((name) => target.name.test(name))
+    .map((name) => join(database, name))
+  const path = paths.sort().find((each) => offsetIn(each) >= 0) ?? assert.fail(`no ${file} has the place`)
+  const offset = offsetIn(path)
+  const overwrite = (bytes: Uint8Array, at: number) => {
+    const descriptor = openSync(path, 'r+')
+    writeSync(descriptor, bytes.subarray(0, statSync(path).size - at), 0, undefined, at)
+    closeSync(descriptor)
+  }
+  if (damage === 'missing') rmSync(path)
+  else if (damage === 'truncated') truncateSync(path, offset)
+  else if (damage === 'overwritten') overwrite(Buffer.from(textOf('garbage', 16)), offset)
+  else if (damage !== 'EIO') overwrite(Uint8Array.of((readFileSync(path)[offset] ?? 0) ^ 4), offset)
+  else {
+    const sector = offset - (offset % 4_096)
+    overwrite(new Uint8Array(4_096), sector)
+    writeFileSync(badDisk, JSON.stringify({ inode: statSync(path).ino, offset: sector }))
+  }
+}
+
+/** Runs cells on copies of homes that it makes once. */
+export class Table {
+  readonly #scope: TestScope
+  readonly #templates = new Map<string, Promise<Template>>()
+
+  constructor(scope: TestScope) {
+    this.#scope = scope
+    // Within a test, `after` would end the templates with that test.
+    defer(scope, () => this.#templates.clear())
+  }
+
+  /** Nodes on a copy of a template, not yet started. */
+  async copy(scope: TestScope, kind: ChainKind, validators: number) {
+    const name = `${kind} ${validators}`
+    const making = this.#templates.get(name) ?? makeTemplate(this.#scope, kind, validators)
+    this.#templates.set(name, making)
+    const template = await making
+    const folder = tempDir(scope)
+    cpSync(template.folder, folder, { recursive: true })
+    return { ...(await nodesIn(scope, folder, template.chain)), questions: [...template.questions] }
+  }
+
+  async run(scope: TestScope, cell: Cell): Promise<Outcome> {
+    const { damaged, peers, all, badDisk, questions } = await this.copy(
+      scope,
+      files[cell.file].chain,
+      cell.validators,
+    )
+    const { home } = damaged
+    if (cell.moment === 'startup') {
+      inflict(cell, { home, round: 'template', badDisk })
+      await Promise.all(peers.map((node) => node.start()))
+      await damaged.start()
+    } else {
+      await Promise.all(all.map((node) => node.start()))
+      await waitForMesh(all, all)
+      questions.push(...(await questionsOf(damaged, await sendLatest('running', all))))
+      inflict(cell, { home, round: 'running', badDisk })
+    }
+    await ask(damaged, questions)
+    const isIntact = await settle(damaged, peers.length === 0, () => ask(damaged, questions))
+    const log = damaged.log.join('\n')
+    if (!isIntact) {
+      const failed = await ask(damaged, questions)
+      // Unless it lacks its latest blocks, the node serves the rest and keeps voting.
+      const { isReady } = await damaged.json<{ isReady: boolean }>('/v1/status')
+      if (isReady) await finalize('after the damage', damaged, all)
+      assert(!isReady || failed.length < questions.length / 2, `${failed.length} requests failed`)
+      return 'error'
+    }
+    // A truncated log looks like one that a crash has cut short.
+    if (cell.file !== 'LevelDB log' || cell.damage !== 'truncated')
+      assert.match(log, /corrupted|pages are missing/, 'the damage went unnoticed')
+    await finalize('after the damage', damaged, all)
+    await Promise.all(all.map((node) => node.stop()))
+    // Replaying a closed trie takes longer than the rest of the cell.
+    if (files[cell.file].chain !== 'forest')
+      assert.deepEqual((await checkHome({ home })).problems, [], damaged.tail(20))
+    if (/the database is corrupted; rebuilding/.test(log)) return 'rebuilt'
+    return /rebuilding (them|the trie) from/.test(log) ? 'restart' : 'repaired'
+  }
+}
+
+export async function metricsOf(node: NodeProcess): Promise<(name: string) => number> {
+  const text = await (await fetch(`${node.url}/metrics`)).text()
+  return (name) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1])
+}
+
+/** Waits until the scrub has read everything since the damage, and nothing changes any more. Restarts a node that the
+ *  kernel killed for reading past the end of a mapped table. @returns false if the node raises its alarm for good. */
+async function settle(
+  node: NodeProcess,
+  isAlone: boolean,
+  askAll: () => Promise<string[]>,
+): Promise<boolean> {
+  let since = { state: '', passes: 0 }
+  const outcome = await waitFor('the node has repaired what it can', async () => {
+    if (!node.isRunning) {
+      assert.equal(node.ending, 'SIGBUS', node.tail(20))
+      await node.start()
+    }
+    const status = await node.json<{
+      startedAt: number
+      finalHeight: number
+      isReady: boolean
+      signing: { code: string }
+      alarms: { name: string }[]
+    }>('/v1/status')
+    const metric = await metricsOf(node)
+    const [passes, unrepaired] = [metric('diseq_storage_scrubs_total'), metric('diseq_storage_unrepaired')]
+    const state = `${status.startedAt} ${status.finalHeight} ${status.isReady} ${unrepaired}`
+    if (state !== since.state) since = { state, passes }
+    if (passes < since.passes + 2) return false
+    // Only its signing record knows of the blocks that a truncated log held.
+    if (isAlone && status.signing.code === 'blocks-missing') return !status.isReady && 'lost'
+    if (unrepaired === 0) {
+      const isDone = status.isReady && !existsSync(homePaths(node.home).damagedDatabase)
+      return isDone && (await askAll()).length === 0 && 'intact'
+    }
+    assert(status.alarms.some(({ name }) => name === 'DiseqStorageDamaged'))
+    return isAlone && 'lost'
+  })
+  return outcome === 'intact'
+}
+
+/** The cells of the table in docs/reliability.md, with the outcome that it states. */
+export function documentedCells(): (Cell & { readonly outcome: Outcome })[] {
+  const text = readFileSync(new URL('../../../docs/reliability.md', import.meta.url), 'utf8')
+  const rows = text.split('\n').map((line) => line.split(/ ?\| ?/).slice(1, -1))
+  return ([1, 4] as const).flatMap((validators, table) =>
+    (Object.keys(files) as Cell['file'][]).flatMap((file) => {
+      const row = rows.filter(([name]) => name === file)[1 - table] ?? assert.fail(`no row for ${file}`)
+      return damages.flatMap((damage, column) => {
+        const [startup, running = startup] = row[column + 1]?.split(' / ') ?? []
+        const outcomes = { startup, running } as Record<Cell['moment'], Outcome | '–'>
+        return (['startup', 'running'] as const).flatMap((moment) => {
+          const outcome = outcomes[moment]
+          return outcome === '–' ? [] : [{ file, damage, validators, moment, outcome }]
+        })
+      })
+    }),
+  )
+}
+
+export function titleOf({ file, damage, validators, moment }: Cell): string {
+  return `${file}, ${damage}, ${moment === 'startup' ? 'at startup' : 'while running'}, ${validators} validator${validators > 1 ? 's' : ''}`
+}
