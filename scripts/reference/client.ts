@@ -11,19 +11,26 @@ const rooms = [
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 
+/** The values that iterators yield. */
+const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round)$/
+
 export function clientReference(): string {
   const sections = rooms.map(([name, folder, job]) => {
     const all = exportsOf(sourceOf(`${folder}/index.ts`))
     const found = [...all.values()]
     const classes = found.filter(({ kind, name }) => kind === 'class' && !name.endsWith('Error'))
-    // The functions of light are those of verify.
-    const functions = found.filter(({ kind }) => kind === 'function' && folder !== 'light')
+    // The other functions of light are those of verify.
+    const functions = found.filter(
+      ({ kind, name }) => kind === 'function' && (folder !== 'light' || name === 'consume'),
+    )
+    const results = found.filter(({ name }) => resultTypes.test(name))
     const options = found.filter(({ kind, name }) => kind === 'interface' && name.endsWith('Options'))
     return [
       `## ${name}\n\n${job}`,
       ...classes.map((declaration) => classText(declaration)),
       ...(functions.length === 0 ? [] : [table(['function', 'result'], functions)]),
       ...options.map(optionsText),
+      ...results.map(resultText),
     ].join('\n\n')
   })
   return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports both \`diseq/client\` and \`diseq/verify\`.\nThe [client guide](programs.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
@@ -41,12 +48,15 @@ function optionsText({ name, base, members }: Declaration): string {
   return `### ${name}\n\n${others}${table(['option', ''], members)}`
 }
 
+function resultText({ name, comment, base, members }: Declaration): string {
+  const intro = [comment, base && `All of \`${base}\`, plus:`].filter(Boolean)
+  return [`### ${name}`, ...intro, table(['field', ''], members)].join('\n\n')
+}
+
 /** Options that `ClientOptions` makes optional. */
 function httpOptions(): Member[] {
-  const { members = [] } = declarationsOf(sourceOf('client/http.ts')).get('HttpOptions') ?? {}
-  return members
-    .filter(({ name }) => name !== 'nodes')
-    .map((member) => ({ ...member, signature: member.signature.replace(':', '?:') }))
+  const { members = [] } = declarationsOf(sourceOf('client/http.ts')).get('RequestOptions') ?? {}
+  return members.map((member) => ({ ...member, signature: member.signature.replace(':', '?:') }))
 }
 
 function sourceOf(path: string): string {

@@ -70,6 +70,24 @@ export function readSenders(path: string): Senders {
   return senders.value
 }
 
+/** The columns after a message's namespace, and its extra JSON fields. */
+interface Shown {
+  readonly columns: string
+  readonly fields: object
+}
+
+export function shownOf(
+  data: Uint8Array,
+  verdict: SenderVerdict & { readonly senderName?: string | undefined },
+): Shown {
+  const { senderName } = verdict
+  const columns =
+    verdict.ok && senderName !== undefined
+      ? `${formatText(senderName)}  ${formatData(verdict.content)}`
+      : `${formatData(data)}${senderColumns(verdict)}`
+  return { columns, fields: { ...senderFields(verdict), senderName } }
+}
+
 const skipWords: Readonly<Record<SkipReason, string>> = {
   'not-signed': 'unsigned',
   'bad-expiry': 'with a bad expiry',
@@ -87,27 +105,12 @@ export class SenderFilter {
     this.senders = senders
   }
 
-  /** The columns after a message's namespace, and its extra JSON fields; undefined if it is filtered out. */
-  show(
-    trust: SenderTrust,
-    message: Message,
-    height: number,
-  ): { columns: string; fields: object } | undefined {
+  /** Undefined if the message is filtered out. */
+  show(trust: SenderTrust, message: Message, height: number): Shown | undefined {
     const { senders } = this
-    if (senders === undefined) {
-      const verdict = verifySignedMessage({ trust, message, height })
-      return {
-        columns: `${formatData(message.data)}${senderColumns(verdict)}`,
-        fields: senderFields(verdict),
-      }
-    }
+    if (senders === undefined) return shownOf(message.data, verifySignedMessage({ trust, message, height }))
     const verdict = verifyListedMessage({ trust, senders, message, height })
-    if (!verdict.ok) return void this.skip(verdict.reason)
-    const { senderName, content } = verdict
-    return {
-      columns: `${formatText(senderName)}  ${formatData(content)}`,
-      fields: { ...senderFields(verdict), senderName },
-    }
+    return verdict.ok ? shownOf(message.data, verdict) : void this.skip(verdict.reason)
   }
 
   skip(reason: SkipReason): void {

@@ -1,4 +1,5 @@
 // A command's interface to standard I/O, the environment and signals. Tests substitute their own.
+import { fstatSync, fsyncSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { watchReader } from './reader-watch.ts'
 import { hasTerminal, outlivesTerminal, untilAbandoned } from './starters.ts'
@@ -6,6 +7,9 @@ import { hasTerminal, outlivesTerminal, untilAbandoned } from './starters.ts'
 export interface Terminal {
   /** Prints a line of the result to standard output. */
   print(line: string): void
+  /** Resolves once all printed lines have left this process, to whether every one was written.
+   *  @param options.isDurable if the output is a file, also waits until it is on disk. */
+  flush?(options: { readonly isDurable: boolean }): Promise<boolean>
   /** Prints a diagnostic line to standard error. */
   note(line: string): void
   /** Overwrites the last line of standard error. Does nothing if that is not a terminal. */
@@ -48,16 +52,30 @@ export function processTerminal(): Terminal {
     hasProgress = false
   }
   const endQuietly = () => process.exit(process.exitCode ?? 0)
-  process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+  const isFile = fstatSync(1).isFile()
+  let isIncomplete = false
+  const onOutputError = ({ code, message }: NodeJS.ErrnoException) => {
+    isIncomplete = true
     // The reader has closed the pipe, as in `diseq … | head`.
     if (code === 'EPIPE') return endQuietly()
     // The terminal hung up. Running work still shuts down gracefully.
-    if (code === 'EIO') return
+    if (code === 'EIO' && !isFile) return
     process.stderr.write(
       `diseq: standard output: ${code === 'ENOSPC' ? 'the disk is full' : message}; the output is incomplete\n`,
     )
     process.exit(1)
-  })
+  }
+  process.stdout.on('error', onOutputError)
+  const onWritten = (error?: Error | null) => {
+    isIncomplete ||= Boolean(error)
+  }
+  const toFile = (write: () => void) => {
+    try {
+      write()
+    } catch (error) {
+      onOutputError(error as NodeJS.ErrnoException)
+    }
+  }
   // A command can still print its result if standard error fails.
   process.stderr.on('error', () => undefined)
   const isKept = outlivesTerminal(process.env)
@@ -67,7 +85,14 @@ export function processTerminal(): Terminal {
     input: () => process.stdin,
     print(line) {
       clearProgress()
-      process.stdout.write(`${line}\n`)
+      // Node's stream ignores a short write to a file, so a full disk could cut off the last line unnoticed.
+      if (isFile) toFile(() => writeFileSync(1, `${line}\n`))
+      else process.stdout.write(`${line}\n`, onWritten)
+    },
+    async flush({ isDurable }) {
+      if (!isFile) await new Promise((resolve) => process.stdout.write('', resolve))
+      else if (isDurable) toFile(() => fsyncSync(1))
+      return !isIncomplete
     },
     note(line) {
       clearProgress()

@@ -46,13 +46,14 @@ import {
   type ValidatorsReply,
 } from './replies.ts'
 import { flagsOf, type SendOptions, sendMany } from './send-many.ts'
-import { type FollowOptions, followBlocks } from './stream.ts'
+import { followBlocks } from './stream.ts'
+import type { FollowOptions } from './stream-options.ts'
 import { listOf } from './submission.ts'
 import { askUntil, untilFinal, watchdog } from './waiting.ts'
 
 export type { ClientOptions } from './http.ts'
 export type { SendOptions } from './send-many.ts'
-export type { FollowOptions } from './stream.ts'
+export type { FollowOptions } from './stream-options.ts'
 export { maxMessagesPerRequest } from './submission.ts'
 
 export class Client {
@@ -90,10 +91,10 @@ export class Client {
   }
 
   /** Yields every final block from `from` (default: the next one), exactly once and in order, until `signal` aborts.
-   *  Fails over to another node if the connection ends. With `namespace`, yields only that namespace's messages and
-   *  skips blocks without any.
+   *  Fails over to another node if the connection ends or the node freezes. With `namespace`, yields only that
+   *  namespace's messages and skips blocks without any.
    *  @throws ClientError if a node rejects the request, none is reachable at the start, or their responses are
-   *  malformed; `other-chain` if a node is on a different chain. */
+   *  malformed; `other-chain` if a node is on a different chain. RangeError for an invalid option. */
   stream(options: FollowOptions = {}): AsyncGenerator<FollowedBlock> {
     return followBlocks(this.#http, options)
   }
@@ -263,8 +264,8 @@ export class Client {
   }
 
   /** Sends up to 10,000 messages in one request, which is accepted or rejected as a whole. Retries while the node is
-   *  full, and resolves once they are on its disk, with one state per message. Messages in one namespace become final
-   *  in this order, and after those of calls that resolved before this one started.
+   *  full or restarts, and resolves once they are on its disk, with one state per message. Messages in one
+   *  namespace become final in this order, and after those of calls that resolved before this one started.
    *  @throws ClientError; with `ids` if a node accepted the messages but waiting for finality failed. */
   async send(
     messages: readonly OutgoingMessage[] | OutgoingMessage,

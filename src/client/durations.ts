@@ -12,9 +12,15 @@ export function requireDuration(name: string, ms: unknown): number {
   )
 }
 
-/** An abort signal for a request timeout; undefined for no limit. */
-export function timeoutSignal(ms: number): AbortSignal | undefined {
-  return ms === Infinity ? undefined : AbortSignal.timeout(Math.min(Math.ceil(ms), timerMaxMs))
+/** A controller that also aborts with `parent`. Abort it when it is no longer needed. */
+export function childOf(parent: AbortSignal | undefined): AbortController {
+  const child = new AbortController()
+  if (parent === undefined) return child
+  const abort = () => child.abort()
+  if (parent.aborted) abort()
+  else parent.addEventListener('abort', abort)
+  child.signal.addEventListener('abort', () => parent.removeEventListener('abort', abort))
+  return child
 }
 
 /** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */

@@ -49,7 +49,7 @@ export class ClientError extends Error {
 }
 
 /** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
-export function isPruned(error: ClientError): boolean {
+export function isPruned(error: Pick<ClientError, 'status'>): boolean {
   return error.status === 410
 }
 
@@ -63,9 +63,25 @@ export function isWithheld(error: ClientError): boolean {
   return isPruned(error) || isDenied(error)
 }
 
+/** Whether asking this node again is pointless. */
+export function isPermanent(error: ClientError): boolean {
+  return error.code === 'other-chain' || isWithheld(error)
+}
+
 /** Whether every node would reject the request, so that failover does not help. */
 export function isInvalid(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'refused' && !isWithheld(error)
+}
+
+/** The error to report for several nodes. `other-chain` is permanent, so it takes precedence. A withheld block ranks
+ *  last, because a node that failed may still serve it. */
+export function worstOf(errors: readonly ClientError[]): ClientError | undefined {
+  return (
+    errors.find(({ code }) => code === 'other-chain') ??
+    errors.findLast((error) => !isWithheld(error)) ??
+    errors.findLast(isPruned) ??
+    errors[0]
+  )
 }
 
 /** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */

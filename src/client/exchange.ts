@@ -1,6 +1,6 @@
 // Sends one HTTP request to one node and classifies the response. A proxy may be in front of the node, or another
 // service may be at its address, so only responses from the node itself are authoritative.
-import { timeoutSignal } from './durations.ts'
+import { timerMaxMs } from './durations.ts'
 import { ClientError } from './errors.ts'
 import { pageOrigin, unreachable } from './unreachable.ts'
 
@@ -11,6 +11,7 @@ export interface Exchange {
   /** The POST body. Without it, the request is a GET. */
   readonly json?: string | undefined
   readonly timeoutMs: number
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface Reply {
@@ -32,7 +33,14 @@ export const maxReplyBytes = 64 * 1024 * 1024
 const problemPrefix = 'urn:diseq:problem:'
 
 /** @throws ClientError if there is no response, or it cannot have come from a node. */
-export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange): Promise<ReceivedReply> {
+export async function exchange({
+  fetch,
+  node,
+  path,
+  json,
+  timeoutMs,
+  signal,
+}: Exchange): Promise<ReceivedReply> {
   const accept = 'application/json'
   const post = { method: 'POST', headers: { 'content-type': 'application/json', accept }, body: json ?? null }
   // Force revalidation: caches keep final blocks forever, but another network may now be at this address. Browsers use
@@ -42,11 +50,16 @@ export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange)
     pageOrigin() === undefined
       ? { headers: { accept, 'cache-control': 'max-age=0' } }
       : { headers: { accept }, cache: 'no-cache' as const }
-  const signal = timeoutSignal(timeoutMs)
+  const controller = new AbortController()
+  const cancel = () => controller.abort()
+  const timer =
+    timeoutMs === Infinity ? undefined : setTimeout(cancel, Math.min(Math.ceil(timeoutMs), timerMaxMs))
+  signal?.addEventListener('abort', cancel)
   try {
+    signal?.throwIfAborted()
     const response = await fetch(`${node}${path}`, {
       ...(json === undefined ? get : post),
-      ...(signal === undefined ? {} : { signal }),
+      signal: controller.signal,
     })
     const text = await textOf(response, node)
     const { ok, redirected, status, statusText, headers } = response
@@ -65,11 +78,16 @@ export async function exchange({ fetch, node, path, json, timeoutMs }: Exchange)
     }
   } catch (error) {
     if (error instanceof ClientError) throw error
-    if (!(error instanceof Error) || error.name !== 'TimeoutError') throw unreachable(node, error)
+    if (signal?.aborted) throw new ClientError('timeout', `${node} has stopped responding`, { node })
+    if (!controller.signal.aborted && (error as Error | undefined)?.name !== 'TimeoutError')
+      throw unreachable(node, error)
     throw new ClientError('timeout', `${node} did not respond within ${timeoutMs / 1000} s`, {
       node,
       cause: error,
     })
+  } finally {
+    clearTimeout(timer)
+    signal?.removeEventListener('abort', cancel)
   }
 }
 

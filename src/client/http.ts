@@ -1,13 +1,13 @@
-// HTTP requests with failover and retries: tries the next node if one does not respond, and backs off while one is
+// HTTP requests with failover and retries: asks the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
 import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration, sleep } from './durations.ts'
-import { ClientError, isInvalid, isPruned, isWithheld } from './errors.ts'
+import { type ClientError, isInvalid, isPruned, worstOf } from './errors.ts'
 import { errorOfReply, exchange, isNotThere, type Reply } from './exchange.ts'
+import { type At, firstAnswer } from './failover.ts'
+import { NodeHealth, type Nodes } from './node-health.ts'
 
-export interface HttpOptions {
-  /** Base URLs without credentials or a trailing slash, such as `http://127.0.0.1:8080`. */
-  readonly nodes: readonly string[]
+export interface RequestOptions {
   readonly fetch: typeof globalThis.fetch
   /** Timeout for one response, including its body. Must be positive. */
   readonly timeoutMs: number
@@ -18,9 +18,14 @@ export interface HttpOptions {
   readonly now: () => number
 }
 
-export interface ClientOptions extends Partial<Omit<HttpOptions, 'nodes'>> {
-  /** One or more nodes: each a URL, which may contain `user:password@`, or `{ url, token }`. Reads go to the first
-   *  that responds. Messages go to one node until it fails, and keep their order across a failover. */
+export interface HttpOptions extends RequestOptions, Nodes {}
+
+export type OneNode = At<HttpOptions>
+
+export interface ClientOptions extends Partial<RequestOptions> {
+  /** One or more nodes: each a URL, which may contain `user:password@`, or `{ url, token }`. A read also goes to
+   *  the next node after a second. Messages go to one node until it fails or freezes, and keep their order across
+   *  a failover. */
   readonly nodes: readonly NodeAddress[]
   /** Number of nodes to send each message to at once (default: 1). With more, a node that drops messages causes no
    *  delay. */
@@ -33,7 +38,7 @@ export interface ClientOptions extends Partial<Omit<HttpOptions, 'nodes'>> {
 }
 
 /** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for an invalid duration. */
-export function httpOptionsOf(options: ClientOptions): HttpOptions {
+export function httpOptionsOf(options: ClientOptions & { readonly health?: NodeHealth }): HttpOptions {
   const { nodes, fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000 } = options
   // With an empty list, the client would wait forever.
   if (!Array.isArray(nodes) || nodes.length === 0)
@@ -48,6 +53,7 @@ export function httpOptionsOf(options: ClientOptions): HttpOptions {
     busyTimeoutMs: requireDuration('busyTimeoutMs', busyTimeoutMs),
     sleep: options.sleep ?? sleep,
     now: options.now ?? (() => performance.now()),
+    health: options.health ?? new NodeHealth(),
   }
 }
 
@@ -62,6 +68,8 @@ export interface Request {
   /** After a 404, also try the other nodes, which may be further ahead. */
   readonly isElsewhereAsked?: boolean
   readonly timeoutMs?: number
+  /** How long the node may hold the request, in addition to the timeout. */
+  readonly waitMs?: number
 }
 
 /** The retry delay if a busy node sends no Retry-After. */
@@ -71,37 +79,42 @@ const retryAfterMaxMs = 30_000
 /** Returns the first usable response from any node: 2xx, or a node's own 404, which callers may expect.
  *  @throws ClientError */
 export async function requestJson(options: HttpOptions, request: Request): Promise<Reply> {
-  const { nodes } = options
+  const [only, other] = options.nodes
+  if (only !== undefined && other === undefined) return requestUntilNotBusy(options, only, request)
   let notFound: Reply | undefined
-  let withheld: ClientError | undefined
-  let lastError: unknown
-  for (let turn = 0; turn < nodes.length; turn++) {
-    const node = nodes[((request.startAt ?? 0) + turn) % nodes.length]
-    if (node === undefined) break
-    try {
-      const reply = await requestUntilNotBusy(options, node, request)
-      if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
-      notFound = reply
-    } catch (error) {
-      if (!(error instanceof ClientError) || isInvalid(error)) throw error
-      if (!isWithheld(error)) lastError = error
-      else if (withheld === undefined || isPruned(error)) withheld = error
-    }
+  const ask = async (http: OneNode): Promise<Reply | undefined> => {
+    const reply = await requestUntilNotBusy(http, http.node, request)
+    if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
+    notFound = reply
+    return undefined
   }
+  const { answer, errors } = await firstAnswer(options, ask, {
+    startAt: request.startAt,
+    patience: request.waitMs
+      ? (node, signal) => options.health.untilFrozen(options, node, signal)
+      : undefined,
+    onFailure: requireValid,
+  })
   // If a node has pruned the block, the block exists and a 404 would be misleading.
-  if (notFound !== undefined && !(withheld !== undefined && isPruned(withheld))) return notFound
-  // A failure is reported first, because that node may still serve the request.
-  throw lastError ?? withheld ?? new TypeError('a client needs the address of at least one node')
+  const reply = answer ?? (errors.some(isPruned) ? undefined : notFound)
+  if (reply !== undefined) return reply
+  throw worstOf(errors) ?? new TypeError('a client needs the address of at least one node')
+}
+
+function requireValid(error: ClientError): void {
+  if (isInvalid(error)) throw error
 }
 
 async function requestUntilNotBusy(options: HttpOptions, node: string, request: Request): Promise<Reply> {
-  const { fetch } = options
-  const { json, timeoutMs = options.timeoutMs } = request
+  const { fetch, signal } = options
+  const { json } = request
+  const timeoutMs = (request.timeoutMs ?? options.timeoutMs) + (request.waitMs ?? 0)
   const deadline = options.now() + options.busyTimeoutMs
   let { path, olderPath } = request
   for (;;) {
-    const reply = await exchange({ fetch, node, path, json, timeoutMs })
+    const reply = await exchange({ fetch, node, path, json, timeoutMs, signal })
     const { status } = reply
+    options.health.heard(node, status)
     if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
     if (status === 404 && olderPath !== undefined) {
       path = olderPath
@@ -113,7 +126,7 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
     const waitMs = Math.min(askedMs, retryAfterMaxMs)
     // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
     if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline) throw error
-    await options.sleep(waitMs)
+    await options.sleep(waitMs, signal)
   }
 }
 

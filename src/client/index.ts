@@ -10,6 +10,7 @@ export {
 } from './client.ts'
 export type { NodeAddress } from './credentials.ts'
 export { ClientError, type ClientErrorCode, isDenied, isPruned } from './errors.ts'
+export type { Answer } from './fetch-proof.ts'
 export { type ProvenGroup, verifyGroup } from './group.ts'
 export type { LogMessage, LogPage, NamespaceList, NamespaceQuery, ReadOptions } from './namespace-log.ts'
 export type { MessageProofOptions } from './paths.ts'
@@ -43,4 +44,4 @@ export {
 } from './senders.ts'
 export { NamespaceSequencer, type SequencedBatch, type SequencerOptions } from './sequencer.ts'
 export { type MessageSender, senderOfSeed, signMessage } from './signing.ts'
-export { type Answer, VerifiedClient, type VerifiedClientOptions } from './verified.ts'
+export { VerifiedClient, type VerifiedClientOptions } from './verified.ts'

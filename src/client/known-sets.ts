@@ -11,7 +11,7 @@ import {
   verifySets,
 } from '../proofs/index.ts'
 import { ClientError, requireChain } from './errors.ts'
-import { type HttpOptions, requestJson } from './http.ts'
+import { type OneNode, requestJson } from './http.ts'
 import { headersPath, setsPath } from './paths.ts'
 
 /** A verified link, with the first height of its set. */
@@ -22,7 +22,6 @@ interface KnownLink {
 
 export class KnownSets {
   #trust: Trust
-  readonly #http: HttpOptions
   readonly #links: KnownLink[] = []
   /** The latest anchor. It saves a request if a caller passes the same block without its `nextValidatorsHash`. */
   #anchor: TrustedBlock | undefined
@@ -30,9 +29,8 @@ export class KnownSets {
    *  anchor's set too early, and the real link to that set would then be refused. */
   #knownUpTo = 0
 
-  constructor(trust: Trust, http: HttpOptions) {
+  constructor(trust: Trust) {
     this.#trust = trust
-    this.#http = http
   }
 
   get trust(): Trust {
@@ -51,42 +49,42 @@ export class KnownSets {
   /** Runs a check. If it fails on an unknown validator set, fetches the changes from the node and runs it again.
    *  @param check must read `trust` on every call. */
   async checkWithUpdates<T extends object>(
-    node: string,
+    http: OneNode,
     check: () => Verdict<T> | undefined,
   ): Promise<Verdict<T> | undefined> {
     const before = this.#trust
     const verdict = check()
     if (verdict === undefined || verdict.ok || verdict.reason !== 'other-validators') return verdict
-    await this.learn(node)
+    await this.learn(http)
     return this.#trust === before ? verdict : check()
   }
 
   /** Makes a block the anchor of a request to a node: learns which set it names for the next block, and that set.
    *  Undefined if the node does not have the block yet. @throws ClientError if the node fails or contradicts it. */
-  async anchorAt(node: string, block: TrustedBlock): Promise<TrustedBlock | undefined> {
-    const anchor = await this.#withNextSet(node, block)
+  async anchorAt(http: OneNode, block: TrustedBlock): Promise<TrustedBlock | undefined> {
+    const anchor = await this.#withNextSet(http, block)
     if (anchor === undefined) return undefined
-    if (!hasNextSet(this.#trust, anchor)) await this.learn(node, anchor)
+    if (!hasNextSet(this.#trust, anchor)) await this.learn(http, anchor)
     if (hasNextSet(this.#trust, anchor)) {
       this.#anchor = anchor
       return anchor
     }
-    if ((await this.#headerAt(node, block.height)) === undefined) return undefined
+    if ((await this.#headerAt(http, block.height)) === undefined) return undefined
     throw new ClientError(
       'bad-proof',
-      `${node} cannot prove the validator set that follows block ${block.height}`,
-      { node },
+      `${http.node} cannot prove the validator set that follows block ${block.height}`,
+      { node: http.node },
     )
   }
 
   /** Fetches and verifies a node's changes after the latest known set, up to the first invalid page.
    *  @param anchor the changes count only if they lead to the set that this block names. */
-  async learn(node: string, anchor?: TrustedBlock): Promise<void> {
+  async learn(http: OneNode, anchor?: TrustedBlock): Promise<void> {
     let [before, trust] = [this.#trust, this.#trust]
     let links: KnownLink[] = []
     for (;;) {
       const after = Math.max((trust.sets.at(-1)?.from ?? 1) - 1, this.#knownUpTo)
-      const proof = await this.#changesAfter(node, after)
+      const proof = await this.#changesAfter(http, after)
       // A concurrent request may have fetched some of them.
       if (this.#trust !== before) {
         ;[before, trust, links] = [this.#trust, this.#trust, []]
@@ -106,34 +104,34 @@ export class KnownSets {
   }
 
   /** Release 0.2.0 stored blocks without `nextValidatorsHash`. The id authenticates the header that has it. */
-  async #withNextSet(node: string, block: TrustedBlock): Promise<TrustedBlock | undefined> {
+  async #withNextSet(http: OneNode, block: TrustedBlock): Promise<TrustedBlock | undefined> {
     const { height, id } = block
     if (block.nextValidatorsHash !== undefined || height <= (this.#trust.checkpoint?.height ?? 0))
       return block
     if (id === this.#anchor?.id) return this.#anchor
-    const header = await this.#headerAt(node, height)
+    const header = await this.#headerAt(http, height)
     if (header === undefined) return undefined
     const anchor = withHeader(this.#trust, block, header)
     if (anchor !== undefined) return anchor
     throw new ClientError(
       'bad-proof',
-      `${node} sent an invalid proof: not-after-trusted at height ${height}`,
-      { node },
+      `${http.node} sent an invalid proof: not-after-trusted at height ${height}`,
+      { node: http.node },
     )
   }
 
   /** A node's encoded header, unverified; undefined if it has none at that height. */
-  async #headerAt(node: string, from: number): Promise<unknown> {
+  async #headerAt(http: OneNode, from: number): Promise<unknown> {
     const path = headersPath({ from, limit: 1 })
-    const { status, body, genesisHash } = await requestJson({ ...this.#http, nodes: [node] }, { path })
-    requireChain(node, genesisHash, this.#trust.genesis.hash)
+    const { status, body, genesisHash } = await requestJson(http, { path })
+    requireChain(http.node, genesisHash, this.#trust.genesis.hash)
     return status === 404 ? undefined : ((body as { headers?: unknown[] } | null)?.headers?.[0] ?? null)
   }
 
   /** Undefined if there are none, or if the request fails. */
-  async #changesAfter(node: string, height: number): Promise<unknown> {
+  async #changesAfter(http: OneNode, height: number): Promise<unknown> {
     try {
-      const { status, body } = await requestJson({ ...this.#http, nodes: [node] }, { path: setsPath(height) })
+      const { status, body } = await requestJson(http, { path: setsPath(height) })
       return status === 404 || typeof body !== 'object' ? undefined : body
     } catch (error) {
       if (!(error instanceof ClientError)) throw error

@@ -1,5 +1,6 @@
 // Finds a node that is ahead of the one that a client is streaming from. A node that is partitioned from the
 // validators keeps responding and sending heartbeats indefinitely.
+import { unlessFrozen } from './failover.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import type { NodeStatus } from './replies.ts'
 
@@ -18,15 +19,17 @@ export async function stepsToAhead(http: HttpOptions, followed: Followed): Promi
   const { nodes } = http
   const others = nodes.slice(1).map((_, at) => nodes[(followed.at + at + 1) % nodes.length] ?? '')
   const answers = await Promise.all(
-    others.map((node) => hasBlock({ ...http, nodes: [node], busyTimeoutMs: 0 }, followed)),
+    others.map((node) => hasBlock({ ...http, busyTimeoutMs: 0 }, node, followed)),
   )
   return answers.indexOf(true) + 1
 }
 
-async function hasBlock(http: HttpOptions, { next, genesisHash }: Followed): Promise<boolean> {
+async function hasBlock(http: HttpOptions, node: string, { next, genesisHash }: Followed): Promise<boolean> {
   if (next === undefined) return false
   try {
-    const reply = await requestJson(http, { path: '/v1/status', timeoutMs: askTimeoutMs })
+    const reply = await unlessFrozen(http, node, (own) =>
+      requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs }),
+    )
     const isOther = genesisHash !== undefined && (reply.genesisHash ?? genesisHash) !== genesisHash
     return !isOther && (reply.body as NodeStatus).finalHeight >= next
   } catch {

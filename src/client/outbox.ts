@@ -6,13 +6,14 @@
 import type { MessageId } from '../types/index.ts'
 import { ClientError, isInvalid } from './errors.ts'
 import type { Reply } from './exchange.ts'
+import { at, unlessFrozen } from './failover.ts'
 import type { ClientOptions, HttpOptions } from './http.ts'
 import type { OutgoingMessage } from './replies.ts'
 import { resend, statusOf } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import { jsonOf, type Submission, submitTo } from './submission.ts'
 import { mayHaveArrived } from './unreachable.ts'
-import { overdueMs, type ResendHook, statesOf } from './waiting.ts'
+import { outlastRestart, overdueMs, type ResendHook, statesOf } from './waiting.ts'
 
 /** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and for how long after a
  *  failure a node is left out of the fanout. */
@@ -70,7 +71,10 @@ export class Outbox {
     const lastOf = new Map<string | undefined, number>()
     if (this.#lanes.length > 1)
       for (const [at, { namespace }] of messages.entries()) lastOf.set(namespace ?? undefined, at)
-    const { answer, reply, lanes } = await this.#submit(submission, read)
+    const copies = { mayExist: false }
+    const { answer, reply, lanes } = await outlastRestart(this.#http, () =>
+      this.#submit(submission, read, copies),
+    )
     const { node, genesisHash } = reply
     if (this.#lanes.length === 1) return { answer, node, resendHook: undefined, onSettled: () => undefined }
     const holders = lanes.map((lane) => lane.node)
@@ -95,14 +99,14 @@ export class Outbox {
     }
   }
 
-  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it. */
-  async #submit<T>(submission: Submission, read: Reader<T>) {
+  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it.
+   *  @param copies whether a failed request may have delivered the messages. */
+  async #submit<T>(submission: Submission, read: Reader<T>, copies: { mayExist: boolean }) {
     const http = this.#http
     const end = this.#log.end
     const tried = new Set<string>()
     const acknowledged: { answer: ReturnType<Reader<T>>; reply: Reply; lane: Lane }[] = []
     const running = new Set<Lane>()
-    let isRepeated = false
     let failure: unknown
     const work = async (): Promise<void> => {
       while (acknowledged.length === 0 && !isInvalid(failure)) {
@@ -111,14 +115,18 @@ export class Outbox {
         tried.add(lane.node)
         running.add(lane)
         try {
-          if (this.#lacks(lane, end)) await this.#catchUp(lane, end, http)
-          const reply = await submitTo(http, lane.node, submission, isRepeated)
-          const answer = read(reply, isRepeated || this.#fanout > 1)
+          // The last node is awaited even if it is frozen.
+          const nodes = [lane.node, ...http.nodes.filter((node) => !tried.has(node))]
+          const reply = await unlessFrozen({ ...http, nodes }, lane.node, async (own) => {
+            if (this.#lacks(lane, end)) await this.#catchUp(lane, end, own)
+            return submitTo(own, lane.node, submission, copies.mayExist)
+          })
+          const answer = read(reply, copies.mayExist || this.#fanout > 1)
           acknowledged.push({ answer, reply, lane })
         } catch (error) {
           if (!isInvalid(failure)) failure = error
           if (!(error instanceof ClientError) || isInvalid(error)) break
-          isRepeated ||= mayHaveArrived(error)
+          copies.mayExist ||= mayHaveArrived(error)
           this.#demote(lane)
         } finally {
           running.delete(lane)
@@ -183,14 +191,16 @@ export class Outbox {
     const others = this.#lanes.map(({ node }) => node).filter((node) => node !== holders[0])
     return async (ids, busyTimeoutMs) => {
       const timeoutMs = Math.min(this.#http.timeoutMs, overdueMs)
-      for (const node of [...others]) {
-        others.push(...others.splice(0, 1))
-        const http = { ...this.#http, nodes: [node], timeoutMs, busyTimeoutMs }
+      const http = { ...this.#http, timeoutMs, busyTimeoutMs }
+      for (const node of http.health.inOrder(others)) {
+        others.push(...others.splice(0, others.indexOf(node) + 1))
         try {
-          const { states } = await statesOf(http, ids, { startAt: 0, waitMs: 0 })
+          const { states } = await unlessFrozen(http, node, (own) =>
+            statesOf(own, ids, { startAt: 0, waitMs: 0 }),
+          )
           if (states.every(({ state }) => state !== 'unknown')) return true
           if (holders.includes(node)) continue
-          await this.#moveTo(node, entry, http)
+          await this.#moveTo(node, entry, at(http, node))
           return true
         } catch (error) {
           if (!(error instanceof ClientError)) throw error

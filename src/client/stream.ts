@@ -2,28 +2,15 @@
 // exactly once and in order, even if individual nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
 import { stepsToAhead } from './newer-node.ts'
+import { childOf } from './durations.ts'
 import { ClientError, isInvalid, isWithheld, requireChain } from './errors.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
 import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'
 import type { HttpOptions } from './http.ts'
 import { type FollowedBlock, followedFromJson } from './replies.ts'
+import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 import { unreachable } from './unreachable.ts'
 import { isPassing } from './waiting.ts'
-
-export interface FollowOptions {
-  /** The first height. Defaults to the next block to become final. */
-  readonly from?: number
-  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
-  readonly since?: Date | number
-  /** The stream ends after this height. */
-  readonly to?: number
-  /** One or more namespaces to filter by. */
-  readonly namespace?: string | readonly string[]
-  /** The chain that `from` refers to: the `genesisHash` of a block or of the status. */
-  readonly genesisHash?: string
-  /** Ends the stream without an error. */
-  readonly signal?: AbortSignal
-}
 
 /** Idle timeout, after which the client fails over. Nodes send something at least every 15 seconds. */
 const silenceTimeoutMs = 45_000
@@ -38,10 +25,11 @@ export async function* followBlocks(
   options: FollowOptions,
 ): AsyncGenerator<FollowedBlock> {
   const { nodes } = http
-  const { signal, namespace, to = Infinity } = options
-  const since = options.since?.valueOf()
+  const { signal, namespace, onProgress } = options
+  const { start, since, to } = rangeOf(options)
   const startedAt = http.now()
-  let { from: next, genesisHash } = options
+  let { genesisHash } = options
+  let next = start?.height
   let hasAnswered = false
   /** Counts of consecutive nodes that did not respond, that sent malformed data, and that had nothing new. */
   let failures = 0
@@ -51,7 +39,11 @@ export async function* followBlocks(
   let withheld = 0
   /** The last error from a node that may still serve the block. */
   let lastError: ClientError | undefined
-  for (let turn = 0; !isAborted(signal) && (next ?? 0) <= to; turn++) {
+  for (
+    let turn = nodes.indexOf(http.health.inOrder(nodes)[0] ?? '');
+    !isAborted(signal) && (next ?? 0) <= to;
+    turn++
+  ) {
     const node = nodes[turn % nodes.length] ?? ''
     let retryMs = retryDefaultMs
     /** Whether the stream has advanced since the last heartbeat. */
@@ -75,6 +67,7 @@ export async function* followBlocks(
         } else if (update.kind === 'position') {
           hasAdvanced = true
           next = Math.max(next ?? 0, update.height + 1)
+          await onProgress?.({ height: next - 1, genesisHash })
           if (next > to) return
         } else {
           hasAdvanced = true
@@ -86,10 +79,10 @@ export async function* followBlocks(
           next = height + 1
           idle = 0
           unreadable = 0
-          if (since === undefined || update.block.time >= since)
-            yield genesisHash === undefined
-              ? update.block
-              : { ...update.block, genesisHash: genesisHash as Hash }
+          const block = wantedOf(update.block, { start, since, namespace })
+          if (block !== undefined)
+            yield genesisHash === undefined ? block : { ...block, genesisHash: genesisHash as Hash }
+          await onProgress?.({ height, genesisHash })
           if (next > to) return
         }
       }
@@ -110,6 +103,17 @@ export async function* followBlocks(
     // Fail over immediately, and pause only after a full round without progress.
     if (idle >= nodes.length && !isAborted(signal)) await http.sleep(retryMs, signal)
   }
+}
+
+/** The part of a block that is in the requested range; undefined if there is none. */
+function wantedOf(
+  block: FollowedBlock,
+  { start, since = 0, namespace }: Omit<StreamRange, 'to'> & Pick<Wanted, 'namespace'>,
+): FollowedBlock | undefined {
+  if (block.time < since) return undefined
+  if (block.height !== start?.height || start.index === 0) return block
+  const messages = block.messages.filter(({ index }) => index >= start.index)
+  return messages.length > 0 || namespace === undefined ? { ...block, messages } : undefined
 }
 
 function isAborted(signal: AbortSignal | undefined): boolean {
@@ -134,9 +138,10 @@ interface Wanted {
 
 /** Yields the events of one node's stream until it ends. */
 async function* readUpdates(http: HttpOptions, node: string, options: Wanted): AsyncGenerator<StreamUpdate> {
-  const controller = new AbortController()
-  const end = (): void => controller.abort()
-  options.signal?.addEventListener('abort', end)
+  const controller = childOf(options.signal)
+  void http.health
+    .untilFrozen(http, node, controller.signal)
+    .then(() => controller.abort(new Error('it has stopped responding')))
   const silence = new Silence(() => controller.abort(new Error(`silent for ${silenceTimeoutMs / 1000} s`)))
   try {
     const response = await open(http, node, options, controller.signal)
@@ -146,13 +151,13 @@ async function* readUpdates(http: HttpOptions, node: string, options: Wanted): A
     const events = new EventReader(maxReplyBytes, () => tooLarge(node))
     for await (const chunk of chunksOf(response.body)) {
       silence.heard()
+      http.health.heard(node)
       for (const event of events.after(chunk)) yield* meaningOf(event, node)
     }
   } catch (error) {
     throw error instanceof ClientError ? error : unreachable(node, error)
   } finally {
     silence.end()
-    options.signal?.removeEventListener('abort', end)
     controller.abort()
   }
 }

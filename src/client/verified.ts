@@ -8,37 +8,36 @@ import {
   type ProvenMessage,
   type ProvenNamespace,
   type ProvenReceipt,
-  type RangeClaim,
-  type Refused,
   type Trust,
-  type TrustedBlock,
-  trustedBlockOf,
-  type Verdict,
   verifyFinality,
-  verifyHeaders,
-  verifyNamespace,
   verifyReceipt,
   verifyTrie,
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { requireDuration } from './durations.ts'
-import { ClientError, isPruned, isWithheld, requireChain } from './errors.ts'
+import { ClientError, isPruned, requireChain, worstOf } from './errors.ts'
 import type { Reply } from './exchange.ts'
+import { firstAnswer, unlessFrozen } from './failover.ts'
+import {
+  type Answer,
+  type BlockRange,
+  type Check,
+  fetchHeaders,
+  fetchNamespace,
+  fetchProof,
+  isBare,
+  notBare,
+  type OfBlock,
+} from './fetch-proof.ts'
 import { type ProvenGroup, verifyGroup } from './group.ts'
-import { type ClientOptions, type HttpOptions, httpOptionsOf, requestJson } from './http.ts'
+import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode, requestJson } from './http.ts'
 import { KnownSets } from './known-sets.ts'
 import { Outbox } from './outbox.ts'
-import {
-  headersPath,
-  type MessageProofOptions,
-  messageProofPath,
-  namespacePaths,
-  type Paths,
-} from './paths.ts'
+import { type MessageProofOptions, messageProofPath, type Paths } from './paths.ts'
 import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './replies.ts'
 import { signedLifeBlocks } from './sender-verdict.ts'
 import { listOf } from './submission.ts'
-import { askUntil, watchdog } from './waiting.ts'
+import { askUntil, outlastRestart, watchdog } from './waiting.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these
@@ -46,25 +45,10 @@ export interface VerifiedClientOptions extends ClientOptions {
   readonly trust: Trust
 }
 
-/** The maximum number of blocks in one proof. */
-const rangeMax = 1_000
-
-/** A range of consecutive blocks. */
-export interface VerifiedRange {
-  readonly from: number
-  /** The maximum number of blocks, if `to` is absent. The result may have fewer. */
-  readonly limit?: number
-  /** The last block. The result must end there, and is undefined until a node proves the whole range in one
-   *  response. */
-  readonly to?: number
-  /** The block before `from`, which the result must extend. */
-  readonly trusted?: TrustedBlock
+export interface VerifiedRange extends BlockRange {
   /** Queries only this node. */
   readonly node?: string
 }
-
-/** A verified result, with its proof and the node that served it. */
-export type Answer<T> = T & { readonly servedBy: string; readonly proof: unknown }
 
 export interface ReceiptReply extends ProvenReceipt {
   /** Indexes of messages that were deduplicated, because an identical one came earlier in the call or was sent
@@ -82,7 +66,7 @@ export class VerifiedClient {
 
   constructor({ trust, ...options }: VerifiedClientOptions) {
     this.#http = httpOptionsOf(options)
-    this.#sets = new KnownSets(trust, this.#http)
+    this.#sets = new KnownSets(trust)
     this.#outbox = new Outbox(this.#http, options)
     this.#withSets = options.withSets !== false
   }
@@ -156,8 +140,7 @@ export class VerifiedClient {
   /** A namespace's complete contents in one or more consecutive blocks starting at `from`; undefined if that block is
    *  not final yet. */
   async namespace(namespace: string, range: VerifiedRange): Promise<Answer<ProvenNamespace> | undefined> {
-    const paths = namespacePaths(namespace, { from: range.from, ...limitOf(range) })
-    return this.#askRange(paths, range, (claim) => verifyNamespace({ ...claim, namespace }))
+    return this.#first((http) => fetchNamespace(http, this.#sets, namespace, range), range.node)
   }
 
   /** Whether data is in the trie of a final header: the responding node's latest, or the one at `height`, which may be
@@ -173,49 +156,41 @@ export class VerifiedClient {
 
   /** One or more final headers starting at `from`; undefined if that block is not final yet. */
   async headers(range: VerifiedRange): Promise<Answer<ProvenHeaders> | undefined> {
-    return this.#askRange(
-      { path: headersPath({ from: range.from, ...limitOf(range) }) },
-      range,
-      verifyHeaders,
-    )
+    return this.#first((http) => fetchHeaders(http, this.#sets, range), range.node)
   }
 
   /** An `expiresAt` for a signed message: 4,096 above a proven final height. The proof stops a node from inflating the
    *  height, holding the message back and having it sequenced much later.
    *  @throws ClientError if no node proves its height. */
   async expiry(): Promise<number> {
-    const { nodes } = this
     const heights: number[] = []
-    let failure: ClientError | undefined
-    for (const node of [...nodes.slice(this.#expiryAt), ...nodes.slice(0, this.#expiryAt)]) {
-      try {
-        const { body } = await requestJson({ ...this.#http, nodes: [node] }, { path: '/v1/status' })
-        const { genesisHash, finalHeight: from = -1, isReady } = (body ?? {}) as Partial<NodeStatus>
-        requireChain(node, genesisHash, this.trust.genesis.hash)
-        const proven = from > 0 ? await this.headers({ from, node }) : undefined
-        if (proven === undefined && from !== 0)
-          throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, {
-            node,
-          })
-        heights.push(proven?.block.header.height ?? 0)
-        // A node that is catching up may lag by more than a message's lifetime, so its height could yield an expiry
-        // that has already passed. Ask the next node too.
-        if (isReady !== true) continue
-        this.#expiryAt = nodes.indexOf(node)
-        break
-      } catch (error) {
-        if (!(error instanceof ClientError)) throw error
-        failure = moreSevere(failure, error)
-      }
+    const ask = async (http: OneNode): Promise<string | undefined> => {
+      const { node } = http
+      const { body } = await requestJson(http, { path: '/v1/status' })
+      const { genesisHash, finalHeight: from = -1, isReady } = (body ?? {}) as Partial<NodeStatus>
+      requireChain(node, genesisHash, this.trust.genesis.hash)
+      const proven = from > 0 ? await fetchHeaders(http, this.#sets, { from }) : undefined
+      if (proven === undefined && from !== 0)
+        throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, { node })
+      heights.push(proven?.block.header.height ?? 0)
+      // A node that is catching up may lag by more than a message's lifetime, so its height could yield an expiry that
+      // has already passed. Ask the next node too.
+      return isReady === true ? node : undefined
     }
-    if (heights.length === 0) throw failure
+    await outlastRestart(this.#http, async () => {
+      const { answer, errors } = await firstAnswer(this.#http, ask, { startAt: this.#expiryAt })
+      if (heights.length === 0) throw worstOf(errors)
+      if (answer !== undefined) this.#expiryAt = this.nodes.indexOf(answer)
+    })
     return Math.max(...heights) + signedLifeBlocks / 2
   }
 
   /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail
    *  are skipped. */
   async updateTrust(): Promise<Trust> {
-    await Promise.all(this.nodes.map((node) => this.#sets.learn(node)))
+    await Promise.allSettled(
+      this.nodes.map((node) => unlessFrozen(this.#http, node, (http) => this.#sets.learn(http))),
+    )
     return this.trust
   }
 
@@ -241,15 +216,6 @@ export class VerifiedClient {
     }
   }
 
-  /** Rejects a stored position from another chain, which would otherwise be awaited forever or spliced onto this
-   *  chain. */
-  #requireOwn(trusted: TrustedBlock | undefined): void {
-    const { hash } = this.trust.genesis
-    if (trusted?.genesisHash === undefined || trusted.genesisHash === hash) return
-    const sentence = `trusted block ${trusted.height} belongs to the chain with genesis ${trusted.genesisHash}, but the genesis file has hash ${hash}`
-    throw new ClientError('other-chain', sentence, { node: this.nodes[0] ?? '' })
-  }
-
   #receiptOf(
     { node, body }: Reply,
     { ids, isRepeated }: { readonly ids: readonly string[]; readonly isRepeated: boolean },
@@ -267,107 +233,24 @@ export class VerifiedClient {
     return indexes.size === 0 ? answer : { ...answer, duplicates: [...indexes].sort((a, b) => a - b) }
   }
 
-  #askRange<T extends ProvenHeaders | ProvenNamespace>(
-    paths: Paths,
-    { from, to, trusted: given, node: only }: VerifiedRange,
-    verify: (claim: RangeClaim & { readonly trust: Trust; readonly proof: unknown }) => Verdict<T>,
-  ): Promise<Answer<T> | undefined> {
-    this.#requireOwn(given)
-    return firstAnswer(only === undefined ? this.nodes : [only], async (node) => {
-      const trusted = given && (await this.#sets.anchorAt(node, given))
-      if (given !== undefined && trusted === undefined) return undefined
-      return this.#askNode(node, paths, (proof) =>
-        unlessShort(to, (last) => verify({ trust: this.trust, from, to: last, trusted, proof })),
-      )
-    })
-  }
-
   #ask<T extends OfBlock>(paths: Paths, check: Check<T>): Promise<Answer<T> | undefined> {
-    return firstAnswer(this.nodes, (node) => this.#askNode(node, paths, check))
+    return this.#first((http) => fetchProof(http, this.#sets, paths, check))
   }
 
-  /** One node's verified answer; undefined if it has none. Afterwards `trust` has the set that the answer's block
-   *  names, so that outgoing validators cannot sign the next one. @throws ClientError */
-  async #askNode<T extends OfBlock>(
-    node: string,
-    paths: Paths,
-    check: Check<T>,
+  /** The first answer, skipping nodes that fail or send invalid proofs. Undefined only after trying all nodes.
+   *  @throws ClientError from a failed node, if none gave an answer. */
+  async #first<T>(
+    ask: (http: OneNode) => Promise<Answer<T> | undefined>,
+    only?: string,
   ): Promise<Answer<T> | undefined> {
-    const { status, body, genesisHash } = await requestJson({ ...this.#http, nodes: [node] }, paths)
-    requireChain(node, genesisHash, this.trust.genesis.hash)
-    if (status === 404) return undefined
-    const verdict = await this.#sets.checkWithUpdates(node, () => (isBare(body) ? check(body) : notBare))
-    if (verdict === undefined) return undefined
-    if (!verdict.ok)
-      throw new ClientError(
-        'bad-proof',
-        `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}`,
-        { node },
-      )
-    if ((await this.#sets.anchorAt(node, trustedBlockOf(this.trust, verdict.block))) === undefined)
-      return undefined
-    return { ...verdict, servedBy: node, proof: this.#withSets ? this.#sets.attachTo(body) : body }
+    const nodes = only === undefined ? this.nodes : [only]
+    const { answer, errors, hasNothing } = await firstAnswer({ ...this.#http, nodes }, ask)
+    if (answer !== undefined)
+      return this.#withSets ? { ...answer, proof: this.#sets.attachTo(answer.proof) } : answer
+    const failure = worstOf(errors)
+    if (failure === undefined || (hasNothing && !isPruned(failure))) return undefined
+    throw failure
   }
-}
-
-type OfBlock = Pick<ProvenHeaders, 'block'>
-
-/** Verifies a proof; undefined if it is valid but does not answer the request. */
-type Check<T> = (proof: unknown) => Verdict<T> | undefined
-
-/** Returns the first answer, skipping nodes that fail or send invalid proofs. Returns undefined only after trying all
- *  nodes. @throws ClientError from a failed node, if none gave an answer. */
-async function firstAnswer<T>(
-  nodes: readonly string[],
-  ask: (node: string) => Promise<T | undefined>,
-): Promise<T | undefined> {
-  let failure: ClientError | undefined
-  let hasNothing = false
-  for (const node of nodes) {
-    try {
-      const answer = await ask(node)
-      if (answer !== undefined) return answer
-      hasNothing = true
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error
-      failure = moreSevere(failure, error)
-    }
-  }
-  if (failure === undefined || (hasNothing && !isPruned(failure))) return undefined
-  throw failure
-}
-
-/** Whether a proof has no validator set links; the client never requests them. A proof with links could pass
- *  verification with sets that the client has not recorded. */
-function isBare(proof: unknown): boolean {
-  return typeof proof === 'object' && proof !== null && !('sets' in proof)
-}
-
-const notBare: Refused = { ok: false, reason: 'malformed', detail: 'it is not the kind that was requested' }
-
-/** Picks the error to report. `other-chain` is permanent, so it takes precedence. A withheld block ranks last, because
- *  a node that failed may still serve it. */
-export function moreSevere(before: ClientError | undefined, error: ClientError): ClientError {
-  return before !== undefined && (before.code === 'other-chain' || isWithheld(error)) ? before : error
-}
-
-/** Undefined if the proof is valid but ends before `to`, as it does from a lagging node. */
-function unlessShort<T extends ProvenHeaders | ProvenNamespace>(
-  to: number | undefined,
-  verify: (to: number | undefined) => Verdict<T>,
-): Verdict<T> | undefined {
-  const verdict = verify(to)
-  if (verdict.ok || verdict.reason !== 'other-range' || to === undefined) return verdict
-  const shorter = verify(undefined)
-  return shorter.ok && shorter.block.header.height < to ? undefined : verdict
-}
-
-/** The number of blocks to request; with `to`, the size of the whole range. */
-function limitOf({ from, to, limit }: VerifiedRange): { readonly limit?: number } {
-  if (to === undefined) return limit === undefined ? {} : { limit }
-  const count = to - from + 1
-  if (count >= 1 && count <= rangeMax) return { limit: count }
-  throw new RangeError(`to: expected one of the ${rangeMax} blocks starting at ${from}, got ${to}`)
 }
 
 /** @throws TypeError, RangeError for an invalid message. */

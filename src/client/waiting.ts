@@ -72,6 +72,29 @@ export function isPassing({ code, status }: ClientError, hasAnswered: boolean): 
   return code === 'unreachable' && hasAnswered
 }
 
+/** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. */
+export async function outlastRestart<T>(http: HttpOptions, attempt: () => Promise<T>): Promise<T> {
+  const { hasAnswered } = http.health
+  let deadline: number | undefined
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      deadline ??= http.now() + http.busyTimeoutMs
+      if (!hasAnswered || !isDown(error) || http.now() >= deadline) throw error
+    }
+    await http.sleep(waitPollMs)
+  }
+}
+
+/** A node that has just started reaches no validator at first (503), and a proxy reports it as gone (502, 504). */
+function isDown(error: unknown): boolean {
+  if (!(error instanceof ClientError)) return false
+  return (
+    error.code === 'unreachable' || (error.code === 'failed' && [502, 503, 504].includes(error.status ?? 0))
+  )
+}
+
 export interface KnownState extends Omit<MessageState, 'state'> {
   readonly state: MessageState['state'] | 'unknown'
 }
@@ -111,6 +134,12 @@ export async function untilFinal(
     if (await watch([...open], lost !== undefined)) return undefined
     throw new ClientError('refused', `${node} no longer knows message ${lost?.id}`, { node })
   }
+  // The node may freeze before it has gossiped the messages.
+  const done = new AbortController()
+  if (resendHook !== undefined)
+    void http.health
+      .untilFrozen(http, node, done.signal)
+      .then((isFrozen) => isFrozen && resendHook([...open], 0))
   try {
     if ((await askUntil(http, { deadline, hasAnswered: true }, poll)) === undefined)
       throw new ClientError('timeout', `${node} has the messages, but they are not final yet`, { node })
@@ -123,6 +152,8 @@ export async function untilFinal(
       cause,
       ...(status === undefined ? {} : { status }),
     })
+  } finally {
+    done.abort()
   }
   return ids.map((id) => settled.get(id) ?? { id, state: 'pending' })
 }
@@ -143,7 +174,7 @@ export async function statesOf(
       path,
       json: JSON.stringify({ ids }),
       startAt,
-      timeoutMs: waitMs + http.timeoutMs,
+      waitMs,
     })
     const { node, status, body } = reply
     const states = (body as { messages?: KnownState[] } | null)?.messages

@@ -1,3 +1,14 @@
-// `diseq/light`: a light client that follows a network without trusting any of its nodes.
+// `diseq/light`: reads a namespace, or follows a network's headers, without trusting any of its nodes.
 export { genesisBlock, type TrustedBlock, trustCheckpoint, trustGenesis } from '../proofs/index.ts'
-export { ForkError, LightClient, type LightClientOptions } from './light-client.ts'
+export {
+  type ConsumeOptions,
+  consume,
+  type Item,
+  type MessageItem,
+  type ProgressItem,
+  PrunedError,
+  type SkippedItem,
+} from './consume.ts'
+export type { Cursor } from './cursor.ts'
+export { type FollowerOptions, ForkError } from './follower.ts'
+export { LightClient, type LightClientOptions } from './light-client.ts'

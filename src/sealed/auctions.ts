@@ -27,6 +27,8 @@ export type Bid = Outcome & {
 /** All bids with one deadline, in chain order. */
 export interface Round {
   readonly opensAt: number
+  /** A `Bid` has `id`, `height`, `index` and `verdict` (`opened`, `invalid` or `pending`); `content` if it is opened, and
+   *  `sender` if it is validly signed. */
   readonly bids: readonly Bid[]
 }
 

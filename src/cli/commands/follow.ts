@@ -32,6 +32,8 @@ interface Options extends CommonOptions {
   readonly light?: true
   readonly genesis?: string
   readonly checkpoint?: string
+  readonly cursor?: string
+  readonly items?: true
   readonly evidence: string
 }
 
@@ -76,10 +78,21 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--light',
-      'run as a light client: verify every block from genesis; without --namespace, print blocks',
+      'run as a light client: trust no node, and verify every block; without --namespace, print blocks',
     )
     .option('--genesis <file>', "with --light: the network's genesis file, from a trusted source")
-    .option('--checkpoint <file>', 'with --light: resume from the block in this file, and keep it updated')
+    .option(
+      '--cursor <file>',
+      'with --light and --namespace: resume after the last message printed, and keep this file updated',
+    )
+    .option(
+      '--checkpoint <file>',
+      'with --light: trust the block in this file; without --cursor, also resume from it and keep it updated',
+    )
+    .option(
+      '--items',
+      'with --light and --namespace: print messages, skipped messages and progress as JSON, each with its cursor',
+    )
     .option('--evidence <file>', 'with --light: file in which to save evidence of a fork', 'diseq-fork.json')
     .action((options: Options) => follow(options, context))
 }
@@ -89,6 +102,9 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   if (namespace !== undefined && (namespace === '' || Buffer.byteLength(namespace) > 64)) {
     throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${Buffer.byteLength(namespace)}`)
   }
+  if ((options.cursor ?? options.items) !== undefined && (options.light !== true || namespace === undefined))
+    throw new UsageError('--cursor and --items require --light and --namespace')
+  if (options.cursor === '') throw new UsageError('--cursor: expected a file name')
   const nodes = node ?? [defaultNode(terminal.env)]
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
   const client = new Client({ nodes })
@@ -97,7 +113,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   if (options.light === true) {
     if (genesisHash !== undefined)
       throw new UsageError('--genesis-hash: with --light, use --genesis to identify the chain')
-    const { genesis, checkpoint, evidence } = options
+    const { genesis, checkpoint, cursor, evidence } = options
     if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
     if (options.senders !== undefined && namespace === undefined)
       throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
@@ -116,8 +132,10 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
         json: json === true,
         signal: controller.signal,
         terminal,
-        ...(namespace === undefined ? {} : { namespace }),
-        ...(checkpoint === undefined ? {} : { checkpoint }),
+        namespace,
+        checkpoint,
+        cursor,
+        items: options.items === true,
       })
     } finally {
       endNotes()

@@ -258,3 +258,23 @@ test('a node that accepts the connection and never answers is said to be silent'
   const client = new Client({ nodes: ['http://a'], fetch, busyTimeoutMs: 0 })
   await assert.rejects(client.stream().next(), { message: 'http://a is unreachable (silent for 45 s)' })
 })
+
+test('a stream takes positions and times as `read` does, and throws for anything else', async () => {
+  const read = (options) =>
+    Array.fromAsync(aClient({ 'http://a': [block(5) + block(6)] }).client.stream({ to: '6', ...options }))
+  const sizesOf = async (options) => (await read(options)).map(({ messages }) => messages.length)
+  assert.deepEqual(await sizesOf({ from: '5' }), [1, 1])
+  assert.deepEqual(await sizesOf({ from: '5/1' }), [0, 1])
+  assert.deepEqual(await sizesOf({ since: '1970-01-01T00:00:00Z' }), [1, 1])
+  assert.deepEqual(await sizesOf({ since: '1970-01-01T00:00:01Z' }), [])
+  for (const bad of [{ from: Number.NaN }, { to: 'latest' }, { since: 'today' }, { since: new Date('') }])
+    await assert.rejects(read(bad), RangeError)
+})
+
+test('a stream reports its progress through a quiet namespace', async () => {
+  const { client } = aClient({ 'http://a': [`${block(5)}id: 90\n\n`] })
+  const heights: number[] = []
+  const onProgress = ({ height }) => heights.push(height)
+  await Array.fromAsync(client.stream({ from: 5, to: 90, namespace: 'a', onProgress }))
+  assert.deepEqual(heights, [5, 90])
+})

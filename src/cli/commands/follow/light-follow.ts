@@ -1,166 +1,174 @@
-// `diseq follow --light`: follows the chain as a light client, verifying each block from untrusted nodes.
-import { existsSync } from 'node:fs'
-import { senderTrustOf } from '../../../home/senders.ts'
-import { readTextFile } from '../../../home/text.ts'
-import { ForkError, LightClient } from '../../../light/index.ts'
-import {
-  checkpointAt,
-  isOutgrown,
-  type NamespaceBlock,
-  type ProvenHeader,
-  type Trust,
-  type TrustedBlock,
-  trustCheckpoint,
-  trustedBlockOf,
-} from '../../../proofs/index.ts'
+// `diseq follow --light`: prints a namespace's messages, or the chain's blocks, verifying them from untrusted nodes.
+import { type ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
+import { nativeCrypto } from '../../../home/senders.ts'
+import { consume, ForkError, type Item, LightClient } from '../../../light/index.ts'
+import { isOutgrown, type ProvenHeader, type Trust } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { formatClock, formatNamespace, formatText, plural } from '../../format.ts'
 import { outgrownWarning, readTrust } from '../../genesis-trust.ts'
-import type { SenderFilter } from '../../senders.ts'
+import { type SenderFilter, shownOf } from '../../senders.ts'
 import type { Terminal } from '../../terminal.ts'
+import { loadStart, PositionFile, type Start } from './position-file.ts'
 
-interface LightFollowOptions {
+export interface LightFollowOptions {
   readonly nodes: readonly string[]
   readonly genesis: string
-  /** Checkpoint file to resume from; updated as blocks are verified. */
-  readonly checkpoint?: string
+  /** Without `cursor`, the file to resume from and to keep updated. With it, a trusted checkpoint that is only read. */
+  readonly checkpoint?: string | undefined
+  readonly cursor?: string | undefined
   readonly evidence: string
-  readonly namespace?: string
+  readonly namespace?: string | undefined
   readonly filter: SenderFilter
-  /** The first height to print. Earlier blocks are still verified. */
+  /** The first and the last height to print. */
   readonly from: number
+  readonly to: number
   /** The earliest block time to print. */
   readonly since: number
-  /** The last height to follow. */
-  readonly to: number
   /** Number of blocks to print, or of messages if a namespace is given. */
   readonly count: number
   readonly json: boolean
+  /** Prints every item of the consumer, with its cursor. */
+  readonly items: boolean
   readonly signal: AbortSignal
   readonly terminal: Terminal
 }
 
-const saveEveryMs = 1_000
-/** Rate limit for repeated errors: an offline node fails every second. */
+interface Session extends LightFollowOptions {
+  readonly start: Start
+  readonly file: PositionFile
+  readonly onFailure: (error: ClientError) => void
+  readonly onTrust: (trust: Trust) => void
+}
+
+/** Rate limit for repeated errors: an offline node fails at every poll. */
 const reportAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
-  const { genesis, nodes, checkpoint, evidence, signal, terminal } = options
-  const { trust, start } = loadStartingPoint(readTrust(genesis), checkpoint)
-  if ((start?.height ?? trust.checkpoint?.height ?? 0) >= options.to) return
+  const { nodes, namespace, evidence, terminal } = options
+  const start = loadStart({ ...readTrust(options.genesis), ...nativeCrypto }, options)
   /** When each failure was last reported, keyed by node and error code. */
   const reportedAt = new Map<string, number>()
-  const light = new LightClient({
-    trust,
-    nodes,
-    onFailure: (error) => {
-      // With a single node, the command fails with this same error.
-      if (error.code === 'other-chain' && nodes.length === 1) return
-      const key = `${error.node} ${error.code}`
-      if (performance.now() - (reportedAt.get(key) ?? -reportAgainMs) < reportAgainMs) return
-      reportedAt.set(key, performance.now())
-      terminal.note(`diseq: ${formatText(error.message)}`)
-    },
-    ...(start === undefined ? {} : { checkpoint: start }),
-  })
-  const blocks =
-    options.namespace === undefined
-      ? light.followHeaders(signal)
-      : light.followNamespace(options.namespace, signal)
-  /** The latest block that is not yet in the checkpoint file. */
-  let unsaved: ProvenHeader | undefined
-  let savedAt = 0
-  let isFirst = true
-  const save = () => {
-    if (checkpoint !== undefined && unsaved !== undefined) saveCheckpoint(checkpoint, unsaved, light.trust)
-    unsaved = undefined
-    savedAt = performance.now()
+  const onFailure = (error: ClientError) => {
+    // With a single node, the command fails with this same error.
+    if ((error.code === 'other-chain' || error.status === 410) && nodes.length === 1) return
+    const key = `${error.node} ${error.code}`
+    if (performance.now() - (reportedAt.get(key) ?? -reportAgainMs) < reportAgainMs) return
+    reportedAt.set(key, performance.now())
+    terminal.note(`diseq: ${formatText(error.message)}`)
   }
+  let isFirst = true
+  const onTrust = (trust: Trust) => {
+    // Warn only at the start: a client that follows each change as it happens is safe from long-range attacks.
+    if (isFirst && isOutgrown(trust)) terminal.note(`diseq: ${outgrownWarning}`)
+    isFirst = false
+  }
+  const file = new PositionFile(options.cursor ?? options.checkpoint, terminal)
+  const session = { ...options, start, file, onFailure, onTrust }
   try {
-    let left = options.count
-    for await (const block of blocks) {
-      // Warn only on the first block: a client that follows each change as it happens is safe from long-range attacks.
-      if (isFirst && light.trust.sets.length > trust.sets.length && isOutgrown(light.trust))
-        terminal.note(`diseq: ${outgrownWarning}`)
-      isFirst = false
-      const lines =
-        block.header.height < options.from || block.header.time < options.since
-          ? []
-          : linesOf(block, trust, options)
-      for (const line of lines.slice(0, left)) terminal.print(line)
-      left -= lines.length
-      // A partly printed block is repeated by the next run.
-      if (left >= 0) unsaved = block
-      // Each save costs an fsync, so saves are throttled for blocks without output.
-      if (lines.length > 0 || performance.now() - savedAt > saveEveryMs) save()
-      if (left <= 0 || block.header.height >= options.to) return
-    }
+    await (namespace === undefined ? printBlocks(session) : printMessages(session, namespace))
   } catch (error) {
+    if (error instanceof RangeError && error.message.startsWith('cursor: '))
+      throw new UsageError(formatText(`${options.cursor}${error.message.slice('cursor'.length)}`))
     if (!(error instanceof ForkError)) throw error
     replaceFileSync(evidence, `${JSON.stringify(error.evidence)}\n`)
     throw new Failure(`${error.message}: ${evidence} (inspect it with "diseq verify"); stopped following`)
   } finally {
-    save()
+    await file.save()
   }
 }
 
-function linesOf(
-  block: ProvenHeader | NamespaceBlock,
-  { genesis }: Trust,
-  { json, namespace, filter }: LightFollowOptions,
-): string[] {
-  const { id, header } = block
-  const { height, time } = header
-  if (!('messages' in block)) {
-    const { messageCount, namespaceCount, stateHeight, stateRoot } = header
-    if (json)
-      return [JSON.stringify({ height, id, time, messageCount, namespaceCount, stateHeight, stateRoot })]
-    return [`${formatClock(time)}  ${height}  ${id}  ${plural(messageCount, 'message')}`]
-  }
-  return block.messages.flatMap(({ index, id: messageId, message }) => {
-    const shown = filter.show(senderTrustOf(genesis.hash), message, height)
-    if (shown === undefined) return []
-    if (!json)
-      return `${formatClock(time)}  ${height}/${index}${formatNamespace(namespace)}  ${shown.columns}`
-    const data = Buffer.from(message.data).toString('base64')
-    return JSON.stringify({ height, time, index, id: messageId, ...message, data, ...shown.fields })
+async function printBlocks(session: Session): Promise<void> {
+  const { nodes, onFailure, start, from, to, since, file, terminal } = session
+  const light = new LightClient({
+    trust: start.trust,
+    nodes,
+    onFailure,
+    ...(start.block && { checkpoint: start.block }),
   })
-}
-
-interface StartingPoint {
-  readonly trust: Trust
-  readonly start?: TrustedBlock
-}
-
-/** The stored checkpoint, or genesis if there is none yet. Files from earlier releases contain only the block. */
-function loadStartingPoint(trust: Trust, path: string | undefined): StartingPoint {
-  if (path === undefined || !existsSync(path)) return { trust }
-  const text = readTextFile(path)
-  const whole = trustCheckpoint({ trust, checkpoint: text })
-  if (whole.ok) return { trust: whole.trust }
-  if (whole.reason === 'other-chain')
-    throw new UsageError(
-      `${path}: this checkpoint and the genesis file belong to different chains; delete it to start over`,
-    )
-  const { height, id, time, genesisHash } = checkpointFields(text)
-  const isWhole = [height, time].every((number) => Number.isSafeInteger(number) && Number(number) >= 0)
-  if (!isWhole || height === undefined || time === undefined || !/^[0-9a-f]{64}$/.test(id ?? ''))
-    throw new UsageError(`${path}: not a checkpoint from "diseq checkpoint"; delete it to start from genesis`)
-  const block = { height, id: id as TrustedBlock['id'], time }
-  return { trust, start: genesisHash === undefined ? block : { ...block, genesisHash } }
-}
-
-/** Has no fields if the text is not a JSON object, such as an empty file. */
-function checkpointFields(text: string): Partial<TrustedBlock> {
-  try {
-    return (JSON.parse(text) ?? {}) as Partial<TrustedBlock>
-  } catch {
-    return {}
+  if (light.tip.height >= to) return
+  let left = session.count
+  for await (const block of light.followHeaders(session.signal)) {
+    session.onTrust(light.trust)
+    const { height, time } = block.header
+    if (height >= from && time >= since) {
+      terminal.print(blockLine(block, session.json))
+      left -= 1
+    }
+    await file.advance(light.checkpoint)
+    if (left <= 0 || height >= to) return
   }
 }
 
-function saveCheckpoint(path: string, block: ProvenHeader, trust: Trust): void {
-  const checkpoint = checkpointAt(trust, trustedBlockOf(trust, block))
-  replaceFileSync(path, `${JSON.stringify(checkpoint)}\n`)
+function blockLine({ id, header }: ProvenHeader, isJson: boolean): string {
+  const { height, time, messageCount, namespaceCount, stateHeight, stateRoot } = header
+  if (isJson)
+    return JSON.stringify({ height, id, time, messageCount, namespaceCount, stateHeight, stateRoot })
+  return `${formatClock(time)}  ${height}  ${id}  ${plural(messageCount, 'message')}`
+}
+
+async function printMessages(session: Session, namespace: string): Promise<void> {
+  const { nodes, onFailure, onTrust, start, to, signal, filter, file, terminal } = session
+  const hasCursor = session.cursor !== undefined
+  const trust = await trustAtBlock(session)
+  if (trust === undefined) return
+  const from = hasCursor ? session.from : Math.max(session.from, (trust.checkpoint?.height ?? 0) + 1)
+  const { senders } = filter
+  let left = session.count
+  for await (const item of consume({
+    nodes,
+    trust,
+    namespace,
+    cursor: start.cursor,
+    from,
+    to,
+    senders,
+    signal,
+    onFailure,
+    onTrust,
+  })) {
+    if (item.kind === 'skipped') filter.skip(item.reason)
+    else if (left <= 0) return
+    const isShown = item.kind === 'message' ? item.time >= session.since : session.items
+    if (isShown) terminal.print(itemLine(item, trust, session))
+    if (isShown && item.kind === 'message') left -= 1
+    await file.advance(hasCursor ? item.cursor : item.cursor.checkpoint)
+    // A checkpoint can only name a whole block, so read on while the rest of this one is skipped.
+    if (left <= 0 && (hasCursor || item.cursor.next.index === 0)) return
+  }
+}
+
+/** A file from release 0.1.0 lacks the validator set after its block, which the next block's proof supplies. Undefined
+ *  if the command ends first. */
+async function trustAtBlock({ start, nodes, onFailure, to, signal }: Session): Promise<Trust | undefined> {
+  const { trust, block } = start
+  if (block === undefined) return trust
+  if (block.height >= to) return undefined
+  const light = new LightClient({ trust, nodes, onFailure, checkpoint: block, pageBlocks: 1 })
+  for await (const _ of light.followHeaders(signal)) return { ...light.trust, checkpoint: block }
+  return undefined
+}
+
+function itemLine(item: Item, trust: Trust, { json, items, cursor: path }: Session): string {
+  if (item.kind !== 'message') return JSON.stringify(item)
+  const { kind, number, cursor, sender, senderName, content, ...message } = item
+  const { height, time, index, namespace, data } = message
+  if (json || items) {
+    const fields = {
+      ...message,
+      data: toBase64(data),
+      sender,
+      content: content && toBase64(content),
+      senderName,
+    }
+    // Without a cursor, the numbers would start again at each run.
+    return JSON.stringify(
+      items ? { kind, number, ...fields, cursor } : { ...(path && { number }), ...fields },
+    )
+  }
+  const verdict =
+    sender && content
+      ? ({ ok: true, sender, content, senderName } as const)
+      : verifySignedMessage({ trust, message, height })
+  return `${formatClock(time)}  ${height}/${index}${formatNamespace(namespace)}  ${shownOf(data, verdict).columns}`
 }

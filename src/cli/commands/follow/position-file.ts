@@ -1,0 +1,91 @@
+// The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
+// the next run may repeat lines, but misses none.
+import { isThere, readTextFile } from '../../../home/text.ts'
+import { type Trust, type TrustedBlock, trustCheckpoint } from '../../../proofs/index.ts'
+import { replaceFileSync } from '../../../storage/whole-file.ts'
+import { UsageError } from '../../errors.ts'
+import type { Terminal } from '../../terminal.ts'
+
+export interface Start {
+  readonly trust: Trust
+  /** The block in a checkpoint file of release 0.1.0, which has no validator set. */
+  readonly block?: TrustedBlock
+  readonly cursor?: string
+}
+
+/** Reads the files that exist. Only a checkpoint that is given with a cursor must. @throws UsageError */
+export function loadStart(
+  trust: Trust,
+  { checkpoint, cursor }: { readonly checkpoint?: string | undefined; readonly cursor?: string | undefined },
+): Start {
+  if (cursor === undefined)
+    return checkpoint !== undefined && isThere(checkpoint) ? readCheckpoint(trust, checkpoint) : { trust }
+  const start = checkpoint === undefined ? { trust } : readCheckpoint(trust, checkpoint)
+  return isThere(cursor) ? { ...start, cursor: readTextFile(cursor) } : start
+}
+
+function readCheckpoint(trust: Trust, path: string): Start {
+  const text = readTextFile(path)
+  const whole = trustCheckpoint({ trust, checkpoint: text })
+  if (whole.ok) return { trust: whole.trust }
+  if (whole.reason === 'other-chain')
+    throw new UsageError(
+      `${path}: this checkpoint and the genesis file belong to different chains; delete it to start over`,
+    )
+  const { height, id, time, genesisHash } = checkpointFields(text)
+  const isWhole = [height, time].every((number) => Number.isSafeInteger(number) && Number(number) >= 0)
+  if (!isWhole || height === undefined || time === undefined || !/^[0-9a-f]{64}$/.test(id ?? ''))
+    throw new UsageError(`${path}: not a checkpoint from "diseq checkpoint"; delete it to start from genesis`)
+  const block = { height, id: id as TrustedBlock['id'], time }
+  return { trust, block: genesisHash === undefined ? block : { ...block, genesisHash } }
+}
+
+/** Has no fields if the text is not a JSON object, such as an empty file. */
+function checkpointFields(text: string): Partial<TrustedBlock> {
+  try {
+    return (JSON.parse(text) ?? {}) as Partial<TrustedBlock>
+  } catch {
+    return {}
+  }
+}
+
+/** Each save costs an fsync. */
+const saveEveryMs = 200
+
+export class PositionFile {
+  readonly #path: string | undefined
+  readonly #terminal: Terminal
+  #unsaved: object | undefined
+  #dueAtMs = 0
+  #timer: NodeJS.Timeout | undefined
+  /** Rejects once a save has failed. */
+  #saving: Promise<void> = Promise.resolve()
+
+  constructor(path: string | undefined, terminal: Terminal) {
+    this.#path = path
+    this.#terminal = terminal
+  }
+
+  /** Records the position after the lines printed so far. From time to time it waits for them to be written, so that a
+   *  slow reader slows down the command. */
+  async advance(position: object): Promise<void> {
+    this.#unsaved = position
+    if (performance.now() >= this.#dueAtMs) return this.save()
+    // The next call reports a failure.
+    this.#timer ??= setTimeout(() => this.save().catch(() => undefined), saveEveryMs)
+    return this.#saving
+  }
+
+  save(): Promise<void> {
+    const position = this.#unsaved
+    clearTimeout(this.#timer)
+    this.#timer = this.#unsaved = undefined
+    this.#saving = this.#saving.then(async () => {
+      if (position === undefined) return
+      const isWritten = (await this.#terminal.flush?.({ isDurable: this.#path !== undefined })) ?? true
+      if (isWritten && this.#path !== undefined) replaceFileSync(this.#path, `${JSON.stringify(position)}\n`)
+      this.#dueAtMs = performance.now() + saveEveryMs
+    })
+    return this.#saving
+  }
+}

@@ -1,0 +1,175 @@
+// The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
+import { ClientError, isPruned } from '../client/errors.ts'
+import {
+  parseSenders,
+  type Senders,
+  type SkipReason,
+  verifyListedMessage,
+  verifySignedMessage,
+} from '../client/index.ts'
+import { isBytes, maxNamespaceBytes } from '../codec/index.ts'
+import { checkpointAt, type NamespaceMessage, type Trust, type TrustedBlock } from '../proofs/index.ts'
+import type { MessageId, PublicKey } from '../types/index.ts'
+import { type Cursor, positionOf, startOf } from './cursor.ts'
+import type { FollowerOptions } from './follower.ts'
+import { type Page, pagesAfter } from './pages.ts'
+
+export interface ConsumeOptions extends FollowerOptions {
+  readonly namespace: string
+  /** Resumes after the item that had this cursor, given as text or parsed. */
+  readonly cursor?: Cursor | string | null | undefined
+  /** Without a cursor: the first block, 1 by default. */
+  readonly from?: number | undefined
+  /** Ends after this block. By default it waits for new blocks indefinitely. */
+  readonly to?: number | undefined
+  /** A list of senders, as text, bytes or from `parseSenders`. All other messages become `skipped` items. */
+  readonly senders?: Senders | string | Uint8Array | undefined
+  /** Ends the iteration without an error. */
+  readonly signal?: AbortSignal | undefined
+  /** Called before the items of each page with the validator sets proven so far, for `isOutgrown`. */
+  readonly onTrust?: (trust: Trust) => void
+}
+
+/** A message of the namespace. It has `sender` and `content` if it is validly signed, and `senderName` with a list. */
+export interface MessageItem {
+  readonly kind: 'message'
+  /** Counts all messages of the namespace since block `from`, including skipped ones. The first is 1. */
+  readonly number: number
+  readonly height: number
+  readonly index: number
+  readonly time: number
+  readonly id: MessageId
+  readonly namespace: string
+  readonly timestamp: number
+  readonly expiresAt?: number
+  readonly data: Uint8Array
+  readonly sender?: PublicKey
+  readonly senderName?: string
+  readonly content?: Uint8Array
+  readonly cursor: Cursor
+}
+
+/** A message that is not from a listed sender. */
+export interface SkippedItem {
+  readonly kind: 'skipped'
+  readonly number: number
+  readonly height: number
+  readonly index: number
+  readonly reason: SkipReason
+  readonly cursor: Cursor
+}
+
+/** Every message up to this block has been yielded. Store its cursor too, or a quiet namespace falls behind pruning. */
+export interface ProgressItem {
+  readonly kind: 'progress'
+  readonly height: number
+  readonly time: number
+  readonly cursor: Cursor
+}
+
+export type Item = MessageItem | SkippedItem | ProgressItem
+
+/** No node that this client may read from has the next block any more. `isPruned` is true for it. */
+export class PrunedError extends Error {
+  override readonly name = 'PrunedError'
+  readonly code = 'pruned'
+  readonly status = 410
+
+  constructor(height: number, cause: ClientError) {
+    super(`every node has pruned block ${height}; add a node that keeps all history (${cause.message})`, {
+      cause,
+    })
+  }
+}
+
+/** Yields every message of a namespace in order, verified and without gaps. A program that stores each item's cursor in
+ *  the same transaction as its effects processes every message exactly once. Retries indefinitely while nodes are down.
+ *  @throws RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
+ *  chain, denies access, or sends only invalid proofs for 30 s. */
+export async function* consume(options: ConsumeOptions): AsyncGenerator<Item, void> {
+  const { trust, namespace, from = 1, to = Infinity, signal } = options
+  const size =
+    typeof namespace === 'string' && namespace.isWellFormed() ? new TextEncoder().encode(namespace).length : 0
+  if (size < 1 || size > maxNamespaceBytes)
+    throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
+  if (to !== Infinity && !(Number.isSafeInteger(to) && to >= 0))
+    throw new RangeError(`to: expected a height, got ${String(to)}`)
+  const senders = sendersOf(options.senders)
+  const stored = options.cursor ?? undefined
+  const position =
+    stored === undefined ? startOf(trust, namespace, from) : positionOf(trust, namespace, stored)
+  let { cursor } = position
+  try {
+    for await (const page of pagesAfter(position, { ...options, to })) {
+      options.onTrust?.(page.trust)
+      for (const item of itemsOf(page, cursor, senders)) {
+        if (signal?.aborted) return
+        cursor = item.cursor
+        yield item
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof ClientError) || !isPruned(error)) throw error
+    throw new PrunedError(Math.max(cursor.from, cursor.checkpoint.height + 1), error)
+  }
+}
+
+/** The items of a page that follow `start`. The page may begin earlier. */
+function* itemsOf(
+  { blocks, last, trust }: Page,
+  start: Cursor,
+  senders: Senders | undefined,
+): Generator<Item> {
+  let { number, next, checkpoint } = start
+  /** The last block with a header that has been yielded in full. */
+  let anchor: TrustedBlock | undefined
+  const cursor = (): Cursor => {
+    if (anchor !== undefined && anchor.height !== checkpoint.height) checkpoint = checkpointAt(trust, anchor)
+    return { ...start, number, next, checkpoint }
+  }
+  for (const { height, time, messages, trusted } of blocks) {
+    for (const entry of messages) {
+      const { index } = entry
+      if (height < next.height || (height === next.height && index < next.index)) continue
+      const item = itemOf(entry, { number, height, time, trust, senders, namespace: start.namespace })
+      const isLast = entry === messages.at(-1)
+      if (isLast) anchor = trusted ?? anchor
+      next = isLast ? { height: height + 1, index: 0 } : { height, index: index + 1 }
+      number += 1
+      yield { ...item, cursor: cursor() }
+    }
+    anchor = trusted ?? anchor
+  }
+  anchor = last
+  if (next.height <= last.height) next = { height: last.height + 1, index: 0 }
+  yield { kind: 'progress', height: last.height, time: last.time, cursor: cursor() }
+}
+
+function itemOf(
+  { index, id, message }: NamespaceMessage,
+  context: Pick<MessageItem, 'number' | 'height' | 'time' | 'namespace'> & {
+    trust: Trust
+    senders: Senders | undefined
+  },
+): Omit<MessageItem, 'cursor'> | Omit<SkippedItem, 'cursor'> {
+  const { number, height, time, namespace, trust, senders } = context
+  const signed = { trust, message, height }
+  const verdict =
+    senders === undefined ? verifySignedMessage(signed) : verifyListedMessage({ ...signed, senders })
+  if (!verdict.ok && senders !== undefined)
+    return { kind: 'skipped', number, height, index, reason: verdict.reason }
+  const item = { kind: 'message', number, height, time, index, id, namespace, ...message } as const
+  if (!verdict.ok) return item
+  const { ok: _, ...sender } = verdict
+  return { ...item, ...sender }
+}
+
+/** Only a missing option turns the filter off. @throws RangeError */
+function sendersOf(given: ConsumeOptions['senders']): Senders | undefined {
+  if (given === undefined || given instanceof Map) return given
+  if (typeof given !== 'string' && !isBytes(given))
+    throw new RangeError("senders: expected a list's text or bytes, or the value from parseSenders")
+  const senders = parseSenders(given)
+  if (!senders.ok) throw new RangeError(`senders: ${senders.reason}`)
+  return senders.value
+}

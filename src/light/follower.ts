@@ -1,0 +1,254 @@
+// Reads verified pages from whichever node has them, and cross-checks the nodes for forks. A fork (two final blocks at
+// one height) violates the fault model, so reading stops with the evidence.
+import { childOf, requireDuration, sleep } from '../client/durations.ts'
+import { ClientError, worstOf } from '../client/errors.ts'
+import { at, firstAnswer, type Race } from '../client/failover.ts'
+import { type Answer, fetchHeaders, rangeMax } from '../client/fetch-proof.ts'
+import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from '../client/http.ts'
+import { KnownSets } from '../client/known-sets.ts'
+import {
+  type FinalHeaderJson,
+  type ForkJson,
+  type HeaderChainJson,
+  type ProvenHeader,
+  proofTypes,
+  type Trust,
+  verifyFork,
+} from '../proofs/index.ts'
+import type { BlockId, Height } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
+
+export interface FollowerOptions extends ClientOptions {
+  /** The result of `trustGenesis` for the network's genesis file, or of `trustCheckpoint`. */
+  readonly trust: Trust
+  /** Blocks per request. */
+  readonly pageBlocks?: number
+  /** Polling interval while there are no new blocks. */
+  readonly pollMs?: number
+  /** Interval between cross-checks of a block with another node. */
+  readonly crossCheckMs?: number
+  /** Called with the reason when a node is skipped. */
+  readonly onFailure?: (error: ClientError) => void
+}
+
+/** More validators were Byzantine than the network tolerates. Operators must decide which branch to follow. */
+export class ForkError extends Error {
+  override readonly name = 'ForkError'
+  readonly code = 'fork'
+  readonly evidence: ForkJson
+
+  constructor(height: number, evidence: ForkJson) {
+    super(`fork: two blocks are final at height ${height}; the evidence shows who signed both`)
+    this.evidence = evidence
+  }
+}
+
+/** A verified proof whose last header carries the finalization. */
+export type Headers = Answer<{ readonly headers: readonly ProvenHeader[] }>
+
+/** Asks one node for the next page; undefined if it has none. */
+export type PageReader<T> = (http: OneNode) => Promise<T | undefined>
+
+/** Given the errors of a round in which every node failed, returns the one to throw, or undefined to keep trying. After
+ *  any other round it is called with none. */
+export type GiveUp = (errors: readonly ClientError[]) => ClientError | undefined
+
+/** How many recent block ids to keep, for cross-checks with lagging nodes. */
+const recentMax = 64
+/** A cross-check that takes longer continues in the background. */
+const crossCheckWaitMs = 500
+
+export class Follower {
+  readonly http: HttpOptions
+  readonly sets: KnownSets
+  readonly pageBlocks: number
+  /** Evidence of a fork, once one was found. */
+  evidence: ForkJson | undefined
+  readonly #pollMs: number
+  readonly #crossCheckMs: number
+  readonly #onFailure: (error: ClientError) => void
+  /** The latest verified block, with its finality proof. */
+  #head: { readonly height: Height; readonly id: BlockId; readonly proof: FinalHeaderJson } | undefined
+  /** Ids of that block and the ones before it, by height, oldest first. */
+  readonly #recent = new BoundedMap<Height, BlockId>(recentMax)
+  /** Index of the node to ask first. */
+  #turn = 0
+  #crossCheckedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor({ trust, pageBlocks, pollMs, crossCheckMs, onFailure, ...http }: FollowerOptions) {
+    this.http = httpOptionsOf({ busyTimeoutMs: 2_000, ...http })
+    this.sets = new KnownSets(trust)
+    this.pageBlocks = pageBlocksOf(pageBlocks ?? 200)
+    this.#pollMs = requireDuration('pollMs', pollMs ?? 500)
+    this.#crossCheckMs = requireDuration('crossCheckMs', crossCheckMs ?? 10_000)
+    this.#onFailure = onFailure ?? (() => undefined)
+  }
+
+  /** The first valid page; undefined if no node has one. @throws ForkError; ClientError if all nodes fail. */
+  async next<T extends Headers>(read: PageReader<T>): Promise<T | undefined> {
+    const race = { startAt: this.#turn, onFailure: this.#onFailure }
+    const { answer, errors, hasNothing } = await firstAnswer(this.http, this.#checked(read), race)
+    if (answer === undefined && !hasNothing) throw worstOf(errors)
+    if (answer !== undefined) this.#moveTo(answer)
+    return answer
+  }
+
+  /** Polls the nodes until one has an answer; undefined once `signal` aborts. */
+  async poll<T extends Pick<Headers, 'servedBy'>>(
+    read: PageReader<T>,
+    {
+      signal,
+      giveUp,
+      patience,
+    }: Pick<Race, 'patience'> & { signal: AbortSignal | undefined; giveUp: GiveUp },
+  ): Promise<T | undefined> {
+    const { nodes, sleep: pause } = this.http
+    const { answer } = await firstAnswer({ ...this.http, signal }, read, {
+      startAt: this.#turn,
+      patience,
+      onFailure: this.#onFailure,
+      betweenRounds: async ({ errors }, over) => {
+        const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
+        if (error !== undefined) throw error
+        await pause(this.#pollMs, over)
+      },
+    })
+    giveUp([])
+    if (answer !== undefined) this.#turn = nodes.indexOf(answer.servedBy)
+    return answer
+  }
+
+  /** Yields page after page until `signal` aborts. @throws ForkError, or the error from `giveUp`. */
+  async *follow<T extends Headers>(
+    read: PageReader<T>,
+    { signal, giveUp }: { readonly signal: AbortSignal | undefined; readonly giveUp: GiveUp },
+  ): AsyncGenerator<T> {
+    const stop = childOf(signal)
+    let failure: { readonly error: unknown } | undefined
+    const crossCheck = () =>
+      this.#crossCheckIfDue(stop.signal).catch((error: unknown) => {
+        failure = { error }
+        stop.abort()
+      })
+    const afterRound: GiveUp = (errors) => {
+      void crossCheck()
+      return giveUp(errors)
+    }
+    try {
+      for (;;) {
+        const page = await this.poll(this.#checked(read), { signal: stop.signal, giveUp: afterRound })
+        if (page !== undefined) {
+          this.#moveTo(page)
+          const wait = new AbortController()
+          void crossCheck().then(() => wait.abort())
+          await sleep(crossCheckWaitMs, wait.signal)
+        }
+        if (failure !== undefined) throw failure.error
+        if (page === undefined) return
+        yield page
+      }
+    } finally {
+      stop.abort()
+    }
+  }
+
+  /** Compares our latest block with the node's at that height or, if the node is behind, at its latest height.
+   *  @throws ForkError */
+  async compare(http: OneNode): Promise<void> {
+    const [head, recent] = [this.#head, new Map(this.#recent)]
+    if (head === undefined) return
+    const [oldest = head.height] = recent.keys()
+    const theirs =
+      (await this.#headers(http, { from: head.height, to: head.height })) ??
+      (await this.#headers(http, { from: oldest, limit: recentMax }))
+    if (theirs === undefined) return
+    const { height } = theirs.block.header
+    const ours = recent.get(height)
+    if (ours === undefined || ours === theirs.block.id) return
+    if (!this.#areQuorumAt(head.height + 1, theirs.block.finality.signers)) {
+      const sentence = `${http.node} has another history, signed by validators that have since left`
+      http.health.failed(http.node)
+      return this.#onFailure(new ClientError('bad-proof', sentence, { node: http.node }))
+    }
+    const first = ours === head.id ? head.proof : await this.#proofOf(height, ours, http.signal)
+    if (first === undefined) return
+    const { sets } = this.sets.attachTo(theirs.proof) as HeaderChainJson
+    const fork: ForkJson = { type: proofTypes.fork, first, second: lastOf(theirs), ...(sets && { sets }) }
+    if (!verifyFork({ trust: this.sets.trust, proof: fork }).ok) return
+    this.evidence = fork
+    throw new ForkError(height, fork)
+  }
+
+  /** Whether these validators could sign the block at `height`. Former ones must not be able to stop this client. */
+  #areQuorumAt(height: Height, signers: readonly number[]): boolean {
+    const { trust } = this.sets
+    const { powers, thresholds } = trust.sets.findLast(({ from }) => from <= height) ?? trust
+    return signers.reduce((sum, signer) => sum + (powers[signer] ?? 0), 0) >= thresholds.quorum
+  }
+
+  /** A node that sends a bad proof may be on a fork. */
+  #checked<T>(read: PageReader<T>): PageReader<T> {
+    return (http) =>
+      read(http).catch(async (error: unknown) => {
+        if (error instanceof ClientError && error.code === 'bad-proof') await this.compare(http)
+        throw error
+      })
+  }
+
+  #moveTo(page: Headers): void {
+    for (const { id, header } of page.headers.slice(-recentMax)) {
+      this.#recent.set(header.height, id)
+      this.#head = { height: header.height, id, proof: lastOf(page) }
+    }
+    this.#turn = this.http.nodes.indexOf(page.servedBy)
+  }
+
+  /** Cross-checks with the next node and then reads from it, because the current one may serve a fork, or be slow. */
+  async #crossCheckIfDue(signal: AbortSignal): Promise<void> {
+    const { nodes, health, now } = this.http
+    if (this.#head === undefined || now() - this.#crossCheckedAtMs < this.#crossCheckMs) return
+    const node = health.inOrder(nodes, this.#turn + 1).find((each) => each !== nodes[this.#turn])
+    if (node === undefined) return
+    this.#crossCheckedAtMs = Number.POSITIVE_INFINITY
+    try {
+      await this.compare(at(this.http, node, signal))
+      this.#turn = nodes.indexOf(node)
+    } finally {
+      this.#crossCheckedAtMs = now()
+    }
+  }
+
+  /** The finality proof of an earlier block that this client followed. */
+  async #proofOf(height: Height, id: BlockId, signal?: AbortSignal): Promise<FinalHeaderJson | undefined> {
+    const { answer } = await firstAnswer({ ...this.http, signal }, async (http) => {
+      const found = await this.#headers(http, { from: height, to: height })
+      return found?.block.id === id ? lastOf(found) : undefined
+    })
+    return answer
+  }
+
+  /** Undefined if the node fails. */
+  async #headers(http: OneNode, range: Parameters<typeof fetchHeaders>[2]): ReturnType<typeof fetchHeaders> {
+    try {
+      return await fetchHeaders(http, this.sets, range)
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      if (http.signal?.aborted) return undefined
+      http.health.failed(http.node)
+      this.#onFailure(error)
+      return undefined
+    }
+  }
+}
+
+/** The last header of a verified proof, with its finalization. */
+function lastOf({ proof }: Pick<Headers, 'proof'>): FinalHeaderJson {
+  const { headers, finalization } = proof as HeaderChainJson
+  return { header: headers.at(-1) ?? '', finalization }
+}
+
+/** Clamps the page size to an integer between 1 and the nodes' per-request limit. */
+function pageBlocksOf(count: number): number {
+  if (typeof count === 'number' && count >= 0) return Math.max(1, Math.floor(Math.min(count, rangeMax)))
+  throw new RangeError(`pageBlocks: expected a number of blocks, got ${String(count)}`)
+}

@@ -1,0 +1,44 @@
+// A namespace with signed, forged and unsigned messages, and nodes that freeze, for the tests of consumers.
+import { senderOfSeed, signMessage } from '../../src/client/index.ts'
+import { aMessage } from './chain-builder.ts'
+import { type ProvenChain, provenChain } from './proven-chain.ts'
+
+export const [ann, ben] = [1, 2].map((fill) => senderOfSeed(new Uint8Array(32).fill(fill)))
+
+/** Ann is revoked after block 3, and Ben is not listed. */
+export const sendersText = `version 2\n${ann.publicKey} Ann to=3\n`
+
+/** Seven blocks. The namespace `log` has six messages: 1/0, 1/2, 3/0, 3/1, 3/2 and 5/0. */
+export async function logChain(): Promise<ProvenChain> {
+  const chain = await provenChain()
+  const signed = (sender: typeof ann, text: string) =>
+    signMessage({
+      trust: chain.trust,
+      sender,
+      message: aMessage(text, { namespace: 'log', expiresAt: 100 }),
+    })
+  const other = (text: string) => aMessage(text, { namespace: 'other' })
+  const forged = { ...(await signed(ann, 'forged')), timestamp: 9 }
+  const blocks = [
+    [await signed(ann, 'one'), other('a'), aMessage('plain', { namespace: 'log' })],
+    [],
+    [await signed(ben, 'unlisted'), forged, await signed(ann, 'two')],
+    [other('b')],
+    [await signed(ann, 'revoked')],
+    [],
+    [other('c')],
+  ]
+  for (const messages of blocks) await chain.builder.addBlock({ messages })
+  return chain
+}
+
+/** A node in `frozen` accepts requests and never responds. Records them in `held`. */
+export function freezing(fetch: typeof globalThis.fetch, frozen: ReadonlySet<string>, held: string[] = []) {
+  return (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
+    if (!frozen.has(new URL(String(input)).origin)) return fetch(input, init)
+    held.push(String(input))
+    return new Promise((_, reject) =>
+      init?.signal?.addEventListener('abort', () => reject(init.signal?.reason)),
+    )
+  }
+}

@@ -1,0 +1,89 @@
+// Frozen and restarting nodes. The clients' timeouts are far above those of these tests.
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { Client, VerifiedClient } from '../../../src/client/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { ChainNode, fetchOf } from '../../support/chain-node.ts'
+import { freezing } from '../../support/consuming.ts'
+import { chainOf } from '../../support/proven-chain.ts'
+
+const chain = await chainOf([['log']])
+const textsAt = (node: ChainNode) => node.waiting.map(({ data }) => Buffer.from(data).toString())
+
+function twoNodes() {
+  const [a, b, frozen] = [new ChainNode(chain), new ChainNode(chain), new Set<string>()]
+  const fetch = freezing(fetchOf({ 'http://a': a, 'http://b': b }), frozen)
+  return { a, b, frozen, options: { nodes: ['http://a', 'http://b'], fetch, timeoutMs: Infinity } }
+}
+
+describe('with a frozen node', { concurrency: true, timeout: 20_000 }, () => {
+  test('a writer moves to the next node, and first resends what is not final', async () => {
+    const { b, frozen, options } = twoNodes()
+    const client = new Client(options)
+    await client.send(aMessage('one'))
+    frozen.add('http://a')
+    await client.send(aMessage('two'))
+    assert.deepEqual(textsAt(b), ['one', 'two'])
+  })
+
+  test('reads get the answer of the next node', async () => {
+    const { frozen, options } = twoNodes()
+    frozen.add('http://a')
+    const verified = new VerifiedClient({ ...options, trust: chain.trust })
+    const [status, page] = await Promise.all([
+      new Client(options).status(),
+      verified.namespace('log', { from: 1 }),
+    ])
+    assert.deepEqual([status.genesisHash, page.servedBy], [chain.trust.genesis.hash, 'http://b'])
+  })
+
+  test('a stream continues at the next node', async () => {
+    const event = `id: 1\nevent: block\ndata: {"height":1,"id":"b","time":1,"messages":[]}\n\n`
+    const headers = { 'content-type': 'text/event-stream' }
+    const serve = async (url) =>
+      String(url).includes('stream') ? new Response(event, { headers }) : Response.json({})
+    const client = new Client({ ...twoNodes().options, fetch: freezing(serve, new Set(['http://a'])) })
+    assert.equal((await Array.fromAsync(client.stream({ from: 1, to: 1 }))).length, 1)
+  })
+
+  test('a writer stays with a node that is only slow', async () => {
+    const { a, b, options } = twoNodes()
+    let probes = 0
+    const probed = Promise.withResolvers<void>()
+    const fetch = async (url, init) => {
+      if (init.method === 'POST') await probed.promise
+      else if (++probes === 3) probed.resolve()
+      return options.fetch(url, init)
+    }
+    await new Client({ ...options, fetch }).send(aMessage('one'))
+    assert.deepEqual([textsAt(a), textsAt(b)], [['one'], []])
+  })
+})
+
+test('a writer outlasts a restart of its only node, but does not wait for one that it never reached', async () => {
+  const { a, options } = twoNodes()
+  let [nowMs, upAtMs] = [0, 1]
+  const client = new Client({
+    nodes: ['http://a'],
+    fetch: (...request) => (nowMs < upAtMs ? Promise.reject(new Error('down')) : options.fetch(...request)),
+    now: () => nowMs,
+    sleep: async (ms) => {
+      nowMs += ms
+    },
+  })
+  await assert.rejects(client.send(aMessage('early')), { code: 'unreachable' })
+  nowMs = 1
+  await client.send(aMessage('before'))
+  upAtMs = 50_000
+  await assert.doesNotReject(client.send(aMessage('during')))
+  upAtMs = 200_000
+  await assert.rejects(client.send(aMessage('too long')), { code: 'unreachable' })
+  assert.deepEqual(textsAt(a), ['before', 'during'])
+})
+
+test('a first write fails at once if the node reaches no validator', async () => {
+  const problem = { type: 'urn:diseq:problem:no-validator', detail: 'No validator.' }
+  const fetch = async () => Response.json(problem, { status: 503 })
+  const client = new Client({ nodes: ['http://a'], fetch, sleep: () => assert.fail('it waits') })
+  await assert.rejects(client.send(aMessage('one')), { code: 'failed', status: 503 })
+})
