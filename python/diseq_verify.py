@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Verifies DISEQ's proofs offline. Written from docs/proofs.md alone; needs only Python 3.9 or later.
+"""Verifies DISEQ's proofs, by the rules of docs/proofs.md. Needs only Python 3.9 or later.
 
     diseq-verify GENESIS PROOF       prints what the proof proves, as JSON
     diseq-verify GENESIS SETS PROOF  the same from a checkpoint, or with the set chain for a bare proof
     diseq-verify audit --help        lists a namespace's messages and their senders, and checks that none is missing
+    diseq-verify follow --help       consumes a namespace from untrusted nodes; the only command that uses the network
 
 The exit code is 0 if everything holds, 1 if a check fails, and 2 for a wrong command line or an unreadable file.
 """
@@ -14,15 +15,21 @@ import hashlib
 import io
 import json
 import math
+import os
+import queue
 import re
+import stat
 import struct
 import sys
+import threading
 import unicodedata
 from collections import Counter, namedtuple
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache
+from time import monotonic
+from urllib.parse import unquote_to_bytes, urlencode
 
 
 class Refused(Exception):
@@ -210,6 +217,10 @@ def base64_of(value):
     return data
 
 
+def base64_text(data):
+    return base64.b64encode(data).decode()
+
+
 def namespace_of(value):
     demand(isinstance(value, str), 'malformed', 'expected text')
     try:
@@ -375,7 +386,7 @@ class ValidatorSet:
 
     def __init__(self, start, number, validators, eras, data, fault_model):
         self.start, self.number, self.validators, self.eras, self.hash = start, number, validators, eras, H(data)
-        self.powers = [each['power'] for each in validators]
+        self.data, self.powers = data, [each['power'] for each in validators]
         total = sum(self.powers)
         self.faulty = (total - 1) // (3 if fault_model == 'byzantine' else 2)
         self.quorum = total - self.faulty
@@ -457,6 +468,14 @@ class Trust:
         trust = self.with_sets([ValidatorSet(integer_of(start, height + 1), *content, data, model)])
         trust.checkpoint = block
         return trust
+
+    def checkpoint_at(self, block):
+        """The checkpoint of a verified block whose next validator set is known."""
+        following = self.set_at(block['height'] + 1)
+        return {
+            'type': 'diseq/1/checkpoint', 'genesis': self.hash.hex(), 'height': block['height'], 'id': block['id'].hex(),
+            'time': block['time'], 'from': following.start, 'set': base64_text(following.data),
+        }  # fmt: skip
 
     def signed(self, kind, data):
         return b'diseq/1/' + kind.encode() + b'\0' + self.hash + data
@@ -1156,9 +1175,7 @@ def run_audit(arguments):
     parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='its first block (default: 1)')
     parser.add_argument('--json', action='store_true', help='print a line of JSON per entry, with the content in hex')
     options = parser.parse_args(arguments)
-    # An unset shell variable must not switch a check off.
-    for name in ('genesis', 'senders', 'checkpoint'):
-        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name)
+    demand_file_names(options, 'genesis', 'senders', 'checkpoint')
     trust = read_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
     checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
@@ -1208,6 +1225,267 @@ def content_text(digits):
         return '0x' + digits
 
 
+# --- The consumer (docs/protocol.md, section 10) ------------------------------------------------------------------
+
+PAGE_BLOCKS = 200
+HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
+# How long a node that failed is asked last, and how long all nodes may send only invalid responses.
+DEMOTION_SECONDS = INVALID_SECONDS = 30
+PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
+
+# `trust` has the validator set after each header; `contents` are the proof's `blocks`.
+Page = namedtuple('Page', 'trust headers contents')
+
+
+class Node:
+    """An untrusted node. Its URL may have USER:PASSWORD@, which no error shows."""
+
+    def __init__(self, url, token=None):
+        parts = re.fullmatch(r'(https?://)(?:([^/]*)@)?([^@\s?#]+?)/*', url.strip())
+        demand(parts, 'malformed', 'node: expected a URL such as http://127.0.0.1:8080')
+        scheme, login, rest = parts.groups()
+        demand(not (login and token) and re.fullmatch('[!-~]*', token or ''), 'malformed', 'expected one token, or a password')
+        basic = login and 'Basic ' + base64_text(unquote_to_bytes(login if ':' in login else login + ':'))
+        self.url, self.authorization, self.failed_at = scheme + rest, basic or (token and 'Bearer ' + token), -math.inf
+
+    def get(self, trust, path, **query):
+        """The parsed response; None for 404."""
+        # Imported late, so that the offline commands load no network code.
+        from http.client import HTTPException
+        from urllib.request import HTTPError, Request, urlopen
+
+        request = Request('%s/v1/%s?%s' % (self.url, path, urlencode(query)), headers={'cache-control': 'max-age=0'})
+        if self.authorization:
+            request.add_unredirected_header('authorization', self.authorization)
+        try:
+            try:
+                reply = urlopen(request, timeout=TIMEOUT_SECONDS)
+            except HTTPError as error:
+                reply = error
+            with reply:
+                body = reply.read(64 * 2**20 + 1)
+        except (OSError, HTTPException, ValueError) as error:
+            raise Refused('unreachable', printable(str(getattr(error, 'reason', error)))) from None
+        status, own = reply.getcode(), trust.hash.hex()
+        demand(reply.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
+        demand(status != 410, 'pruned', 'it no longer has block %s' % query.get('from'))
+        demand(status not in (401, 403), 'denied', 'HTTP %d' % status)
+        demand(status < 500 and status != 429, 'unreachable', 'HTTP %d' % status)
+        demand(status in (200, 404), 'bad-reply', 'HTTP %d' % status)
+        return parse_json(body.decode(errors='replace')) if status == 200 else None
+
+    def page(self, trust, namespace, first, last):
+        """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
+        query = {'namespace': namespace, 'from': first, 'limit': min(PAGE_BLOCKS, last - first + 1)}
+        proof = self.get(trust, 'namespace-proofs', **query)
+        if proof is None:
+            return None
+        kind, name, headers, _, contents = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
+        headers = [decode_header(base64_of(each)) for each in list_of(headers, query['limit'])]
+        is_asked = kind == 'diseq/1/namespace-proof' and name == namespace and headers and headers[0]['height'] == first
+        demand(is_asked, 'other-range', 'it is not the proof that was requested')
+        end = headers[-1]
+        while trust.newest.hash != end['nextValidatorsHash'] or any(
+            each['validatorsHash'] != trust.set_at(max(first, each['height'])).hash for each in headers
+        ):
+            chain = self.get(trust, 'validators/sets', after=max(trust.newest.start - 1, trust.checkpoint['height']))
+            demand(chain is not None, 'other-validators', 'it cannot prove the validator sets up to block %d' % end['height'])
+            links = list_of(fields(chain, ['type', 'links'])[1], 1_000)
+            trust = follow_links(trust, [each for each in links if height_of_link(each) <= end['height']], 0)
+        verify_namespace(trust, proof)
+        return Page(trust, headers, contents)
+
+
+def height_of_link(link):
+    return decode_header(base64_of(fields(link, ['header', 'finalization', 'set'])[0]))['height']
+
+
+def first_answer(nodes, ask, on_failure):
+    """Polls until `ask(node, is_over)` has an answer. Gives up only if no node can help."""
+    results, running, errors, over, invalid_since = queue.SimpleQueue(), [], {}, threading.Event(), math.inf
+
+    def attempt(node):
+        try:
+            results.put((node, ask(node, over.is_set)))
+        except Exception as error:
+            results.put((node, error))
+
+    try:
+        while True:
+            # None stands for the pause between two rounds.
+            for asked in [*sorted(nodes, key=lambda node: monotonic() - node.failed_at < DEMOTION_SECONDS), None]:
+                if asked in running:
+                    continue
+                if asked:
+                    running.append(asked)
+                    errors.pop(asked, None)
+                    threading.Thread(target=attempt, args=[asked], daemon=True).start()
+                deadline = monotonic() + (HEDGE_SECONDS if asked else POLL_SECONDS)
+                while asked is None or asked in running:
+                    try:
+                        node, result = results.get(timeout=max(0, deadline - monotonic()))
+                    except queue.Empty:
+                        break
+                    if isinstance(result, Refused):
+                        errors[node], node.failed_at = result, monotonic()
+                        on_failure(node.url, result)
+                    elif isinstance(result, Exception):
+                        raise result
+                    elif result is not None:
+                        for loser in running[: running.index(node)]:
+                            loser.failed_at = monotonic()
+                        return result
+                    running.remove(node)
+            reasons = {error.args[0] for error in errors.values()}
+            is_hopeless = len(errors) == len(nodes) and 'unreachable' not in reasons
+            invalid_since = min(invalid_since, monotonic()) if is_hopeless else math.inf
+            if is_hopeless and (reasons <= PERMANENT or monotonic() - invalid_since >= INVALID_SECONDS):
+                with naming('every node failed'), naming(nodes[0].url):
+                    raise errors[nodes[0]]
+    finally:
+        over.set()
+
+
+def start_cursor(trust, namespace, first, checkpoint):
+    first = max(1, integer_of(first, MAX_INTEGER))
+    if checkpoint is None or checkpoint['height'] >= first:
+        checkpoint = trust.checkpoint_at({'height': 0, 'id': trust.hash, 'time': trust.genesis['time']})
+    position = {'from': first, 'number': 1, 'next': {'height': first, 'index': 0}}
+    return {'type': 'diseq/1/cursor', 'namespace': namespace, **position, 'checkpoint': checkpoint}
+
+
+def demand_cursor(trust, namespace, cursor):
+    kind, name, first, number, following, own = fields(cursor, ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'])
+    demand(kind == 'diseq/1/cursor', 'other-type')
+    anchor = trust.with_checkpoint(own).checkpoint
+    first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
+    demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
+    demand(name == namespace, 'other-namespace', 'it is of %s' % quoted(str(name)))
+
+
+def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None):
+    """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
+    transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
+    `cursor` and `checkpoint` are parsed JSON. Raises Refused."""
+    nodes = [each if isinstance(each, Node) else Node(each) for each in nodes]
+    demand(nodes, 'malformed', 'expected at least one node')
+    pinned = None if checkpoint is None else trust.with_checkpoint(checkpoint).checkpoint
+    with naming('namespace'):
+        namespace_of(namespace)
+    cursor = start_cursor(trust, namespace, first, checkpoint) if cursor is None else cursor
+    with naming('cursor'):
+        demand_cursor(trust, namespace, cursor)
+        anchor = trust.with_checkpoint(cursor['checkpoint'])
+        if pinned and pinned['height'] == anchor.checkpoint['height']:
+            demand(pinned['id'] == anchor.checkpoint['id'], 'other-history', "its block is not the checkpoint's")
+    start = max(cursor['from'], anchor.checkpoint['height'] + 1)
+    if pinned and anchor.checkpoint['height'] < pinned['height'] < start:
+        anchor = trust.with_checkpoint(checkpoint)
+    # The heights and ids of trusted blocks ahead, the nearest last.
+    pins = [(pinned['height'], pinned['id'])] if pinned and pinned['height'] >= start else []
+
+    while cursor['next']['height'] <= last:
+        # The defaults bind this round's values, because a slow node's thread outlives the round.
+        def ask(node, is_over, anchor=anchor, start=start, pin=pins[-1] if pins else None):
+            page = node.page(anchor, namespace, start, min(last, pin[0]) if pin else last)
+            if page is None or pin is None:
+                return page and (page, [])
+            # Former validators could have signed the page, so the node must link it to the trusted block (N4).
+            later, ends = page, []
+            while later.headers[-1]['height'] < pin[0]:
+                end = later.headers[-1]
+                after = trust.with_checkpoint(later.trust.checkpoint_at(end))
+                later = None if is_over() else node.page(after, namespace, end['height'] + 1, pin[0])
+                if later is None:
+                    return None
+                ends.append((later.headers[-1]['height'], later.headers[-1]['id']))
+            demand(later.headers[-1]['id'] == pin[1], 'other-history', 'its blocks do not lead to the checkpoint')
+            return page, ends
+
+        page, ends = first_answer(nodes, ask, on_failure or (lambda url, refusal: None))
+        pins[-1:] = reversed(ends)
+        for item in items_of(page, cursor, senders):
+            cursor = item['cursor']
+            yield copy.deepcopy(item)
+        anchor, start = trust.with_checkpoint(cursor['checkpoint']), cursor['checkpoint']['height'] + 1
+
+
+def items_of(page, cursor, senders):
+    """The items of a page that follow the cursor. The page may begin earlier."""
+    trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
+    for header, content in zip(page.headers, page.contents):
+        height, messages, checkpoint = header['height'], content.get('messages', []), trust.checkpoint_at(header)
+        for each in messages:
+            index, encoded = each['index'], base64_of(each['message'])
+            if (height, index) < unread:
+                continue
+            message, verdict = decode_message(encoded, trust.message_bytes), judge_sender(trust, senders, encoded, height)
+            item = {'number': cursor['number'], 'height': height, 'index': index}
+            if 'reason' in verdict and senders is not None:
+                item = {'kind': 'skipped', **item, **verdict}
+            else:
+                signed = {} if 'reason' in verdict else {**verdict, 'content': bytes.fromhex(verdict['content'])}
+                item = {'kind': 'message', **item, 'time': header['time'], **message, 'id': message['id'].hex(), **signed}
+            cursor = {**cursor, 'number': cursor['number'] + 1, 'next': {'height': height, 'index': index + 1}}
+            if each is messages[-1]:
+                cursor.update(next={'height': height + 1, 'index': 0}, checkpoint=checkpoint)
+            yield {**item, 'cursor': cursor}
+        cursor = {**cursor, 'checkpoint': checkpoint}
+    if cursor['next']['height'] <= height:
+        cursor['next'] = {'height': height + 1, 'index': 0}
+    yield {'kind': 'progress', 'height': height, 'time': header['time'], 'cursor': cursor}
+
+
+def run_follow(arguments):
+    description = 'Prints the items of a namespace as JSON, like "diseq follow --light --items", verified and without gaps.'
+    parser = argparse.ArgumentParser(prog='diseq-verify follow', description=description)
+    parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
+    parser.add_argument('--namespace', required=True, metavar='NAME')
+    parser.add_argument('--node', required=True, action='append', metavar='URL', help='repeat it to fail over between nodes')
+    parser.add_argument('--cursor', metavar='FILE', help='resume from this file if it exists, and update it after each page')
+    parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
+    parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
+    parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='without a cursor: the first block')
+    parser.add_argument('--to', dest='last', type=int, default=math.inf, metavar='HEIGHT', help='stop after this block')
+    options = parser.parse_args(arguments)
+    demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint')
+    token = os.environ.get('DISEQ_TOKEN', '').strip()
+    demand(not token or len(options.node) == 1, 'malformed', 'DISEQ_TOKEN is for one node, but there are several')
+    reported = {}
+
+    def report(url, refusal):
+        if monotonic() - reported.get((url, refusal.args[0]), -math.inf) >= 60:
+            reported[url, refusal.args[0]] = monotonic()
+            print('diseq-verify: %s' % ': '.join(part for part in [url, *refusal.args] if part), file=sys.stderr)
+
+    def read_object(text):
+        value = parse_json(text)
+        demand(isinstance(value, dict), 'malformed', 'expected an object')
+        return value
+
+    trust = read_file(options.genesis, read_genesis)
+    senders = options.senders and read_file(options.senders, read_senders)
+    checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
+    cursor = read_file(options.cursor, read_object) if options.cursor and os.path.lexists(options.cursor) else None
+    nodes = [Node(url, token) for url in options.node]
+    for item in consume(trust, nodes, options.namespace, cursor, options.first, options.last, senders, checkpoint, report):
+        print(json.dumps(item, separators=(',', ':'), default=base64_text))
+        if item['kind'] == 'progress':
+            sys.stdout.flush()
+            if options.cursor:
+                save_cursor(options.cursor, item['cursor'])
+
+
+def save_cursor(path, cursor):
+    """The file never runs ahead of the output, even after a power failure."""
+    if stat.S_ISREG(os.fstat(1).st_mode):
+        os.fsync(1)
+    with open(path + '.new', 'w') as file:
+        print(json.dumps(cursor), file=file, flush=True)
+        os.fsync(file.fileno())
+    os.replace(path + '.new', path)
+
+
 # --- Files and the command line -----------------------------------------------------------------------------------
 
 
@@ -1230,6 +1508,12 @@ def open_text(path):
             yield io.TextIOWrapper(file, 'utf-16' if is_utf16 else 'utf-8-sig')
         except UnicodeError:
             raise Refused('malformed', 'not a text file') from None
+
+
+def demand_file_names(options, *names):
+    """An unset shell variable must not switch a check off."""
+    for name in names:
+        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name)
 
 
 def read_file(path, parse):
@@ -1276,6 +1560,8 @@ def main(arguments):
     try:
         if arguments[:1] == ['audit']:
             run_audit(arguments[1:])
+        elif arguments[:1] == ['follow']:
+            run_follow(arguments[1:])
         elif len(arguments) in (2, 3):
             run_verify(*arguments)
         elif arguments in (['--help'], ['-h']):
@@ -1288,6 +1574,8 @@ def main(arguments):
         parts = [*getattr(refusal, 'places', []), 'refused', *refusal.args]
         print('diseq-verify: %s' % ': '.join(part for part in parts if part), file=sys.stderr)
         return 1
+    except KeyboardInterrupt:
+        return 130
     except OSError as error:
         print('diseq-verify: %s: %s' % (error.filename or 'output', error.strerror), file=sys.stderr)
         return 2

@@ -99,6 +99,7 @@ test('the examples run', async (t) => {
       assert.equal(await start(/diseq send/).ended, 0)
       await counter.waitForOutput(new RegExp(`counter ${expected}$`, 'm'))
     }
+    await start(/replicate\.ts/).waitForOutput(/^stored message 6 /m)
     chat.process.stdin?.write('one\u2028line\n')
     await chat.waitForOutput(/ann: one line$/m)
     assert.equal(await start(/^curl/).ended, 0)

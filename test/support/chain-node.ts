@@ -70,6 +70,10 @@ export class ChainNode extends FakeNode {
     return this.#textOf(await this.chain.maker.headers(range))
   }
 
+  override async setChain(after: number): Promise<ProofText> {
+    return this.#textOf(await this.chain.maker.sets(after))
+  }
+
   override receipt(ids: readonly MessageId[]): string {
     return this.#textOf(this.chain.maker.receipt(ids)) ?? ''
   }

@@ -1,21 +1,24 @@
 // A namespace with signed, forged and unsigned messages, and nodes that freeze, for the tests of consumers.
 import { senderOfSeed, signMessage } from '../../src/client/index.ts'
 import { aMessage } from './chain-builder.ts'
+import { powerChange } from './power-change.ts'
 import { type ProvenChain, provenChain } from './proven-chain.ts'
 
-export const [ann, ben] = [1, 2].map((fill) => senderOfSeed(new Uint8Array(32).fill(fill)))
+export const ann = senderOfSeed(new Uint8Array(32).fill(1))
+export const ben = senderOfSeed(new Uint8Array(32).fill(2))
 
 /** Ann is revoked after block 3, and Ben is not listed. */
 export const sendersText = `version 2\n${ann.publicKey} Ann to=3\n`
 
-/** Seven blocks. The namespace `log` has six messages: 1/0, 1/2, 3/0, 3/1, 3/2 and 5/0. */
+/** Seven blocks. The namespace `log` has six messages: 1/0, 1/2, 3/0, 3/1, 3/2 and 5/0. Block 4 is the first of another
+ *  validator set, and block 6 the first of a third. */
 export async function logChain(): Promise<ProvenChain> {
   const chain = await provenChain()
   const signed = (sender: typeof ann, text: string) =>
     signMessage({
       trust: chain.trust,
       sender,
-      message: aMessage(text, { namespace: 'log', expiresAt: 100 }),
+      message: { ...aMessage(text, { namespace: 'log' }), expiresAt: 100 },
     })
   const other = (text: string) => aMessage(text, { namespace: 'other' })
   const forged = { ...(await signed(ann, 'forged')), timestamp: 9 }
@@ -28,7 +31,12 @@ export async function logChain(): Promise<ProvenChain> {
     [],
     [other('c')],
   ]
-  for (const messages of blocks) await chain.builder.addBlock({ messages })
+  const changes: Record<number, number[]> = { 2: [2, 1, 1, 1], 4: [2, 2, 1, 0] }
+  for (const [at, messages] of blocks.entries()) {
+    const powers = changes[at + 1]
+    const change = powers === undefined ? [] : [powerChange(chain.builder, powers)]
+    await chain.builder.addBlock({ messages: [...messages, ...change] })
+  }
   return chain
 }
 

@@ -78,7 +78,8 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     const namespaces = namespacesOf(request.query)
     requireChain(genesisHash, ports.status().genesisHash)
     const last = request.headers['last-event-id'] || lastEventId
-    const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
+    const sinceMs = since === undefined ? undefined : timeOf(since)
+    const sinceHeight = sinceMs === undefined ? undefined : await ports.heightAt(sinceMs)
     const start = Math.max(startOf(last, from) ?? sinceHeight ?? ports.tipHeight() + 1, sinceHeight ?? 0)
     const to = request.query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(request.query.to)
     if (start > to) return reply.code(204).send()
@@ -92,7 +93,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     // The client may have disconnected during the search for `since`.
     if (raw === undefined || raw.destroyed) return reply
     const sink = sinkOf(raw)
-    const forget = [readers.add(sink, { from: start, to, namespaces })]
+    const forget = [readers.add(sink, { from: start, to, since: sinceMs ?? 0, namespaces })]
     if (request.query.pending === 'true') forget.push(pending.add(sink, namespaces))
     raw.once('close', () => {
       for (const end of forget) end()

@@ -13,6 +13,8 @@ export interface StreamEvent {
   readonly bytes: Buffer
   /** The block has no messages in the namespaces, so the event only advances the reader's position. */
   readonly isQuiet: boolean
+  /** The block's time; 0 for genesis. */
+  readonly time: number
 }
 
 /** Cache size for events that several readers need at about the same time. */
@@ -91,10 +93,10 @@ function keyOf(height: Height, namespaces: Namespaces): string {
 }
 
 function eventOf(view: BlockView, height: Height, namespaces: Namespaces): StreamEvent {
-  if (namespaces === undefined) return { bytes: encode(height, 'block', blockText(view)), isQuiet: false }
-  const text = namespacesText(view, height, namespaces)
-  if (text === undefined) return { bytes: Buffer.from(`id: ${height}\n\n`), isQuiet: true }
-  return { bytes: encode(height, 'block', text), isQuiet: false }
+  const time = view.kind === 'genesis' ? 0 : view.block.header.time
+  const text = namespaces === undefined ? blockText(view) : namespacesText(view, height, namespaces)
+  if (text === undefined) return { bytes: Buffer.from(`id: ${height}\n\n`), isQuiet: true, time }
+  return { bytes: encode(height, 'block', text), isQuiet: false, time }
 }
 
 /** Characters that some languages treat as line terminators. JSON already escapes the others. */

@@ -43,6 +43,8 @@ interface Reader {
   next: Height
   /** Its stream ends after this height. */
   readonly to: Height
+  /** Blocks before this time are skipped. */
+  readonly since: number
   /** Events in its connection's buffer. */
   readonly held: Set<StreamEvent>
   heldBytes: number
@@ -123,8 +125,9 @@ export class StreamReaders {
     {
       from,
       to = Number.POSITIVE_INFINITY,
+      since = 0,
       namespaces,
-    }: { from: Height; to?: Height; namespaces: Namespaces },
+    }: { from: Height; to?: Height; since?: number; namespaces: Namespaces },
   ): () => void {
     const movedAt = this.#source.now()
     const reader: Reader = {
@@ -132,6 +135,7 @@ export class StreamReaders {
       namespaces,
       next: from,
       to,
+      since,
       held: new Set(),
       heldBytes: 0,
       movedAt,
@@ -223,7 +227,7 @@ export class StreamReaders {
 
   #give(reader: Reader, event: StreamEvent): void {
     reader.next += 1
-    if (event.isQuiet) {
+    if (event.isQuiet || event.time < reader.since) {
       // The next heartbeat carries the position, which keeps sparse namespaces cheap.
       reader.isPositionUnreported = true
       return

@@ -149,6 +149,14 @@ test('a stream of a namespace skips the blocks without it, and ends after its la
   assert.deepEqual(await heights({ since: timeOf(30), to: 20 }), [])
 })
 
+test('a stream since a future time skips the blocks that become final before it', async (t) => {
+  const { listen, node } = await aServer(t)
+  // As if the request had arrived before block 3.
+  node.heightAt = async () => 3
+  const reply = await fetch(`${await listen()}/v1/stream?since=${timeOf(6)}&to=7`)
+  assert.deepEqual((await reply.text()).match(/\d+(?=\nevent: block)/g), ['6', '7'])
+})
+
 test('diseq follow stops at a height or at the latest block, and starts at the oldest or at a time', async (t) => {
   const { listen, builder } = await aServer(t)
   const node = await listen()

@@ -36,6 +36,7 @@ test('a consumer numbers the messages, names valid signers, and reports progress
     items.flatMap(({ kind, height }) => (kind === 'progress' ? [height] : [])),
     [3, 6, 7],
   )
+  assert.deepEqual([...new Set(items.map(({ cursor }) => cursor.checkpoint.from))], [1, 4, 6])
   assert.deepEqual(placesOf(await all({ from: 3, to: 4 })), ['1 3/0', '2 3/1', '3 3/2'])
 })
 
