@@ -12,8 +12,8 @@ interface Line {
 export const lineBytesMax = 16 * 1024 * 1024
 
 /** Yields a stream's lines with their numbers. Lines are yielded in groups as they arrive, so that slow input is not
- *  delayed. A line ends with LF, CRLF or CR (optional on the last line), and trailing whitespace is trimmed.
- *  @throws UsageError for a line that is not text, or longer than `lineBytesMax`. */
+ *  delayed. A line ends with LF, CRLF or CR (optional on the last line), and trailing spaces are trimmed.
+ *  @throws UsageError for a line that is not text, or longer than `lineBytesMax`, after yielding all lines before it. */
 export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Line[]> {
   let encoding: TextEncoding | undefined
   let parts: Uint8Array[] = []
@@ -40,15 +40,14 @@ export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator
       const bytes = Buffer.concat(parts)
       parts = [bytes.subarray(end)]
       sizeBytes = bytes.length - end
-      yield lines.split(bytes.subarray(0, end), encoding)
+      yield* lines.split(bytes.subarray(0, end), encoding)
     }
     if (sizeBytes > lineBytesMax) throw lines.tooLong()
   }
   const rest = Buffer.concat(parts)
   if (rest.length === 0) return
   const form = encoding === undefined ? encodingOf(rest) : { encoding, markBytes: 0 }
-  const last = lines.split(rest.subarray(form.markBytes), form.encoding)
-  if (last.length > 0) yield last
+  yield* lines.split(rest.subarray(form.markBytes), form.encoding)
 }
 
 /** All bytes of a stream. @throws UsageError if there are more than `maxBytes`. */
@@ -70,21 +69,38 @@ class LineSplitter {
   #line = 0
   #endedWithCr = false
 
+  tooLong(): UsageError {
+    return new UsageError(`standard input, line ${this.#line + 1}: longer than ${lineBytesMax} bytes`)
+  }
+
   /** @param bytes complete lines, or the final line. */
-  split(bytes: Uint8Array, encoding: TextEncoding): Line[] {
-    const decoded = decodeAs(bytes, encoding, this.#line + 1)
-    if (!decoded.ok) throw new UsageError(`standard input: ${decoded.reason}; use --file to send raw bytes`)
-    const { value } = decoded
+  *split(bytes: Uint8Array, encoding: TextEncoding): Generator<Line[]> {
+    const whole = decodeAs(bytes, encoding, this.#line + 1)
+    if (whole.ok) return yield this.#linesIn(whole.value)
+    // Yield the lines before the bad one, unless the input is an archive or document that only starts like text.
+    if (!whole.reason.startsWith('not text')) yield this.#validLinesIn(bytes, encoding)
+    throw new UsageError(`standard input: ${whole.reason}; use --file to send raw bytes`)
+  }
+
+  #validLinesIn(bytes: Uint8Array, encoding: TextEncoding): Line[] {
+    const unit = unitBytesOf[encoding]
+    let text = ''
+    for (let start = 0, at = 0; at < bytes.length; at += unit) {
+      if (!isLineBreak(bytes, at, encoding)) continue
+      const line = decodeAs(bytes.subarray(start, at + unit), encoding)
+      if (!line.ok) break
+      text += line.value
+      start = at + unit
+    }
+    return this.#linesIn(text)
+  }
+
+  #linesIn(value: string): Line[] {
     const text = this.#endedWithCr && value.startsWith('\n') ? value.slice(1) : value
     this.#endedWithCr = value.endsWith('\r')
     const texts = text.split(/\r\n|\n|\r/)
     if (texts.at(-1) === '') texts.pop()
-    // Editors and spreadsheets leave unintended trailing whitespace.
     return texts.map((each) => ({ text: trimTrailingSpaces(each), line: ++this.#line }))
-  }
-
-  tooLong(): UsageError {
-    return new UsageError(`standard input, line ${this.#line + 1}: longer than ${lineBytesMax} bytes`)
   }
 }
 
@@ -102,17 +118,21 @@ function lastLineEnd(chunk: Uint8Array, encoding: TextEncoding, before: number):
   if (unit === 1) return Math.max(chunk.lastIndexOf(0x0a), chunk.lastIndexOf(0x0d)) + 1
   // A line break that straddles two chunks is picked up with the next line break.
   const first = (unit - (before % unit)) % unit
-  for (let at = first + unit * Math.floor((chunk.length - first) / unit) - unit; at >= first; at -= unit) {
-    const code = encoding.endsWith('LE') ? chunk[at] : chunk[at + unit - 1]
-    const zeros = chunk.subarray(at, at + unit).filter((byte) => byte === 0).length
-    if (zeros === unit - 1 && (code === 0x0a || code === 0x0d)) return at + unit
-  }
+  for (let at = first + unit * Math.floor((chunk.length - first) / unit) - unit; at >= first; at -= unit)
+    if (isLineBreak(chunk, at, encoding)) return at + unit
   return 0
 }
 
-const spaces = ' \t\u00a0'
+function isLineBreak(bytes: Uint8Array, at: number, encoding: TextEncoding): boolean {
+  const unit = unitBytesOf[encoding]
+  const code = encoding.endsWith('LE') ? bytes[at] : bytes[at + unit - 1]
+  if (code !== 0x0a && code !== 0x0d) return false
+  return bytes.subarray(at, at + unit).filter((byte) => byte === 0).length === unit - 1
+}
 
-/** Other whitespace, such as U+2028, may be part of a message. */
+const spaces = ' \u00a0'
+
+/** Editors leave these unintentionally. Other whitespace is data: a trailing tab is an empty column of TSV. */
 function trimTrailingSpaces(text: string): string {
   let end = text.length
   while (end > 0 && spaces.includes(text.charAt(end - 1))) end -= 1

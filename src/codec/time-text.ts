@@ -2,9 +2,15 @@
 import type { TimeMs } from '../types/index.ts'
 import type { Decoded } from './reader.ts'
 
-/** Accepts a space for `+`, because URL query decoding turns `+` into a space. */
+/** ISO 8601, with or without separators. Accepts a space for `+`, because URL query decoding turns `+` into a space. */
 const dateTime =
-  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(Z|UTC|[-+ ]\d\d(?::?\d\d)?)?$/i
+  /^(\d{4})-?(\d\d)-?(\d\d)(?:[T ]?(\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?)? ?(Z|UTC|[-+ ]\d\d(?::?\d\d)?)?$/i
+/** Digits that spell a year, or a date in any usual order with an optional time of day. As milliseconds they would be
+ *  before 2001 or after 2286; the years between have 13 digits, and these have an even number. */
+const [year, month, day] = ['(?:19|2\\d)\\d\\d', '(?:0[1-9]|1[0-2])', '(?:0[1-9]|[12]\\d|3[01])']
+const digitsOfDate = new RegExp(
+  `^(?:${year}${month}?|(?:(?:${year}|\\d\\d)${month}${day}|(?:${day}${month}|${month}${day})${year})(?:[0-2]\\d(?:[0-5]\\d){0,2})?)$`,
+)
 const example = '2030-01-31T12:00:00Z'
 
 /** Accepts RFC 3339 with a time zone, or milliseconds since the Unix epoch. An error's reason is worded so that the
@@ -13,14 +19,16 @@ export function parseTime(input: string): Decoded<TimeMs> {
   const text = input.trim()
   if (/^\d{10}$/.test(text))
     return refused('this looks like seconds; expected milliseconds since the Unix epoch')
+  if (digitsOfDate.test(text))
+    return refused(`this looks like a date; write it with a time of day and a time zone, as in ${example}`)
   if (/^\d{1,15}$/.test(text)) return { ok: true, value: Number(text) }
-  const [, date, minutes, seconds = '00', fraction = '', zone] = dateTime.exec(text) ?? []
-  if (date === undefined)
+  const [, yyyy, mm, dd, hours, minutes, seconds = '00', fraction = '', zone] = dateTime.exec(text) ?? []
+  if (yyyy === undefined)
     return refused(`expected a time such as ${example}, or milliseconds since the Unix epoch`)
   if (minutes === undefined) return refused(`expected a time of day and a time zone too, as in ${example}`)
   if (zone === undefined)
     return refused('the time zone is missing; append Z for UTC, or an offset such as +01:00')
-  const local = `${date}T${minutes}:${seconds}.${fraction.padEnd(3, '0').slice(0, 3)}`
+  const local = `${yyyy}-${mm}-${dd}T${hours}:${minutes}:${seconds}.${fraction.padEnd(3, '0').slice(0, 3)}`
   const digits = zone.replace(/\D/g, '').padEnd(4, '0')
   const value = Date.parse(
     `${local}${zone.startsWith('-') ? '-' : '+'}${digits.slice(0, 2)}:${digits.slice(2)}`,

@@ -14,7 +14,9 @@ import {
 } from '../command.ts'
 import { exitCodes, UsageError } from '../errors.ts'
 import { formatText, plural } from '../format.ts'
+import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
+import { InputPosition } from './send/input-position.ts'
 import { arrivalsOf, groupsOf } from './send/message-input.ts'
 import { Named, RetryingClient } from './send/retrying-client.ts'
 
@@ -50,7 +52,7 @@ export function addSendCommand(program: Command, context: Context): void {
   command
     .argument(
       '[data...]',
-      'one message per argument; or "-" to read one per line from standard input, ignoring trailing whitespace and empty lines',
+      'one message per argument; or "-" to read one per line from standard input, ignoring trailing spaces and empty lines',
     )
     .option(
       '--node <url>',
@@ -113,8 +115,9 @@ async function send(data: readonly string[], options: Options, context: Context)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
   const client = new RetryingClient({ nodes, fanout, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
+  const position = new InputPosition()
   const unsigned = groupsOf(
-    arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal),
+    arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal, position),
     toMessage,
   )
   const sealing =
@@ -133,8 +136,10 @@ async function send(data: readonly string[], options: Options, context: Context)
   let count = 0
   let lost = 0
   const endNotes = isFinalAwaited ? reportUnready(nodes, terminal) : () => undefined
+  const endWatch = data[0] === '-' ? noteInterruption(position, terminal) : () => undefined
   try {
-    for await (const states of client.sendMany(groups, { isFinalAwaited, waitTimeoutMs })) {
+    for await (const states of client.sendUntilRejected(groups, { isFinalAwaited, waitTimeoutMs })) {
+      position.noteAccepted(states.length)
       for (const state of states) {
         const { placement, problem } = (state.state === 'final' && (await sealing?.check(state))) || {}
         terminal.print(options.json ? JSON.stringify({ ...state, placement }) : lineOf(state))
@@ -150,12 +155,16 @@ async function send(data: readonly string[], options: Options, context: Context)
       if (count >= manyMessages)
         terminal.progress(`${plural(count, 'message')} ${isFinalAwaited ? 'final' : 'accepted'}`)
     }
+  } catch (error) {
+    throw position.explain(error, { isOrdered: options.spread !== true })
   } finally {
     endNotes()
+    endWatch()
   }
   if (count === 0) throw new UsageError('no messages on standard input; nothing was sent')
   if (count >= manyMessages)
     terminal.note(`${plural(count, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`)
+  if (position.emptyCount > 0) terminal.note(`Skipped ${plural(position.emptyCount, 'empty line')}.`)
   if (duplicates.count > 0)
     terminal.note(
       `diseq: duplicate, sequenced only once: message${duplicates.count === 1 ? '' : 's'} ${duplicates} (use --unique to send identical messages separately)`,
@@ -171,6 +180,19 @@ async function send(data: readonly string[], options: Options, context: Context)
       `diseq: ${why}: ${open}; accepted and still pending. Check with "diseq proof ID", or raise --wait-timeout`,
     )
     context.exitCode = exitCodes.failed
+  }
+}
+
+/** Says where to resume if a signal, or a failure of standard output, ends the process before the result is called. */
+function noteInterruption(position: InputPosition, terminal: Terminal): () => void {
+  let isOver = false
+  terminal.exitOnSignal?.()
+  terminal.onExit?.(() => {
+    const hint = isOver ? undefined : position.resumeHint({ isCertain: false })
+    if (hint !== undefined) terminal.note(`diseq: interrupted. ${hint}`)
+  })
+  return () => {
+    isOver = true
   }
 }
 

@@ -5,7 +5,9 @@ import { runCli } from '../../../src/cli/program.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { fetchOf } from '../../support/chain-node.ts'
 
-async function run(node: FakeNode, test: TestContext, ...args: string[]) {
+const run = (node: FakeNode, test: TestContext, ...args: string[]) => pipe(node, test, [], ...args)
+
+async function pipe(node: FakeNode, test: TestContext, chunks: Iterable<Uint8Array>, ...args: string[]) {
   const fetch = fetchOf({ 'http://127.0.0.1:8080': node })
   const mocked = test.mock.method(globalThis, 'fetch', fetch)
   const out: string[] = []
@@ -15,7 +17,9 @@ async function run(node: FakeNode, test: TestContext, ...args: string[]) {
     print: (line) => out.push(line),
     note: (line) => err.push(line),
     progress: () => undefined,
-    async *input() {},
+    async *input() {
+      yield* chunks
+    },
     untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   mocked.mock.restore()
@@ -61,4 +65,57 @@ test('a wait has an end, which leaves the ids and says how to go on', async (t) 
     err,
     new RegExp(`^diseq: not final within 1 s: ${out.join(', ')}; .*diseq proof ID.*--wait-timeout`),
   )
+})
+
+/** Rejects a request that has a message above 100 bytes, as a node does above the chain's limit. */
+class LimitedNode extends FakeNode {
+  override async submitMessages(...[messages, context]: Parameters<FakeNode['submitMessages']>) {
+    const index = messages.findIndex(({ data }) => data.length > 100)
+    if (index < 0) return super.submitMessages(messages, context)
+    return { kind: 'refused', code: 'too-large', reason: 'too large', index } as const
+  }
+}
+
+const sentTo = (node: FakeNode) =>
+  node.submissions.flatMap(({ messages }) => messages.map(({ data }) => Buffer.from(data).toString()))
+
+test('a pipe sends every line before a bad one and none after, and says where to resume', async (t) => {
+  const texts = Array.from({ length: 529 }, (_, at) => `row ${at}`)
+  const hexOf = (text: string) => Buffer.from(text).toString('hex')
+  const cases = [
+    { bad: 'gr\xfc\xdfe', code: 2, cause: /line 531 is not UTF-8/ },
+    { bad: 'zz', code: 2, cause: /line 531: --hex expects/, args: ['--hex'], form: hexOf },
+    { bad: 'x'.repeat(101), code: 1, cause: /line 531: \S+ responded: Too large/ },
+  ]
+  for (const { bad, code, cause, args = [], form = String } of cases)
+    for (const chunkBytes of [1_000, 1 << 20]) {
+      const input = Buffer.from(['', ...texts.map(form), bad, form('after')].join('\r\n'), 'latin1')
+      const chunks = Array.from({ length: Math.ceil(input.length / chunkBytes) }, (_, at) =>
+        input.subarray(at * chunkBytes, (at + 1) * chunkBytes),
+      )
+      const node = new LimitedNode()
+      const result = await pipe(node, t, chunks, ...args, '-')
+      assert.deepEqual([result.code, result.out.length, sentTo(node)], [code, texts.length, texts])
+      assert.match(result.err, cause)
+      assert.match(result.err, /Sent up to line 530, and none after; resume at line 531 \("tail -n \+531"\)$/)
+    }
+})
+
+test('a pipe whose node fails does not claim to know the fate of the last request', async (t) => {
+  const node = new FakeNode()
+  const accept = node.submitMessages.bind(node)
+  node.submitMessages = (...args) =>
+    node.submissions.length === 0 ? accept(...args) : Promise.reject(new Error('broken'))
+  const { code, err } = await pipe(node, t, [Buffer.from('one\ntwo\n'), Buffer.from('\nthree\n')], '-')
+  assert.equal(code, 1)
+  assert.match(err, /Sent up to line 3, and perhaps some after; resume at line 4 /)
+})
+
+test('a pipe keeps the empty columns of TSV, counts empty lines, and sends no part of a document', async (t) => {
+  const node = new FakeNode()
+  const { code, err } = await pipe(node, t, [Buffer.from('a\tb\t\n\n\t\t\nc\t\t\n')], '-')
+  assert.deepEqual([code, err, sentTo(node)], [0, 'Skipped 2 empty lines.', ['a\tb\t', 'c\t\t']])
+  const pdf = await pipe(node, t, [Buffer.from('%PDF-1.4\n%\xe2\xe3\n', 'latin1')], '-')
+  assert.deepEqual([pdf.code, pdf.out], [2, []])
+  assert.match(pdf.err, /not text but a PDF/)
 })

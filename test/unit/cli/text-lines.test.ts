@@ -30,8 +30,9 @@ test('lines end with LF, CRLF and CR, also where a chunk cuts them', async () =>
   assert.deepEqual(await textsOf('one\rtwo\r', '\nthree\r\n', 'four\r'), ['one', 'two', 'three', 'four'])
 })
 
-test('blanks at line ends are left out, those before stay', async () => {
-  assert.deepEqual(await textsOf(' a  b \t\n   \nc\u00a0\nd\u2028'), [' a  b', '', 'c', 'd\u2028'])
+test('trailing spaces are trimmed, and the empty last columns of TSV stay', async () => {
+  const texts = await textsOf(' a  b \n   \nc\u00a0\nd\u2028\ne\t\t\r\nf\tg \t ')
+  assert.deepEqual(texts, [' a  b', '', 'c', 'd\u2028', 'e\t\t', 'f\tg \t'])
 })
 
 test('every encoding of Unicode gives the same lines, byte by byte too', async () => {

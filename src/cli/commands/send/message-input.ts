@@ -5,6 +5,7 @@ import { plainHex, readFile } from '../../../home/text.ts'
 import { UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { allOf, lineBytesMax, linesOf } from '../../text-lines.ts'
+import { InputPosition } from './input-position.ts'
 
 /** Maximum messages per request: enough to amortize the request overhead, few enough to show progress. */
 export const groupMessagesMax = 500
@@ -24,10 +25,11 @@ interface MessageSources {
 type ToMessage = (data: Uint8Array) => OutgoingMessage
 
 /** Yields the data of all messages. Messages that are available at the same time are yielded together.
- *  @throws UsageError with the location of invalid text or hex. */
+ *  @throws UsageError with the location of invalid text or hex, after yielding all lines before it. */
 export async function* arrivalsOf(
   { data, files, isHex }: MessageSources,
   terminal: Terminal,
+  position = new InputPosition(),
 ): AsyncGenerator<readonly Uint8Array[]> {
   if (data.length + files.length === 0)
     throw new UsageError('nothing to send: pass a message, "-" to read lines from standard input, or --file')
@@ -42,8 +44,16 @@ export async function* arrivalsOf(
     return
   }
   for await (const lines of linesOf(terminal.input())) {
-    const filled = lines.filter(({ text }) => text !== '')
-    yield filled.map(({ text, line }) => dataOf(text, { isHex, location: `standard input, line ${line}` }))
+    const arrived: Uint8Array[] = []
+    try {
+      for (const { text, line } of lines) {
+        const isEmpty = /^[ \t\u00a0]*$/.test(text)
+        if (!isEmpty) arrived.push(dataOf(text, { isHex, location: `standard input, line ${line}` }))
+        position.noteRead(line, { isEmpty })
+      }
+    } finally {
+      yield arrived
+    }
   }
 }
 

@@ -2,7 +2,9 @@
 // time are returned as pending.
 import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../client/index.ts'
 import { plural } from '../../format.ts'
+import { RejectedMessage } from './input-position.ts'
 
+type Group = readonly OutgoingMessage[]
 type SendOptions = NonNullable<Parameters<Client['send']>[1]>
 
 /** Maximum number of ids or positions listed in one note. */
@@ -23,6 +25,37 @@ export class RetryingClient extends Client {
       if (!(error instanceof ClientError) || error.ids === undefined) throw error
       this.failure ??= error
       return error.ids.map((id) => ({ id, state: 'pending' }))
+    }
+  }
+
+  /** Like `sendMany`, but a node rejects a whole request for one message that is too large, so that group is sent
+   *  again message by message. @throws RejectedMessage for that message, after yielding all before it. */
+  async *sendUntilRejected(
+    groups: AsyncIterable<Group> | Iterable<Group>,
+    options: SendOptions,
+  ): AsyncGenerator<readonly MessageState[]> {
+    const unanswered: Group[] = []
+    async function* recorded(): AsyncGenerator<Group> {
+      for await (const group of groups) {
+        unanswered.push(group)
+        yield group
+      }
+    }
+    try {
+      for await (const states of this.sendMany(recorded(), options)) {
+        unanswered.shift()
+        yield states
+      }
+    } catch (error) {
+      const [group = []] = unanswered
+      if (!(error instanceof ClientError) || error.status !== 413) throw error
+      if (group.length === 1) throw new RejectedMessage(error)
+      yield* this.sendUntilRejected(
+        group.map((message) => [message]),
+        options,
+      )
+      // Only the request was too large, for a proxy.
+      throw error
     }
   }
 }

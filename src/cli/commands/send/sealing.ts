@@ -4,6 +4,7 @@ import { nativeCrypto } from '../../../home/senders.ts'
 import { type Placement, placementOf, seal } from '../../../sealed/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { loadSealingTrust } from '../../sealing.ts'
+import { RejectedMessage } from './input-position.ts'
 import { type SigningOptions, signingOf } from './signing.ts'
 
 interface SealingOptions extends Omit<SigningOptions, 'sign'> {
@@ -44,11 +45,15 @@ export class Sealing {
       const trust = { ...(await this.#client.updateTrust()), ...nativeCrypto }
       const expiry = this.#signing && { expiresAt: await this.#signing.expiry() }
       const terms = { trust, opensAt: this.#opensAt, sender: this.#signing?.sender }
-      yield await Promise.all(
-        group.map((message) => seal({ ...terms, message: { ...message, ...expiry } })),
-      ).catch((error: unknown) => {
-        throw error instanceof RangeError ? new UsageError(`--opens-at: ${error.message}`) : error
-      })
+      const sealed: OutgoingMessage[] = []
+      try {
+        for (const message of group) sealed.push(await seal({ ...terms, message: { ...message, ...expiry } }))
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error
+        throw new RejectedMessage(new UsageError(`--opens-at: ${error.message}`))
+      } finally {
+        if (sealed.length > 0) yield sealed
+      }
     }
   }
 
