@@ -74,6 +74,8 @@ export function readSenders(path: string): Senders {
 interface Shown {
   readonly columns: string
   readonly fields: object
+  /** What was sent: the data, without a valid signature's header. */
+  readonly content: Uint8Array
 }
 
 export function shownOf(
@@ -85,7 +87,11 @@ export function shownOf(
     verdict.ok && senderName !== undefined
       ? `${formatText(senderName)}  ${formatData(verdict.content)}`
       : `${formatData(data)}${senderColumns(verdict)}`
-  return { columns, fields: { ...senderFields(verdict), senderName } }
+  return {
+    columns,
+    fields: { ...senderFields(verdict), senderName },
+    content: verdict.ok ? verdict.content : data,
+  }
 }
 
 const skipWords: Readonly<Record<SkipReason, string>> = {

@@ -14,7 +14,7 @@ import {
   timeOption,
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
-import { formatClock, formatNamespace } from '../format.ts'
+import { formatClock, formatNamespace, formatRaw, formatText } from '../format.ts'
 import { readSenders, SenderFilter, trustOfNode } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
@@ -34,6 +34,7 @@ interface Options extends CommonOptions {
   readonly checkpoint?: string
   readonly cursor?: string
   readonly items?: true
+  readonly raw?: true
   readonly evidence: string
 }
 
@@ -77,6 +78,10 @@ export function addFollowCommand(program: Command, context: Context): void {
       integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER }),
     )
     .option(
+      '--raw',
+      "print only each message's text, in full; data that is not one line of text is quoted or in hex",
+    )
+    .option(
       '--light',
       'run as a light client: trust no node, and verify every block; without --namespace, print blocks',
     )
@@ -104,6 +109,15 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   }
   if ((options.cursor ?? options.items) !== undefined && (options.light !== true || namespace === undefined))
     throw new UsageError('--cursor and --items require --light and --namespace')
+  const raw = options.raw === true
+  if (raw && (json || options.items || (options.light && namespace === undefined)))
+    throw new UsageError(
+      '--raw cannot be combined with --json or --items, and with --light requires --namespace',
+    )
+  if (namespace !== namespace?.trim())
+    terminal.note(
+      `Note: the namespace ${formatText(JSON.stringify(namespace))} starts or ends with whitespace.`,
+    )
   if (options.cursor === '') throw new UsageError('--cursor: expected a file name')
   const nodes = node ?? [defaultNode(terminal.env)]
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
@@ -136,6 +150,7 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
         checkpoint,
         cursor,
         items: options.items === true,
+        raw,
       })
     } finally {
       endNotes()
@@ -157,18 +172,24 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   })
   let trust: SenderTrust | undefined
   let left = count ?? Number.POSITIVE_INFINITY
+  let isEmpty = true
   const endNotes = reportUnready(nodes, terminal)
   try {
     for await (const block of blocks) {
       trust ??= await trustOfNode(client, block.genesisHash)
       for (const message of block.messages) {
+        isEmpty = false
         const shown = filter.show(trust, message, block.height)
         if (shown === undefined) continue
-        terminal.print(json ? jsonOf(block, message, shown.fields) : lineOf(block, message, shown.columns))
+        if (raw) terminal.print(formatRaw(shown.content))
+        else
+          terminal.print(json ? jsonOf(block, message, shown.fields) : lineOf(block, message, shown.columns))
         left -= 1
         if (left <= 0) return
       }
     }
+    if (isEmpty && namespace !== undefined && !controller.signal.aborted)
+      terminal.note(`The namespace ${formatText(JSON.stringify(namespace))} has no messages in this range.`)
   } finally {
     endNotes()
     filter.noteSkipped(terminal)

@@ -157,6 +157,19 @@ test('a stream since a future time skips the blocks that become final before it'
   assert.deepEqual((await reply.text()).match(/\d+(?=\nevent: block)/g), ['6', '7'])
 })
 
+test('diseq follow --raw prints one full line per message, and an empty result gets a note', async (t) => {
+  const texts = [`a\t${'b'.repeat(80)}\t`, 'two\nlines', '\x1b[2J']
+  const node = await (await aServer(t, [texts.map((text) => aMessage(text, { namespace: 'a' }))])).listen()
+  const follow = (name: string) =>
+    diseq(['follow', '--node', node, '--raw', '--to', 'latest', '--namespace', name])
+  const { out, err } = await follow('a')
+  assert.deepEqual([out.trimEnd().split('\n'), err], [[texts[0], '"two\\nlines"', '0x1b5b324a'], ''])
+  assert.match(
+    (await follow('a\r')).err,
+    /"a\\r" starts or ends with whitespace.\n.*has no messages in this range/,
+  )
+})
+
 test('diseq follow stops at a height or at the latest block, and starts at the oldest or at a time', async (t) => {
   const { listen, builder } = await aServer(t)
   const node = await listen()

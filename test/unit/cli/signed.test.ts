@@ -184,6 +184,13 @@ test('a key file is read however it was saved, and any other file is refused wit
     assert.throws(() => readSenderKey(fileOf('wrong.key', content)), cause)
 })
 
+test('follow --raw prints the content of a signed message', async () => {
+  for (const follow of follows) {
+    const { out } = await run(...follow, '--to', '1', '--raw', '--senders', fileOf('list.txt', anna))
+    assert.equal(out, 'sell')
+  }
+})
+
 test('follow --senders applies the heights of a list in any encoding, and names a line that it rejects', async () => {
   for (const follow of follows) {
     const runWith = (list: string | Uint8Array) =>

@@ -5,7 +5,7 @@ import { consume, ForkError, type Item, LightClient } from '../../../light/index
 import { isOutgrown, type ProvenHeader, type Trust } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
-import { formatClock, formatNamespace, formatText, plural } from '../../format.ts'
+import { formatClock, formatNamespace, formatRaw, formatText, plural } from '../../format.ts'
 import { outgrownWarning, readTrust } from '../../genesis-trust.ts'
 import { type SenderFilter, shownOf } from '../../senders.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -30,6 +30,7 @@ export interface LightFollowOptions {
   readonly json: boolean
   /** Prints every item of the consumer, with its cursor. */
   readonly items: boolean
+  readonly raw: boolean
   readonly signal: AbortSignal
   readonly terminal: Terminal
 }
@@ -149,10 +150,11 @@ async function trustAtBlock({ start, nodes, onFailure, to, signal }: Session): P
   return undefined
 }
 
-function itemLine(item: Item, trust: Trust, { json, items, cursor: path }: Session): string {
+function itemLine(item: Item, trust: Trust, { json, items, raw, cursor: path }: Session): string {
   if (item.kind !== 'message') return JSON.stringify(item)
   const { kind, number, cursor, sender, senderName, content, ...message } = item
   const { height, time, index, namespace, data } = message
+  if (raw) return formatRaw(content ?? data)
   if (json || items) {
     const fields = {
       ...message,
