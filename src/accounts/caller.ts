@@ -44,7 +44,7 @@ export class Caller {
   }
 
   /** Counts a refusal and explains it. @param action such as `read namespace "a"`. */
-  deny(action: Need | { readonly writeTo: string | undefined }): Denial {
+  deny(action: Need | 'message' | { readonly writeTo: string | undefined }): Denial {
     const { account } = this
     const code = account?.isAnonymous === false ? 'forbidden' : 'unauthorized'
     ;(account ?? this.#accounts.anonymousClients).usage.refusals[code] += 1
@@ -62,6 +62,7 @@ export class Caller {
 function textOf(action: Parameters<Caller['deny']>[0]): string {
   if (action === 'write') return 'write through this node'
   if (action === 'chain') return 'read from this node'
+  if (action === 'message') return "read this message's namespace"
   if (action === 'all') return 'read this, because it requires "read: all"'
   if ('prefix' in action) return `list the namespaces that start with ${JSON.stringify(action.prefix)}`
   const [verb, namespace] = 'writeTo' in action ? ['write to', action.writeTo] : ['read', action.namespace]

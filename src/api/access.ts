@@ -10,7 +10,7 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** - `public`: nothing of the chain.
      *  - `write`: only the ids and states of the messages that it submits. The node checks those against the account.
-     *  - `chain`: headers and states, but no message's content unless the handler calls `requireRight`.
+     *  - `chain`: headers and states, but no message's content unless the handler calls `requireMessageRight`.
      *  - `namespaces`: only those that its `namespace` parameters name, or everything if there are none.
      *  - `prefix`: only the namespaces that start with its `prefix` parameter. */
     shows?: 'public' | 'write' | 'chain' | 'namespaces' | 'prefix'
@@ -52,9 +52,9 @@ export function enforceRights(app: FastifyInstance, accounts: Accounts): void {
   })
 }
 
-/** @throws ApiError */
-export function requireRight({ caller }: FastifyRequest, need: Need): void {
-  if (!caller.allows(need)) throw denied(caller, need)
+/** For a message that was requested by its id. @throws ApiError, which does not reveal the namespace. */
+export function requireMessageRight({ caller }: FastifyRequest, namespace: string | undefined): void {
+  if (!caller.allows({ namespace })) throw denied(caller, 'message')
 }
 
 /** The error to send. A caller that may not write is told so, whatever else is wrong with its request. */
@@ -66,7 +66,7 @@ export function deniedOr<E>(error: E, request: FastifyRequest): E | ApiError {
     : error
 }
 
-function denied(caller: Caller, need: Need): ApiError {
+function denied(caller: Caller, need: Need | 'message'): ApiError {
   const { code, reason } = caller.deny(need)
   return new ApiError(code, reason)
 }

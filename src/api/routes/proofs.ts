@@ -5,7 +5,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { decodeMessage, hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
 import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.ts'
 import type { MessageId, ProtocolLimits } from '../../types/index.ts'
-import { requireRight } from '../access.ts'
+import { requireMessageRight } from '../access.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { requireKept, sinceKept } from './pruned.ts'
@@ -82,7 +82,7 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       const id = request.params.id as MessageId
       const text = await withSets(ports, request, await ports.finalityProof(id, options))
       if (text !== undefined && !request.caller.allows('all'))
-        requireRight(request, { namespace: namespaceOfProof(text, ports.limits()) })
+        requireMessageRight(request, namespaceOfProof(text, ports.limits()))
       const [status] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
       if (status?.state === 'final') requireKept(ports, status.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`

@@ -88,8 +88,9 @@ export class StreamEvents {
   }
 }
 
+/** A namespace may contain any character, so no separator would keep lists apart. */
 function keyOf(height: Height, namespaces: Namespaces): string {
-  return namespaces === undefined ? String(height) : `${height} ${namespaces.join('\0')}`
+  return namespaces === undefined ? String(height) : `${height} ${JSON.stringify(namespaces)}`
 }
 
 function eventOf(view: BlockView, height: Height, namespaces: Namespaces): StreamEvent {
