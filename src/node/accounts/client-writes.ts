@@ -34,11 +34,15 @@ export function chargeWrites(ports: Ports, accounts: Accounts, head: Head): Port
       // In the same turn as the charge, so that no other request finds the quota unused.
       release()
     }
-    if (submission.kind === 'refused') return submission
-    const duplicates = new Set(submission.duplicates)
-    account.charge(writeOf(messages.filter((_, at) => !duplicates.has(at))))
+    account.charge(writeOf(storedAmong(messages, submission)))
     return submission
   }
+}
+
+function storedAmong(messages: readonly Message[], submission: Submission): readonly Message[] {
+  if (submission.kind === 'refused') return (submission.stored ?? []).flatMap((at) => messages[at] ?? [])
+  const duplicates = new Set(submission.duplicates)
+  return messages.filter((_, at) => !duplicates.has(at))
 }
 
 function writeOf(messages: readonly Message[]) {

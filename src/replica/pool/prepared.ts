@@ -19,6 +19,8 @@ export type SubmitRefusal = {
   readonly reason: string
   readonly index?: number
   readonly retryAfterSeconds?: number
+  /** For `pool-full`: indexes of new messages that were stored before the pool filled up. They will be sequenced. */
+  readonly stored?: readonly number[]
 }
 export interface Accepted {
   readonly kind: 'accepted'

@@ -46,7 +46,7 @@ interface Waiter {
   /** Messages that the node or the chain already had. */
   readonly known: Set<MessageId>
   remaining: number
-  isRefused: boolean
+  readonly rejected: Set<MessageId>
   readonly done: (isAccepted: boolean) => void
 }
 
@@ -76,7 +76,8 @@ export class Submissions {
     this.#timer = new BatchTimer(options, () => void this.#flush())
   }
 
-  /** Submits all messages or none. Resolves when each message is on this node's disk or in the chain.
+  /** Submits all messages or none, unless the pool fills up midway (`stored`). Resolves when each message is on this
+   *  node's disk or in the chain.
    *  @param from 'node' for the few messages that the node generates itself, which are exempt from the backlog limit.
    *  @param client the client's address, as in `Pending`. */
   async submit(
@@ -100,8 +101,10 @@ export class Submissions {
     const items = [...fresh.values()]
     const refusal = this.#roomRefusal(items, from)
     if (refusal !== undefined) return refusal
-    const isAccepted = await this.#collect(items, known)
-    return isAccepted ? accepted(ids, known) : poolFull
+    const rejected = new Set<MessageId>()
+    if (await this.#collect(items, known, rejected)) return accepted(ids, known)
+    const others = new Set(accepted(ids, new Set([...known, ...rejected])).duplicates)
+    return { ...poolFull, stored: [...ids.keys()].filter((at) => !others.has(at)) }
   }
 
   /** Like `submit`, for an atomic group: one block includes all the messages, contiguously and in order, or none of
@@ -220,9 +223,13 @@ export class Submissions {
     return this.#isStopped || this.#collectedBytes + sizeBytes > collectedMaxBytes ? poolFull : undefined
   }
 
-  #collect(items: readonly Pending[], known: Set<MessageId>): Promise<boolean> {
+  #collect(
+    items: readonly Pending[],
+    known: Set<MessageId>,
+    rejected = new Set<MessageId>(),
+  ): Promise<boolean> {
     return new Promise((done) => {
-      const waiter: Waiter = { known, remaining: items.length, isRefused: false, done }
+      const waiter: Waiter = { known, remaining: items.length, rejected, done }
       for (const item of items) {
         const waiting = this.#waiters.get(item.id)
         if (waiting !== undefined) {
@@ -287,7 +294,7 @@ export class Submissions {
     // A rejected request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
     for (const { id, message } of items)
-      if (this.#waiters.get(id)?.every(({ isRefused }) => isRefused)) refusedIn.add(message.namespace)
+      if (this.#waiters.get(id)?.every(({ rejected }) => rejected.size > 0)) refusedIn.add(message.namespace)
     const room = { limits: this.#limits, targetBytes: this.#batchMaxBytes, mempool }
     for (const part of pack(lists, room)) {
       // Since the group was checked, the chain may have included one of its messages from another batch.
@@ -327,8 +334,8 @@ export class Submissions {
     this.#waiters.delete(id)
     for (const waiter of waiters) {
       waiter.remaining -= 1
-      waiter.isRefused ||= !isAccepted
-      if (waiter.remaining === 0) waiter.done(!waiter.isRefused)
+      if (!isAccepted) waiter.rejected.add(id)
+      if (waiter.remaining === 0) waiter.done(waiter.rejected.size === 0)
     }
   }
 }

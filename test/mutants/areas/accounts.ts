@@ -63,4 +63,18 @@ export default [
     patch: { file: 'api/access.ts', from: "shows = 'all'", to: "shows = 'chain'" },
     killedBy: 'a route that declares nothing',
   },
+  {
+    name: 'stream-cache-keys-collide',
+    patch: {
+      file: 'api/stream/events.ts',
+      from: 'JSON.stringify(namespaces)}`\n}',
+      to: "namespaces.join('\\0')}`\n}",
+    },
+    killedBy: 'a stream of one namespace never shares cached events',
+  },
+  {
+    name: 'partial-write-is-free',
+    patch: { file: 'node/accounts/client-writes.ts', from: '(submission.stored ?? [])', to: '[]' },
+    killedBy: 'a rejected write pays for the messages',
+  },
 ] satisfies readonly Mutant[]

@@ -32,14 +32,14 @@ function aNode(terms: AccountEntry) {
   replace(terms)
   const head = { state: { height: 1, set: { eraBlocks: 0, firstEra: 0 } } }
   const heights = new Map<string, number>()
-  const pool = { isFull: false }
+  const pool = { isFull: false, stored: [] as number[] }
   const ports: Parameters<typeof chargeWrites>[0] = {
     messageStates: async (ids) =>
       ids.map((id) =>
         heights.has(id) ? { state: 'final', height: heights.get(id) ?? 0, index: 0 } : { state: 'unknown' },
       ),
     submitMessages: async (messages) => {
-      if (pool.isFull) return { kind: 'refused', code: 'pool-full', reason: 'full' }
+      if (pool.isFull) return { kind: 'refused', code: 'pool-full', reason: 'full', stored: pool.stored }
       const ids = messages.map((message) => messageIdOf(message, sha256))
       const duplicates = [...ids.keys()].filter((at) => heights.has(ids[at]))
       for (const id of ids) heights.set(id, head.state.height)
@@ -80,6 +80,13 @@ test('duplicates and rejected writes are free, but a message of an earlier era i
   assert.equal(caller.account?.usage.bytes, 8_000)
   head.state = { height: 100, set: { eraBlocks: 10, firstEra: 1 } }
   assert.equal(await send(aMessage(1)), 'over-quota 40')
+})
+
+test('a rejected write pays for the messages that the node has stored', async () => {
+  const { send, pool, caller } = aNode(small)
+  Object.assign(pool, { isFull: true, stored: [0, 1] })
+  assert.equal(await send(aMessage(1), aMessage(2), aMessage(3)), 'pool-full')
+  assert.deepEqual([caller.account?.usage.bytes, caller.account?.usage.messages], [5_000, 2])
 })
 
 test('an account writes at most its quota, its burst and one write, however it sends and is reloaded', async () => {

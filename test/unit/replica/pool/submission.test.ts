@@ -45,6 +45,18 @@ test('says which messages add nothing: in the chain, in the pool, being written,
   assert.equal('duplicates' in (await submissions.submit([messageOf(5)])), false)
 })
 
+test('a request that fills the pool midway says which of its new messages are stored', async () => {
+  const messageOf = (timestamp: number): Message => ({ data: Buffer.alloc(1_000), timestamp })
+  const { submissions, mempool } = await aPoolNode({ maxBytes: 1_500 })
+  await submissions.submit([messageOf(0)])
+  const add = mempool.add.bind(mempool)
+  let room = 2
+  mempool.add = (entry) => (room-- > 0 ? add(entry) : { kind: 'refused', reason: 'full' })
+  const refusal = await submissions.submit([0, 1, 1, 2, 3].map(messageOf))
+  assert(refusal.kind === 'refused')
+  assert.deepEqual([refusal.code, refusal.stored, mempool.stats().messages], ['pool-full', [1, 3], 3])
+})
+
 test('while the backlog is too long, clients are asked to retry; known messages and the node’s own are still accepted', async () => {
   const MiB = 1024 * 1024
   const { submissions, mempool, clock } = await aPoolNode({ backlogMaxMs: 1_000 })
