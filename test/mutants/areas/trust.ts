@@ -1,4 +1,4 @@
-// The rule of trust. The adversary with the keys of former validators has to find these by itself.
+// The rule of trust. The adversary with the keys of former validators finds most of these by itself.
 import type { Mutant } from '../index.ts'
 
 const anchor = 'replica/sync/anchor.ts'
@@ -39,12 +39,12 @@ export default [
   {
     name: 'own-blocks-taken-as-tied',
     patch: { file: anchor, from: 'this.#isTied = !isAhead ||', to: 'this.#isTied = true ||' },
-    killedBy: nodes,
+    killedBy: 'blocks below a later checkpoint are served only once they are tied to it',
   },
   {
     name: 'checkpoint-unchecked-at-start',
     patch: { file: 'replica/replica.ts', from: 'await requireCheckpoint(', to: 'void (' },
-    killedBy: nodes,
+    killedBy: 'a node on a forged history does not start with a checkpoint that its blocks contradict',
   },
   {
     name: 'repair-takes-another-block',
