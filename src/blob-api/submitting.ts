@@ -2,6 +2,7 @@
 // its height. Each message gets a unique timestamp, so identical blobs are not deduplicated.
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { Account } from '../accounts/index.ts'
 import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
@@ -42,6 +43,8 @@ interface Wait extends Submitter {
 export class BlobSubmissions {
   readonly #ports: BlobPorts
   readonly #waiters: FinalityWaiters
+  /** The cost of each account's calls in progress. */
+  readonly #heldBytes = new Map<Account, number>()
   #timestamp = randomInt(u32Range)
 
   constructor(ports: BlobPorts) {
@@ -73,6 +76,7 @@ export class BlobSubmissions {
     const wait = { address, caller, end: AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)]) }
     const cuts = wholes.map((whole) => this.#cut(whole))
     const hasLarge = cuts.some(({ pieces }) => pieces.length > 0)
+    const release = this.#hold(caller?.account, wholes)
     const turn = turns?.take(new Set(wholes.map(({ namespace }) => namespace)), hasLarge)
     try {
       const parts: Part[] = []
@@ -83,7 +87,20 @@ export class BlobSubmissions {
       return await this.#sendGroup(parts, { ...wait, turn })
     } finally {
       turn?.end()
+      release()
     }
+  }
+
+  /** Bounds the memory of calls that wait for their quota. Returns the function that ends the call. @throws RpcError */
+  #hold(account: Account | undefined, blobs: readonly Part[]): () => void {
+    if (account === undefined) return () => {}
+    const held = () => this.#heldBytes.get(account) ?? 0
+    if (held() > maxBlobBytes && account.waitMs(held()) > 0)
+      throw new RpcError(`${timedOut} (too many blobs are waiting for the quota of ${account.name})`)
+    const bytes = blobs.reduce((sum, { data }) => sum + data.length, 0)
+    const cost = account.costOf({ messages: blobs.length, bytes })
+    this.#heldBytes.set(account, held() + cost)
+    return () => this.#heldBytes.set(account, held() - cost)
   }
 
   async #sendGroup(parts: readonly Part[], wait: Wait): Promise<number> {
