@@ -124,10 +124,20 @@ export class SenderFilter {
   }
 
   noteSkipped(terminal: Terminal): void {
-    const total = [...this.#skipped.values()].reduce((sum, count) => sum + count, 0)
-    const parts = Object.entries(skipWords).flatMap(([reason, words]) =>
-      this.#skipped.has(reason) ? `${this.#skipped.get(reason)} ${words}` : [],
-    )
-    if (total > 0) terminal.note(`Skipped ${plural(total, 'message')}: ${parts.join(', ')}.`)
+    noteSkipped(terminal, this.#skipped)
   }
+}
+
+/** Reports how many messages a command left out, by reason.
+ *  @param moreWords describes the reasons that are not about senders. */
+export function noteSkipped(
+  terminal: Terminal,
+  counts: ReadonlyMap<string, number>,
+  moreWords: Readonly<Record<string, string>> = {},
+): void {
+  const total = [...counts.values()].reduce((sum, count) => sum + count, 0)
+  const parts = Object.entries({ ...skipWords, ...moreWords }).flatMap(([reason, words]) =>
+    counts.has(reason) ? `${counts.get(reason)} ${words}` : [],
+  )
+  if (total > 0) terminal.note(`Skipped ${plural(total, 'message')}: ${parts.join(', ')}.`)
 }

@@ -1,6 +1,6 @@
 // A reader's state: the bids of one namespace by deadline, and the calls that they still need (docs/protocol.md, Z8 and
 // Z9). It does no I/O and reads no clock.
-import { signedLifeBlocks } from '../client/index.ts'
+import { signedLifeBlocks, verifySignedMessage } from '../client/index.ts'
 import {
   decodeAnswer,
   decodeCall,
@@ -11,9 +11,8 @@ import {
 } from '../codec/index.ts'
 import type { NamespaceBlock, NamespaceMessage, Trust } from '../proofs/index.ts'
 import type { Header, Message, MessageId, TimeMs } from '../types/index.ts'
-import { callOverheadBytes, peekSealed, type SealingTrust, verifySealed } from './scheme.ts'
-import { committeeAt, placementIn } from './seal.ts'
-import { type Outcome, Tally } from './tally.ts'
+import { callOverheadBytes, peekSealed, type SealingTrust } from './scheme.ts'
+import { type Outcome, type Tally, tallyOf } from './tally.ts'
 
 /** A sealed message that became final before its deadline. */
 export type Bid = Outcome & {
@@ -32,10 +31,35 @@ export interface Round {
   readonly bids: readonly Bid[]
 }
 
+/** A message of the auction's namespace that is not a bid. Calls and answers are not reported. */
+export interface SkippedMessage extends NamespaceMessage {
+  readonly height: number
+  /** `too-early`: more than `windowMs` before its deadline. `duplicate`: a replay of a bid. `unlisted`: `senders` refused its key. */
+  readonly reason:
+    | 'not-sealed'
+    | 'other-deadline'
+    | 'too-early'
+    | 'duplicate'
+    | 'not-signed'
+    | 'bad-expiry'
+    | 'bad-signature'
+    | 'unlisted'
+    | 'late'
+    | 'other-validators'
+    | 'invalid'
+    | 'before-announcement'
+    | 'bad-announcement'
+  /** The deadline that a sealed message claims. */
+  readonly opensAt?: number | undefined
+  /** What is wrong with a `bad-announcement`. */
+  readonly detail?: string
+}
+
 export interface AuctionRules {
   /** Whether bids for this deadline count in a block of this time. */
   readonly counts: (opensAt: TimeMs, blockTime: TimeMs) => boolean
   readonly senders?: ((key: string, height: number) => boolean) | undefined
+  readonly onSkip?: ((skipped: SkippedMessage) => void) | undefined
 }
 
 interface Callable {
@@ -109,7 +133,12 @@ export class Auctions {
         const bid = this.#bids.get(answer.id)
         if (bid !== undefined && bid.origin.height < header.height) bid.tally.add(answer)
       } else if (sealedKindOf(data) === 'call') this.#noteCall(trust, decodeCall(data), nowMs)
-      else this.#addBid(trust, each, header)
+      else {
+        const opensAt = peekSealed(each.message)?.opensAt
+        const reason =
+          opensAt === undefined ? 'not-sealed' : this.#addBid(trust, { ...each, opensAt }, header)
+        if (reason !== undefined) this.#rules.onSkip?.({ ...each, height: header.height, reason, opensAt })
+      }
     }
   }
 
@@ -160,22 +189,31 @@ export class Auctions {
     return calls
   }
 
-  #addBid(trust: Trust & SealingTrust, { id, index, message }: NamespaceMessage, header: Header): void {
+  /** Returns the reason if the sealed message is not a bid. */
+  #addBid(
+    trust: Trust & SealingTrust,
+    { id, index, message, opensAt }: NamespaceMessage & { readonly opensAt: TimeMs },
+    header: Header,
+  ): SkippedMessage['reason'] | undefined {
     const { counts, senders } = this.#rules
     const { height, time } = header
-    const opensAt = peekSealed(message)?.opensAt
+    // A deadline that would count in a later block is right, and the bid only came too early.
+    if (!counts(opensAt, time)) return counts(opensAt, opensAt) ? 'too-early' : 'other-deadline'
     // In a chain with eras anybody can replay an unsigned bid. It still counts once.
-    if (opensAt === undefined || !counts(opensAt, time) || this.#bids.has(id)) return
-    // A signed message needs a valid signature, which `verifySealed` checks below, and a valid expiry, checked here.
+    if (this.#bids.has(id)) return 'duplicate'
+    // A signed message needs a valid signature, which `tallyOf` checks below, and a valid expiry, checked here.
     const blocksLeft = (message.expiresAt ?? -1) - height
-    const sender =
-      blocksLeft >= 0 && blocksLeft < signedLifeBlocks ? decodeEnvelope(message.data)?.sender : undefined
-    if (senders !== undefined && (sender === undefined || !senders(sender, height))) return
-    const sealed = verifySealed(trust, message)
-    const committee = committeeAt(trust, height)
-    if (sealed === undefined || typeof committee === 'string') return
-    if (placementIn(committee, sealed, header) !== 'placed') return
-    const { sizeBytes } = sealed
+    const claimed = decodeEnvelope(message.data)?.sender
+    const sender = blocksLeft >= 0 && blocksLeft < signedLifeBlocks ? claimed : undefined
+    if (senders !== undefined) {
+      if (sender === undefined) return claimed === undefined ? 'not-signed' : 'bad-expiry'
+      if (!senders(sender, height)) return 'unlisted'
+    }
+    const tally = tallyOf(trust, message, header)
+    if (tally === 'invalid' && sender !== undefined && !verifySignedMessage({ trust, message, height }).ok)
+      return 'bad-signature'
+    if (typeof tally === 'string') return tally
+    const { sizeBytes } = tally
     this.#heldBytes += sizeBytes + bookkeepingBytes
     if (this.#heldBytes > heldMaxBytes)
       throw new RangeError(
@@ -183,9 +221,10 @@ export class Auctions {
       )
     const auction = this.expect(opensAt)
     const origin = { id, height, index, ...(sender === undefined ? {} : { sender }) }
-    const bid = { origin, message, sizeBytes, auction, tally: new Tally(trust, committee, sealed) }
+    const bid = { origin, message, sizeBytes, auction, tally }
     auction.bids.push(bid)
     this.#bids.set(id, bid)
+    return undefined
   }
 
   #noteCall(trust: Trust, called: Message | undefined, nowMs: number): void {

@@ -1,7 +1,9 @@
 // `diseq/sealed`: messages that stay encrypted until a deadline, and auctions made of them (docs/sealed-messages.md).
-export type { Bid, Round } from './auctions.ts'
+export type { Announcement } from './announcement.ts'
+export type { Bid, Round, SkippedMessage } from './auctions.ts'
 export {
   type AuctionOptions,
+  findAnnouncement,
   followRounds,
   openAuction,
   PendingError,

@@ -1,6 +1,7 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
 import { requireDuration, sleep } from '../client/durations.ts'
 import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
+import { isHexOf } from '../codec/index.ts'
 import { LightClient } from '../light/index.ts'
 import {
   genesisBlock,
@@ -12,8 +13,9 @@ import {
   type Verdict,
   verifyNamespace,
 } from '../proofs/index.ts'
-import { type AuctionRules, Auctions, type Bid, type Round } from './auctions.ts'
-import type { X25519 } from './scheme.ts'
+import { type Announcement, announcementOf } from './announcement.ts'
+import { type AuctionRules, Auctions, type Bid, type Round, type SkippedMessage } from './auctions.ts'
+import { peekSealed, type X25519 } from './scheme.ts'
 import { committeeAt, requireTime } from './seal.ts'
 
 export interface SealedReaderOptions extends ClientOptions {
@@ -23,6 +25,8 @@ export interface SealedReaderOptions extends ClientOptions {
   readonly namespace: string
   /** Whether a public key may bid in the block at a height. With it, unsigned messages do not count. */
   readonly senders?: ((key: string, height: number) => boolean) | undefined
+  /** Called for each message that the reader reads and does not count as a bid, with the reason. */
+  readonly onSkip?: (skipped: SkippedMessage) => void
   /** Time after a deadline at which undecided bids cause a `PendingError`; by default no limit. */
   readonly waitTimeoutMs?: number
   /** Stops the reader. */
@@ -78,16 +82,11 @@ const timeouts = { busyTimeoutMs: 2_000, timeoutMs: 10_000 }
 /** Waits for the deadline and resolves with all bids of an auction, in chain order. Every reader gets the same list, now or later.
  *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
-  const { trust, from, senders, signal } = options
+  const { senders, onSkip, signal } = options
   const opensAt = requireTime('opensAt', options.opensAt)
-  const first = trust.checkpoint ?? genesisBlock(trust)
-  if (!Number.isSafeInteger(from) || from < 0 || (from <= first.height && first.height > 0))
-    throw new RangeError(`from: expected a height of at least ${first.height + 1}, got ${String(from)}`)
   const client = new VerifiedClient({ ...timeouts, ...options })
-  const start = from - 1 <= first.height ? first : await blockAt(client, from - 1)
-  if (start === undefined)
-    throw new RangeError(`the auction cannot start at block ${from}: block ${from - 1} is not final`)
-  const auctions = new Auctions({ counts: (time) => time === opensAt, senders }, start.time)
+  const start = await startOf(client, options.from)
+  const auctions = new Auctions({ counts: (time) => time === opensAt, senders, onSkip }, start.time)
   auctions.expect(opensAt)
   for await (const { bids } of read(
     { ...options, trust: client.trust },
@@ -95,6 +94,38 @@ export async function openAuction(options: AuctionOptions): Promise<readonly Bid
   ))
     return bids
   throw signal?.reason
+}
+
+/** The first valid announcement that `seller` (a public key) signed in the namespace, from block `from` on; undefined if there is none yet.
+ *  `onSkip` gets the sealed messages up to its block, and malformed announcements. @throws ClientError; RangeError for `from` */
+export async function findAnnouncement(
+  options: Omit<AuctionOptions, 'opensAt' | 'senders'> & { readonly seller: string },
+): Promise<Announcement | undefined> {
+  const { namespace, seller, onSkip, signal } = options
+  if (!isHexOf(seller, 32)) throw new TypeError('seller: expected 64 lower-case hex digits')
+  const client = new VerifiedClient({ ...timeouts, ...options })
+  const checkpoint = await startOf(client, options.from)
+  const light = new LightClient({ ...options, trust: client.trust, checkpoint, pageBlocks })
+  for (;;) {
+    signal?.throwIfAborted()
+    const blocks = await light.nextBlocks(namespace)
+    if (blocks.length === 0) return undefined
+    for (const { header, messages } of blocks) {
+      const { height } = header
+      let first: Announcement | undefined
+      for (const each of messages) {
+        const found = announcementOf(light.trust, { seller, message: each.message, height })
+        const opensAt = peekSealed(each.message)?.opensAt
+        if (opensAt !== undefined) onSkip?.({ ...each, height, opensAt, reason: 'before-announcement' })
+        else if (found?.ok === false)
+          onSkip?.({ ...each, height, reason: 'bad-announcement', detail: found.reason })
+        else if (found !== undefined && first !== undefined)
+          onSkip?.({ ...each, height, reason: 'not-sealed' })
+        else first ??= found?.value
+      }
+      if (first !== undefined) return first
+    }
+  }
 }
 
 /** Yields each round that has bids, in order, until `signal` aborts. It reads every block once. A round has the same bids for every
@@ -110,7 +141,10 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
   // Without the window, a bid sent long ahead would count only for the readers that were already running.
   const counts: AuctionRules['counts'] = (opensAt, time) =>
     opensAt % everyMs === 0 && opensAt > after && opensAt - time <= windowMs
-  const auctions = new Auctions({ counts, senders }, start.time)
+  // Earlier rounds were read before, so their bids are not missing.
+  const onSkip = (skipped: SkippedMessage) =>
+    (skipped.opensAt ?? Infinity) > after && options.onSkip?.(skipped)
+  const auctions = new Auctions({ counts, senders, onSkip }, start.time)
   yield* read(
     { ...options, trust: client.trust },
     { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs) },
@@ -122,11 +156,11 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
 export function verifyAuction({
   proofs,
   ...options
-}: Pick<AuctionOptions, 'trust' | 'namespace' | 'opensAt' | 'from' | 'senders' | 'x25519'> & {
+}: Pick<AuctionOptions, 'trust' | 'namespace' | 'opensAt' | 'from' | 'senders' | 'onSkip' | 'x25519'> & {
   readonly proofs: readonly unknown[]
 }): readonly Bid[] {
-  const { namespace, opensAt, senders, x25519 } = options
-  const auctions = new Auctions({ counts: (time) => time === opensAt, senders }, 0)
+  const { namespace, opensAt, senders, onSkip, x25519 } = options
+  const auctions = new Auctions({ counts: (time) => time === opensAt, senders, onSkip }, 0)
   auctions.expect(requireTime('opensAt', opensAt))
   let from = Math.max(1, options.from)
   let trusted: TrustedBlock | undefined
@@ -210,6 +244,17 @@ async function* read(
 function pendingOf({ first }: Auctions): PendingError {
   const { opensAt = 0, bids = [], silent = [] } = first ?? {}
   return new PendingError({ opensAt, bids }, silent)
+}
+
+/** The proven block before an auction's first. */
+async function startOf(client: VerifiedClient, from: number): Promise<TrustedBlock> {
+  const first = client.trust.checkpoint ?? genesisBlock(client.trust)
+  if (!Number.isSafeInteger(from) || from < 0 || (from <= first.height && first.height > 0))
+    throw new RangeError(`from: expected a height of at least ${first.height + 1}, got ${String(from)}`)
+  const start = from - 1 <= first.height ? first : await blockAt(client, from - 1)
+  if (start === undefined)
+    throw new RangeError(`the auction cannot start at block ${from}: block ${from - 1} is not final`)
+  return start
 }
 
 async function blockAt(client: VerifiedClient, height: number): Promise<TrustedBlock | undefined> {

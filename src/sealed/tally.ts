@@ -1,6 +1,7 @@
 // Opens a sealed message, or finds it invalid, from the validators' answers in later blocks (docs/protocol.md, Z7).
 import type { SealedAnswer } from '../codec/index.ts'
-import type { ValidatorIndex } from '../types/index.ts'
+import type { Trust } from '../proofs/index.ts'
+import type { Header, Message, ValidatorIndex } from '../types/index.ts'
 import {
   type Committee,
   complaintInput,
@@ -9,13 +10,31 @@ import {
   pointsOf,
   type Sealed,
   type SealingTrust,
+  verifySealed,
 } from './scheme.ts'
+import { committeeAt, type Placement, placementIn } from './seal.ts'
 import { secretOf } from './shamir.ts'
 
 /** `invalid`: the sender dealt its key shares wrongly. No other answers could have opened it. */
 export type Outcome =
   | { readonly verdict: 'opened'; readonly content: Uint8Array }
   | { readonly verdict: 'invalid' | 'pending' }
+
+export type Misplacement = Exclude<Placement, 'placed'>
+
+/** The empty tally of a message in the block with this header, or the reason why it is not a bid there. */
+export function tallyOf(
+  trust: Trust & SealingTrust,
+  message: Message,
+  header: Pick<Header, 'height' | 'time'>,
+): Tally | Misplacement {
+  const sealed = verifySealed(trust, message)
+  if (sealed === undefined) return 'invalid'
+  const committee = committeeAt(trust, header.height)
+  if (typeof committee === 'string') return 'other-validators'
+  const placement = placementIn(committee, sealed, header)
+  return placement === 'placed' ? new Tally(trust, committee, sealed) : placement
+}
 
 export class Tally {
   outcome: Outcome = { verdict: 'pending' }
@@ -33,12 +52,28 @@ export class Tally {
     this.#sealed = sealed
   }
 
+  /** Of the sealed message, as encoded. */
+  get sizeBytes(): number {
+    return this.#sealed.sizeBytes
+  }
+
   /** Names of the validators without a valid answer so far. */
   get silent(): string[] {
+    return this.#names(false)
+  }
+
+  /** Names of the validators whose valid answers were counted. */
+  get answered(): string[] {
+    return this.#names(true)
+  }
+
+  #names(haveAnswered: boolean): string[] {
     const { set, members } = this.#committee
     const hasAnswered = (index: ValidatorIndex) =>
       this.#complainers.has(index) || this.#shares.has(members[index]?.first ?? 0)
-    return set.validators.flatMap(({ name, power }, index) => (power === 0 || hasAnswered(index) ? [] : name))
+    return set.validators.flatMap(({ name, power }, index) =>
+      power > 0 && hasAnswered(index) === haveAnswered ? name : [],
+    )
   }
 
   /** Counts an answer for this message. Anyone may have submitted it, so its shares or signature are verified. */

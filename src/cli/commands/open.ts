@@ -1,11 +1,20 @@
 // `diseq open`: waits for an auction's deadline, has the validators open its bids, and prints them.
-import type { Command } from 'commander'
-import { type ClientError, senderAt, toBase64 } from '../../client/index.ts'
-import { type Bid, openAuction, PendingError } from '../../sealed/index.ts'
+import { type Command, Option } from 'commander'
+import { type ClientError, type Senders, type SkipReason, senderAt, toBase64 } from '../../client/index.ts'
+import { decodeEnvelope } from '../../home/senders.ts'
+import {
+  type AuctionOptions,
+  type Bid,
+  findAnnouncement,
+  openAuction,
+  PendingError,
+  type SkippedMessage,
+} from '../../sealed/index.ts'
 import {
   type CommonOptions,
   type Context,
   defaultNode,
+  hashOf,
   integerOption,
   newCommand,
   nodeAddress,
@@ -14,15 +23,17 @@ import {
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
 import { loadSealingTrust } from '../sealing.ts'
-import { readSenders } from '../senders.ts'
+import { noteSkipped, readSenders } from '../senders.ts'
+import type { Terminal } from '../terminal.ts'
 
 interface Options extends CommonOptions {
   readonly node?: readonly string[]
   readonly genesis: string
   readonly checkpoint?: string
   readonly namespace: string
-  readonly opensAt: number
-  readonly from: number
+  readonly seller?: string
+  readonly opensAt?: number
+  readonly from?: number
   readonly senders?: string
   readonly waitTimeout: number
 }
@@ -31,14 +42,20 @@ export function addOpenCommand(program: Command, context: Context): void {
   newCommand(program, 'open', "wait for an auction's deadline, then print its sealed bids in chain order")
     .requiredOption('--genesis <file>', "the network's genesis file, from a trusted source")
     .requiredOption('--namespace <name>', 'namespace of the bids')
-    .requiredOption(
+    .addOption(
+      new Option(
+        '--seller <key>',
+        'take the deadline and the bidders from the first announcement that this public key signed',
+      ).conflicts(['opensAt', 'senders']),
+    )
+    .option(
       '--opens-at <time>',
-      'the deadline, with its time zone, such as 2030-03-01T12:00Z',
+      'without --seller: the deadline, with its time zone, such as 2030-03-01T12:00Z',
       timeOption,
     )
-    .requiredOption(
+    .option(
       '--from <height>',
-      'first block in which bids count; all readers must use the same',
+      'first block in which bids or the announcement count; all readers must use the same (default with --seller: 1)',
       integerOption({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     )
     .option(
@@ -60,43 +77,129 @@ export function addOpenCommand(program: Command, context: Context): void {
     .action((options: Options) => open(options, context))
 }
 
+type Reader = Omit<AuctionOptions, 'opensAt' | 'from'>
+
+interface Terms {
+  readonly opensAt: number
+  readonly from: number
+  readonly senders: Senders | undefined
+}
+
 async function open(options: Options, { terminal }: Context): Promise<void> {
-  const { namespace, opensAt, from } = options
+  const { namespace } = options
   const size = Buffer.byteLength(namespace)
   if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
   const trust = loadSealingTrust(options)
-  const senders = options.senders === undefined ? undefined : readSenders(options.senders)
-  const nodes = options.node ?? [defaultNode(terminal.env)]
-  const print = (bids: readonly Bid[]) => {
-    for (const bid of bids) {
-      const name = senders && senderAt(senders, bid.sender ?? '', bid.height)?.name
-      terminal.print(options.json ? jsonOf(bid, name) : lineOf(bid, name))
-    }
-  }
   const failed = new Set<string>()
   const onFailure = ({ node, message }: ClientError) => {
     if (!failed.has(node)) terminal.note(`diseq: ${formatText(message)}`)
     failed.add(node)
   }
-  if (opensAt > Date.now()) terminal.note(`Waiting until ${new Date(opensAt).toISOString()}.`)
+  const nodes = options.node ?? [defaultNode(terminal.env)]
+  const skipped = new Skipped(terminal)
+  const onSkip = (message: SkippedMessage) => skipped.add(message)
+  const reader = { trust, nodes, namespace, onFailure, onSkip, x25519: trust.x25519 }
+  const print = (bids: readonly Bid[]) => {
+    const senders = skipped.terms?.senders
+    for (const bid of bids) {
+      const name = senders && senderAt(senders, bid.sender ?? '', bid.height)?.name
+      terminal.print(options.json ? jsonOf(bid, name) : lineOf(bid, name))
+    }
+  }
   try {
+    const terms = await termsOf(options, reader, terminal)
+    const { opensAt, from, senders } = terms
+    skipped.terms = terms
+    if (opensAt > Date.now()) terminal.note(`Waiting until ${isoOf(opensAt)}.`)
     const bids = await openAuction({
-      trust,
-      nodes,
-      namespace,
-      opensAt,
-      from,
-      onFailure,
-      x25519: trust.x25519,
+      ...{ ...reader, opensAt, from },
       senders: senders && ((key, height) => senderAt(senders, key, height) !== undefined),
       waitTimeoutMs: 1_000 * options.waitTimeout,
     })
     print(bids)
-    terminal.note(`The auction is complete: ${plural(bids.length, 'bid')}.`)
+    terminal.note(
+      bids.length === 0 && skipped.count > 0
+        ? `No bid counts for the deadline ${isoOf(opensAt)}.`
+        : skipped.count > 0
+          ? `The auction has ${plural(bids.length, 'bid')} under these terms.`
+          : `The auction is complete: ${plural(bids.length, 'bid')}.`,
+    )
   } catch (error) {
     if (error instanceof PendingError) print(error.round.bids)
     throw error instanceof RangeError ? new Failure(error.message) : error
+  } finally {
+    skipped.note()
   }
+}
+
+/** The auction's terms, from the options or else from the seller's announcement. */
+async function termsOf(options: Options, reader: Reader, terminal: Terminal): Promise<Terms> {
+  const { opensAt, from, senders } = options
+  if (options.seller === undefined) {
+    if (opensAt === undefined || from === undefined)
+      throw new UsageError('pass --seller, or both --opens-at and --from')
+    return { opensAt, from, senders: senders === undefined ? undefined : readSenders(senders) }
+  }
+  const seller = hashOf(options.seller, '--seller')
+  // A default that followed the checkpoint would let readers with different checkpoints find different announcements.
+  const found = await findAnnouncement({ ...reader, seller, from: from ?? 1 })
+  if (found === undefined)
+    throw new Failure(
+      `this seller has no valid announcement in the namespace "${formatText(options.namespace)}" from block ${from ?? 1} on`,
+    )
+  const { height, bidders } = found
+  const who = bidders === undefined ? 'anyone may bid' : plural(bidders.size, 'bidder key')
+  terminal.note(`Announced in block ${height}: deadline ${isoOf(found.opensAt)}, ${who}.`)
+  return { opensAt: found.opensAt, from: height + 1, senders: bidders }
+}
+
+const skipWords: Record<Exclude<SkippedMessage['reason'], SkipReason>, string> = {
+  'not-sealed': 'not sealed',
+  'bad-announcement': 'with a malformed announcement',
+  'before-announcement': 'sealed before the announcement was final',
+  'other-deadline': 'sealed for another deadline',
+  'too-early': 'too early',
+  late: 'too late',
+  duplicate: 'replayed',
+  'other-validators': 'sealed for another validator set',
+  invalid: 'sealed incorrectly',
+}
+
+/** Counts the messages that are not bids. */
+class Skipped {
+  /** Undefined during the search for the announcement. */
+  terms: Terms | undefined
+  count = 0
+  readonly #terminal: Terminal
+  readonly #counts = new Map<string, number>()
+  /** The other deadline that is nearest to the auction's, in case one of them is a typo. */
+  #nearest = Infinity
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal
+  }
+
+  add({ reason, message, height, index, opensAt = Infinity, detail }: SkippedMessage): void {
+    const { opensAt: deadline = 0, senders } = this.terms ?? {}
+    const isListed = reason === 'unlisted' && senders?.has(decodeEnvelope(message.data)?.sender ?? '')
+    const key = isListed ? 'outside-validity' : reason
+    if (reason === 'other-deadline' && Math.abs(opensAt - deadline) < Math.abs(this.#nearest - deadline))
+      this.#nearest = opensAt
+    if (detail !== undefined)
+      this.#terminal.note(`diseq: the announcement at ${height}/${index} is malformed: ${detail}`)
+    this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1)
+    this.count += 1
+  }
+
+  note(): void {
+    const other = `${skipWords['other-deadline']} (nearest: ${isoOf(this.#nearest)})`
+    noteSkipped(this.#terminal, this.#counts, { ...skipWords, 'other-deadline': other })
+  }
+}
+
+/** A sealed message can claim a deadline that `Date` cannot hold. */
+function isoOf(time: number): string {
+  return new Date(time).toJSON() ?? `${time} ms`
 }
 
 function lineOf(bid: Bid, name = bid.sender ?? '-'): string {

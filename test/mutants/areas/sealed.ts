@@ -72,8 +72,18 @@ export default [
   },
   {
     name: 'replayed-bid-counts-twice',
-    patch: { file: 'sealed/auctions.ts', from: ' || this.#bids.has(id)', to: '' },
+    patch: { file: 'sealed/auctions.ts', from: 'if (this.#bids.has(id))', to: 'if (false)' },
     killedBy: 'a bid that is replayed',
+  },
+  {
+    name: 'bids-skipped-in-silence',
+    patch: { file: 'sealed/auctions.ts', from: 'if (reason !== undefined) this', to: 'if (false) this' },
+    killedBy: 'open counts what it skips',
+  },
+  {
+    name: 'anyone-announces',
+    patch: { file: 'sealed/announcement.ts', from: '?.sender !== seller', to: ' === undefined' },
+    killedBy: 'open takes the terms from the first valid announcement',
   },
   {
     name: 'no-empty-call',

@@ -24,6 +24,9 @@ test('send --opens-at and open name the cause of bad input in one sentence', asy
     [['send', ...genesis, ...lot, ...later, '--sign', publicKey, 'x'], /public.key looks like a public key/],
     [['open', ...genesis, ...lot, ...at('2130-03-01 12:00'), '--from', '1'], /time zone is missing/],
     [['open', ...genesis, ...lot, ...later], /--from/],
+    [['open', ...genesis, ...lot, '--seller', 'alice'], /--seller: expected 64 hex digits/],
+    [['open', ...genesis, ...lot, ...later, '--seller', 'ab'.repeat(32)], /cannot be used with/],
+    [['send', ...genesis, ...lot, ...at('21300301120000'), 'x'], /date without separators/],
     [['open', ...genesis, '--namespace', '', ...later, '--from', '1'], /--namespace: expected 1 to 64 bytes/],
     [['open', '--genesis', publicKey, ...lot, ...later, '--from', '1'], /public.key/],
   ]

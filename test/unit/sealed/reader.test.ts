@@ -202,16 +202,19 @@ test('rounds follow each other with every block read once, and readers that star
     await world.bid('off the grid', roundAt(0.5)),
   )
   await world.block(await world.bid('b', roundAt(0)))
+  const skipped: string[] = []
   const follow = async (
     after: number,
     onRound: (opensAt: number) => Promise<void> = async () => undefined,
   ) => {
     const rounds: string[] = []
+    skipped.length = 0
     const reader = world.reader(() => (world.timeMs += 250))
     for await (const { opensAt, bids } of followRounds({
       ...reader,
       everyMs: 1_000,
       windowMs: 5_000,
+      onSkip: ({ reason }) => skipped.push(reason),
       after,
       waitTimeoutMs: Infinity,
     })) {
@@ -232,7 +235,9 @@ test('rounds follow each other with every block read once, and readers that star
   )
   assert((starts[0] ?? 0) > 15)
   assert.deepEqual(await follow(deadline), live.slice(1))
+  assert.deepEqual(skipped, ['other-deadline'])
   assert.deepEqual(await follow(deadline - 59_000), live)
+  assert.deepEqual(skipped, ['too-early', 'other-deadline'])
 })
 
 test('a reader survives the outage of its node, and stops at its signal', async () => {
