@@ -41,6 +41,12 @@ export function sealedKindOf(data: Uint8Array): SealedKind | undefined {
   return kinds.find((kind) => tags[kind].every((byte, at) => data[at] === byte))
 }
 
+/** Whether the data looks like a call or an answer, which readers show only through their sealed message. */
+export function isOpeningTraffic(data: Uint8Array): boolean {
+  const kind = sealedKindOf(data)
+  return kind === 'call' || kind === 'answer'
+}
+
 /** The bytes before the signature. */
 export function encodeSealed({ setNumber, opensAt, key, points, body }: SealedData): Uint8Array {
   const writer = new ByteWriter().raw(tags.sealed).u32(setNumber).u64(opensAt).hex(key, 32).u8(points.length)

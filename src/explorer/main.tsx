@@ -23,6 +23,7 @@ import { OrderView } from './views/order.tsx'
 import { OverviewView } from './views/overview.tsx'
 import { PoolView } from './views/pool.tsx'
 import { SendView } from './views/send.tsx'
+import { SendersView } from './views/senders.tsx'
 import { ValidatorsView } from './views/validators.tsx'
 import { VerificationView } from './views/verification.tsx'
 
@@ -45,6 +46,8 @@ function View({ route }: { route: Route }) {
       return <NamespacesView {...route} />
     case 'namespace':
       return <NamespaceView key={key} {...route} />
+    case 'senders':
+      return <SendersView />
     case 'completeness':
       return <CompletenessView key={key} {...route} />
     case 'key':
@@ -74,7 +77,7 @@ function View({ route }: { route: Route }) {
 const tabs = [
   ['overview', 'send'],
   ['blocks', 'block', 'order', 'message'],
-  ['namespaces', 'namespace', 'completeness'],
+  ['namespaces', 'namespace', 'completeness', 'senders'],
   ['validators'],
   ['pool'],
   ['node', 'compare'],
@@ -171,6 +174,7 @@ function Footer() {
     <footer>
       <span>DISEQ Explorer {status.value?.version}</span>
       <Link to={{ view: 'verification' }}>Verification</Link>
+      <Link to={{ view: 'senders' }}>Senders</Link>
       <Link to={{ view: 'compare' }}>Compare nodes</Link>
       <a href="openapi.json">OpenAPI spec (JSON)</a>
       <button type="button" class="shortcuts" onClick={showShortcuts}>

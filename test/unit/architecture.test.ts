@@ -28,7 +28,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(idle-time|waiting)\.ts$/,
   client: /^(credentials|durations|errors|failover|fetch-proof|http|known-sets|node-health|replies)\.ts$/,
-  sealed: /^scheme\.ts$/,
+  sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,

@@ -166,7 +166,9 @@ export function Time({ at }: { at: number }) {
   return <time dateTime={date.toISOString()}>{date.toLocaleString()}</time>
 }
 
-export function Badge({ tone, children }: Parent & { tone: 'good' | 'bad' | 'info' | 'neutral' }) {
+export type Tone = 'good' | 'weak' | 'bad' | 'info' | 'neutral'
+
+export function Badge({ tone, children }: Parent & { tone: Tone }) {
   return <span class={`badge ${tone}`}>{children}</span>
 }
 

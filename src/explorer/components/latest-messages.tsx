@@ -1,5 +1,7 @@
-// The latest messages, newest first, refreshed no faster than people can read.
+// The latest messages, newest first, refreshed no faster than people can read. Requests to open and answers are
+// left out: the row of their sealed message shows the result.
 import { signal } from '@preact/signals'
+import { isOpeningTraffic } from '../../codec/index.ts'
 import { loadBlock } from '../data/blocks.ts'
 import { blocks, live, rememberNamespaces } from '../data/feed.ts'
 import { Card, Link } from './common.tsx'
@@ -16,13 +18,18 @@ const refreshLargeMs = 10_000
 /** Outlives the view, so that the search can match these messages. */
 export const latestMessages = signal<readonly MessageRow[] | undefined>(undefined)
 
+/** The newest block that `latestMessages` covers. */
+let latestHeight = 0
+
 export function LatestMessages() {
   useAsync(refresh, [], { pollMs: (delayMs) => delayMs ?? refreshMs })
   const { value: messages, holder } = useFrozenWhileInUse(latestMessages.value)
   return (
     <Card title="Latest messages" aside={<Link to={{ view: 'namespaces' }}>Browse by namespace</Link>}>
       <div {...holder}>
-        {messages !== undefined ? (
+        {messages?.length === 0 ? (
+          <p class="empty">The latest blocks only open earlier sealed messages.</p>
+        ) : messages !== undefined ? (
           <MessageTable messages={messages} omit="Id" />
         ) : live.value?.finalHeight === 0 ? (
           <p class="empty">
@@ -40,9 +47,7 @@ export function LatestMessages() {
 /** Adds the messages of new blocks, and returns the delay until the next refresh. */
 async function refresh(): Promise<number> {
   const known = latestMessages.value ?? []
-  const fresh = blocks.value.filter(
-    ({ height, messageCount }) => messageCount > 0 && height > (known[0]?.height ?? 0),
-  )
+  const fresh = blocks.value.filter(({ height, messageCount }) => messageCount > 0 && height > latestHeight)
   if (fresh.length === 0) return known.length === 0 ? startupMs : refreshMs
   const messages: MessageRow[] = []
   let isLarge = false
@@ -52,10 +57,12 @@ async function refresh(): Promise<number> {
       height,
       Array.from({ length: rowsMax }, (_, at) => messageCount - 1 - at),
     )
-    messages.push(...(found?.block.messages ?? []).map((each) => ({ height, time, ...each })).toReversed())
+    const own = found?.block.messages.filter(({ data }) => !isOpeningTraffic(data)) ?? []
+    messages.push(...own.map((each) => ({ height, time, ...each })).toReversed())
     isLarge ||= messageCount > largeMessages
   }
   rememberNamespaces(messages.map(({ namespace }) => namespace))
   latestMessages.value = [...messages, ...known].slice(0, rowsMax)
+  latestHeight = fresh.at(-1)?.height ?? latestHeight
   return isLarge ? refreshLargeMs : refreshMs
 }

@@ -30,7 +30,15 @@ export function Preview({ data, namespace }: { data: Uint8Array; namespace: stri
   return <bdi class="preview">{previewOf(data, formatOf(namespace))}</bdi>
 }
 
-export function MessageData({ data, namespace }: { data: Uint8Array; namespace: string | undefined }) {
+export function MessageData({
+  title = 'Data',
+  data,
+  namespace,
+}: {
+  title?: string
+  data: Uint8Array
+  namespace: string | undefined
+}) {
   const { format, text, hiddenBytes } = formatData(data, formatOf(namespace), shownBytesMax)
   const select = (
     <label>
@@ -48,7 +56,7 @@ export function MessageData({ data, namespace }: { data: Uint8Array; namespace: 
     </label>
   )
   return (
-    <Card title={`Data (${countOf(data.length, 'byte')})`} aside={select}>
+    <Card title={`${title} (${countOf(data.length, 'byte')})`} aside={select}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: must be scrollable by keyboard */}
       <pre tabIndex={0}>{text}</pre>
       {hiddenBytes > 0 && <p class="note">{countOf(hiddenBytes, 'more byte')} not shown.</p>}

@@ -1,11 +1,15 @@
 // Reads namespaces: from the node's index, which is unverified, or with a completeness proof for a range of blocks.
-import { fromBase64 } from '../../client/index.ts'
+import { fromBase64, type Senders, senderAt } from '../../client/index.ts'
+import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
 import type { ProvenNamespace, Verdict } from '../../proofs/index.ts'
 import { client, getJson } from './api.ts'
 import { verify } from './verifier.ts'
 import { loadSummaries } from './blocks.ts'
 import type { NamespaceList, NamespacePage, NamespaceSummary } from './replies.ts'
 
+const rowsMax = 50
+/** A page of the namespace view ends after reading this many messages, even if it has fewer rows. */
+const readMax = 5_000
 const blocksMax = 100
 /** Bounds the messages (of all namespaces) in one range, unless it is a single block: a busy chain produces megabytes
  *  per second. */
@@ -30,18 +34,65 @@ export async function findNamespace(name: string): Promise<NamespaceSummary | un
   return namespaces.find(({ namespace }) => namespace === name)
 }
 
-/** A page of messages, newest first. @param from the `next` of the previous page. */
-export async function readNamespace(namespace: string, from: string | undefined) {
-  const query = new URLSearchParams({
-    namespace,
-    order: 'desc',
-    limit: '50',
-    ...(from === undefined ? {} : { from }),
-  })
-  const page = await getJson<NamespacePage>(`/v1/namespace-messages?${query}`)
-  return (
-    page && { ...page, messages: page.messages.map((each) => ({ ...each, data: fromBase64(each.data) })) }
-  )
+/** One page of the node's index. */
+export async function readMessages(namespace: string, query: Readonly<Record<string, string>>) {
+  const path = `/v1/namespace-messages?${new URLSearchParams({ namespace, ...query })}`
+  const { messages = [], next = null, isEnd = true } = (await getJson<NamespacePage>(path)) ?? {}
+  return { messages: messages.map((each) => ({ ...each, data: fromBase64(each.data) })), next, isEnd }
+}
+
+type IndexedMessage = Awaited<ReturnType<typeof readMessages>>['messages'][number]
+
+interface PageOptions {
+  /** The `next` of the previous page. */
+  readonly start: string | undefined
+  readonly filter: SenderFilter | undefined
+}
+
+/** Keeps the messages that a listed sender signed, or the one with this name. */
+interface SenderFilter {
+  readonly senders: Senders
+  readonly name: string | undefined
+}
+
+/** Returns a function that loads a namespace's summary and a page of it. It reads the page again only if the summary
+ *  has changed. */
+export function watchNamespace(namespace: string, options: PageOptions) {
+  let last: { summary: NamespaceSummary | undefined; page: Awaited<ReturnType<typeof readPage>> } | undefined
+  return async () => {
+    const summary = await findNamespace(namespace)
+    if (last === undefined || JSON.stringify(summary) !== JSON.stringify(last.summary))
+      last = { summary, page: await readPage(namespace, options) }
+    return last
+  }
+}
+
+/** Newest first: 50 rows, and the requests to open and answers between them. */
+async function readPage(namespace: string, { start, filter }: PageOptions) {
+  const messages: IndexedMessage[] = []
+  let [rowCount, readCount] = [0, 0]
+  let next = start ?? null
+  do {
+    const limit = String(Math.min(1_000, rowsMax + 1 + readCount))
+    const page = await readMessages(namespace, { order: 'desc', limit, ...(next !== null && { from: next }) })
+    for (const message of page.messages) {
+      if (rowCount === rowsMax) return { messages, readCount, next: `${message.height}/${message.index}` }
+      readCount += 1
+      if (filter !== undefined && !(await isFrom(filter, message))) continue
+      messages.push(message)
+      if (!isOpeningTraffic(message.data)) rowCount += 1
+    }
+    next = page.messages.length === 0 ? null : page.next
+  } while (next !== null && readCount < readMax)
+  return { messages, readCount, next }
+}
+
+async function isFrom({ senders, name }: SenderFilter, message: IndexedMessage): Promise<boolean> {
+  const { data, height } = message
+  // The claimed key comes first, because verifying a signature takes milliseconds.
+  const listed = senderAt(senders, decodeEnvelope(data)?.sender ?? '', height)
+  if (listed === undefined || (name !== undefined && name !== listed.name)) return false
+  return (await verify({ kind: 'content', message, height })).sender !== undefined
 }
 
 export interface VerifiedNamespace {

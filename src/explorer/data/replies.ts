@@ -103,4 +103,5 @@ export interface NamespacePage {
     readonly timestamp: number
   }[]
   readonly next: string | null
+  readonly isEnd: boolean
 }

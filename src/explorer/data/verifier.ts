@@ -39,11 +39,22 @@ export async function verify<K extends Job['kind']>(job: Job & { readonly kind: 
   const before = newestSetFrom.value
   const result = await run<K>(job)
   if (!('reason' in result) || result.reason !== 'other-validators') return result
-  await syncValidatorSets()
+  await fetchValidatorSets()
   return newestSetFrom.value > before ? run<K>(job) : result
 }
 
-async function syncValidatorSets(): Promise<void> {
+let synced = { height: 0, done: Promise.resolve() }
+
+/** Makes the worker know the validator set of a final block, for jobs that have no proof to name it. */
+export function syncValidatorSets(height: number): Promise<void> {
+  if (height > synced.height) synced = { height, done: fetchValidatorSets() }
+  return synced.done.catch((error: unknown) => {
+    synced.height = 0
+    throw error
+  })
+}
+
+async function fetchValidatorSets(): Promise<void> {
   for (;;) {
     const known = newestSetFrom.value
     const proof = await getJson<unknown>(`/v1/validators/sets?after=${known - 1}`)

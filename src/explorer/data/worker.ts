@@ -13,6 +13,7 @@ import { thresholdsOf } from '../../quorum/index.ts'
 import type { Message } from '../../types/index.ts'
 import { type VerifiedBlock, verifyBlock } from '../logic/blocks.ts'
 import { type Content, decodeContent } from '../logic/content.ts'
+import { type Opening, type OpeningJob, openSealed } from '../logic/opening.ts'
 import { type VerifiedOrder, verifyOrder } from '../logic/order.ts'
 import type { Rejection } from '../logic/rejection.ts'
 import type { OrderReply, ValidatorsReply } from './replies.ts'
@@ -36,6 +37,7 @@ export type Job =
   /** `subject` holds the fields that the result must have, so that a valid proof of something else is rejected. */
   | { readonly kind: 'proof'; readonly proof: unknown; readonly subject: Readonly<Record<string, unknown>> }
   | { readonly kind: 'content'; readonly message: Message; readonly height: number }
+  | ({ readonly kind: 'opening' } & OpeningJob)
   | {
       readonly kind: 'block'
       readonly text: string
@@ -63,6 +65,7 @@ export interface Results {
   readonly headers: { readonly ok: true; readonly headers: readonly VerifiedHeader[] } | Rejection
   readonly proof: ({ readonly ok: true } & Proven) | Rejection
   readonly content: Content
+  readonly opening: Opening
   readonly block: VerifiedBlock
   readonly order: VerifiedOrder
   /** `from` is the first height of the newest known validator set. */
@@ -82,6 +85,7 @@ function run(job: Job): Results[Job['kind']] {
   if (trust === undefined) return { ok: false, reason: 'no genesis is trusted yet' }
   if (job.kind === 'proof') return verifyProofOf(trust, job)
   if (job.kind === 'content') return decodeContent(trust, job)
+  if (job.kind === 'opening') return openSealed(trust, job)
   if (job.kind === 'sets') {
     const verdict = verifySets({ trust, proof: job.proof })
     if (verdict.ok) trust = verdict.trust

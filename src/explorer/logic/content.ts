@@ -18,7 +18,7 @@ export interface Content {
   readonly data: Uint8Array
   readonly sender?: string
   /** Why a message that claims a sender has none. */
-  readonly senderError?: string
+  readonly senderError?: { readonly label: string; readonly detail: string }
   /** Set for protocol messages, which are displayed as a summary instead of bytes. */
   readonly summary?: Summary | undefined
 }
@@ -29,6 +29,8 @@ export interface Summary {
   readonly details?: readonly (readonly [name: string, value: string])[]
   /** Id of the sealed message that this one refers to. */
   readonly sealedId?: string
+  /** The deadline, if this is a sealed message. */
+  readonly opensAt?: number
 }
 
 const changeRequestNamespace = 'diseq/validators'
@@ -61,21 +63,21 @@ export function decodeContent(
   if (!verdict.ok)
     return verdict.reason === 'not-signed'
       ? { data, summary: summarizeSealed(trust, data) }
-      : { data, senderError: verdict.detail }
+      : { data, senderError: { label: verdict.reason.replace('-', ' '), detail: verdict.detail } }
   // Requests to open and decryption shares count only if unsigned.
   const summary =
     sealedKindOf(verdict.content) === 'sealed' ? summarizeSealed(trust, verdict.content) : undefined
   return { data: verdict.content, sender: verdict.sender, summary }
 }
 
-/** Goes by the format alone: anyone can send these bytes, and the explorer decrypts nothing. */
+/** Goes by the format alone: anyone can send these bytes. */
 function summarizeSealed({ sha256 }: Trust, data: Uint8Array): Summary | undefined {
   switch (sealedKindOf(data)) {
     case 'sealed': {
       const opensAt = new Date(decodeSealed(data)?.opensAt || Number.NaN)
       return Number.isNaN(opensAt.getTime())
         ? undefined
-        : { label: 'sealed', text: `opens ${opensAt.toLocaleString()}` }
+        : { label: 'sealed', text: `opens ${opensAt.toLocaleString()}`, opensAt: opensAt.getTime() }
     }
     case 'call': {
       const sealed = decodeCall(data)

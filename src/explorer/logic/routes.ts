@@ -5,7 +5,13 @@ export type Route =
   | { readonly view: 'block'; readonly height: number }
   | { readonly view: 'order'; readonly height: number; readonly first?: number; readonly second?: number }
   | { readonly view: 'message'; readonly id: string }
-  | { readonly view: 'namespace'; readonly namespace: string; readonly start?: string }
+  | {
+      readonly view: 'namespace'
+      readonly namespace: string
+      readonly start?: string
+      /** A name in the reader's list of senders, or `*` for all of them. */
+      readonly sender?: string
+    }
   | {
       readonly view: 'completeness'
       readonly namespace: string
@@ -16,6 +22,7 @@ export type Route =
   | { readonly view: 'validators'; readonly to?: number }
   | { readonly view: 'blocks'; readonly to?: number }
   | { readonly view: 'namespaces'; readonly after?: string }
+  | { readonly view: 'senders' }
   | { readonly view: 'send' }
   | { readonly view: 'pool' }
   | { readonly view: 'compare'; readonly with?: string }
@@ -63,7 +70,12 @@ export function parseRoute(hash: string): Route {
       if (subject === '') break
       const range = { ...optional('from', number('from')), ...optional('to', number('to')) }
       if (Object.keys(range).length > 0) return { view: 'completeness', namespace: subject, ...range }
-      return { view, namespace: subject, ...optional('start', params.get('start')) }
+      return {
+        view,
+        namespace: subject,
+        ...optional('start', params.get('start')),
+        ...optional('sender', params.get('sender')),
+      }
     }
     case 'namespaces':
       return { view, ...optional('after', params.get('after')) }
@@ -74,6 +86,7 @@ export function parseRoute(hash: string): Route {
       return { view, ...optional('with', params.get('with')) }
     case 'pool':
     case 'send':
+    case 'senders':
     case 'node':
     case 'verification':
       return { view }
@@ -99,7 +112,7 @@ export function hrefOf(route: Route): string {
     case 'key':
       return `#/key/${route.key}`
     case 'namespace':
-      return `#/namespace/${encodeURIComponent(route.namespace)}${queryOf({ start: route.start })}`
+      return `#/namespace/${encodeURIComponent(route.namespace)}${queryOf({ sender: route.sender, start: route.start })}`
     case 'namespaces':
       return `#/namespaces${queryOf({ after: route.after })}`
     case 'completeness':

@@ -60,7 +60,7 @@ export function BlockView({ height }: { height: number }) {
           >
             {value.messageCount > 0 && (
               <MessageTable
-                messages={value.block.messages.map((each) => ({ height, ...each }))}
+                messages={value.block.messages.map((each) => ({ height, time: value.block.time, ...each }))}
                 total={value.messageCount}
                 onMore={setRows}
                 omit="Age"

@@ -87,7 +87,7 @@ function Final({ id, path, proven }: { id: string; path: readonly string[]; prov
       <Verdict ok>Final. The inclusion proof was verified in your browser against the genesis.</Verdict>
       <div class="columns">
         <div class="stack">
-          <ContentDetails message={{ id, height, ...message }} />
+          <ContentDetails message={{ id, height, time, ...message }} />
           <Card>
             <Facts
               rows={[

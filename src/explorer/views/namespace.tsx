@@ -1,33 +1,51 @@
 // One namespace: its whole log from the node's index, or a range of blocks with a proof that no message is missing.
+import { useMemo } from 'preact/hooks'
 import type { ProvenNamespace } from '../../proofs/index.ts'
-import { Card, countOf, Download, LinkButton, Page, Placeholder, Verdict } from '../components/common.tsx'
+import {
+  Card,
+  countOf,
+  Download,
+  Link,
+  LinkButton,
+  Page,
+  Placeholder,
+  Verdict,
+} from '../components/common.tsx'
 import { useAsync, useFrozenWhileInUse } from '../components/hooks.ts'
-import { MessageTable } from '../components/message-table.tsx'
+import { NamespaceTable } from '../components/message-table.tsx'
 import { hasBlock } from '../data/feed.ts'
-import { findNamespace, loadNamespaceProof, readNamespace } from '../data/namespaces.ts'
+import { loadNamespaceProof, watchNamespace } from '../data/namespaces.ts'
+import { senders } from '../data/senders.ts'
 import { visibleName } from '../logic/names.ts'
 import { describeRejection } from '../logic/rejection.ts'
+import { hrefOf, type Route } from '../logic/routes.ts'
 
-export function NamespaceView({ namespace, start }: { namespace: string; start?: string }) {
-  const loaded = useAsync(
-    () => Promise.all([findNamespace(namespace), readNamespace(namespace, start)]),
-    [],
-    {
-      pollMs: () => (start === undefined ? 5_000 : undefined),
-    },
-  )
-  const { value: [summary, page] = [], holder } = useFrozenWhileInUse(loaded.value)
+type NamespaceRoute = Route & { readonly view: 'namespace' }
+
+export function NamespaceView(route: NamespaceRoute) {
+  const { start, ...first } = route
+  const { namespace, sender } = route
+  const filter =
+    sender === undefined
+      ? undefined
+      : { senders: senders.value ?? new Map(), name: sender === '*' ? undefined : sender }
+  const load = useMemo(() => watchNamespace(namespace, { start, filter }), [filter && senders.value])
+  const loaded = useAsync(load, [load], { pollMs: () => (start === undefined ? 5_000 : undefined) })
+  const { value: { summary, page } = {}, holder } = useFrozenWhileInUse(loaded.value)
   const newest = page?.messages[0]
   const next = page?.next ?? null
   const actions = (
-    <LinkButton to={newest !== undefined && { view: 'completeness', namespace, to: newest.height }}>
-      Verify completeness
-    </LinkButton>
+    <>
+      <SenderChoice {...route} />
+      <LinkButton to={newest !== undefined && { view: 'completeness', namespace, to: newest.height }}>
+        Verify completeness
+      </LinkButton>
+    </>
   )
   const pager = (
     <>
-      <LinkButton to={start !== undefined && { view: 'namespace', namespace }}>← Newest</LinkButton>
-      <LinkButton to={next !== null && { view: 'namespace', namespace, start: next }}>Older →</LinkButton>
+      <LinkButton to={start !== undefined && first}>← Newest</LinkButton>
+      <LinkButton to={next !== null && { ...first, start: next }}>Older →</LinkButton>
     </>
   )
   const extent =
@@ -43,13 +61,52 @@ export function NamespaceView({ namespace, start }: { namespace: string; start?:
       <Card>
         <div {...holder}>
           {page === undefined || newest === undefined ? (
-            <Placeholder loaded={loaded} empty="No messages in this namespace." />
+            <Placeholder
+              loaded={loaded}
+              empty={filter ? 'No matching messages on this page.' : 'No messages in this namespace.'}
+            />
           ) : (
-            <MessageTable messages={page.messages} omit="Namespace" />
+            <NamespaceTable messages={page.messages} />
+          )}
+          {filter && page && page.readCount > page.messages.length && (
+            <p class="note">
+              Skipped {countOf(page.readCount - page.messages.length, 'message')} without a valid signature of{' '}
+              {filter.name === undefined ? 'a listed sender' : visibleName(filter.name)}.
+              {senders.value === undefined && (
+                <>
+                  {' '}
+                  No <Link to={{ view: 'senders' }}>list of senders</Link> is loaded.
+                </>
+              )}
+            </p>
           )}
         </div>
       </Card>
     </Page>
+  )
+}
+
+/** The filter by sender, or a link to load the list that it needs. */
+function SenderChoice({ namespace, sender }: NamespaceRoute) {
+  const names = [...(senders.value?.values() ?? [])].flat().map(({ name }) => name)
+  if (names.length === 0 && sender === undefined)
+    return <LinkButton to={{ view: 'senders' }}>Load senders</LinkButton>
+  const choose = (name: string): void => {
+    location.hash = hrefOf({ view: 'namespace', namespace, ...(name !== '' && { sender: name }) })
+  }
+  return (
+    <select
+      aria-label="Filter by sender"
+      value={sender ?? ''}
+      onChange={(event) => choose(event.currentTarget.value)}
+    >
+      <option value="">All messages</option>
+      {[...new Set(['*', ...names, sender ?? '*'])].map((name) => (
+        <option key={name} value={name}>
+          {name === '*' ? 'From listed senders' : `From ${visibleName(name)}`}
+        </option>
+      ))}
+    </select>
   )
 }
 
@@ -110,7 +167,7 @@ function Proven({ blocks, range }: Pick<ProvenNamespace, 'blocks'> & { range: st
         Verified in your browser: this namespace has exactly {countOf(rows.length, 'message')} in {range}.
       </Verdict>
       <Card>
-        <MessageTable messages={rows.toReversed()} omit="Namespace" />
+        <NamespaceTable messages={rows.toReversed()} />
       </Card>
     </>
   )

@@ -153,7 +153,11 @@ async function load(height: number, first: number, second: number | undefined) {
   if (!order?.ok) return { order }
   const indexes = [first, second ?? counterpartOf(order, first)].toSorted((a, b) => a - b)
   const found = await loadBlock(height, indexes)
-  return { order, indexes, messages: found?.block.messages.map((each) => ({ height, ...each })) ?? [] }
+  return {
+    order,
+    indexes,
+    messages: found?.block.messages.map((each) => ({ height, time: found.block.time, ...each })) ?? [],
+  }
 }
 
 /** The first message of another batch, or else a neighbour in the same batch. */

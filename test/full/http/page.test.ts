@@ -578,7 +578,7 @@ test('the first view fits a phone with a wrong clock, a keyboard, and long names
   const top = async (selector) => (await page.locator(selector).first().boundingBox()).y
   assert.ok((await top('main')) <= 100, 'the header takes at most an eighth of the screen')
   assert.ok((await top('tbody tr')) <= 750, 'a message is on the first screen')
-  await page.getByRole('link', { name: 'Send' }).click()
+  await page.getByRole('link', { name: 'Send', exact: true }).click()
   await page.getByLabel('Message', { exact: true }).fill('a draft')
   await page.getByRole('button', { name: 'diseq' }).click()
   await page.getByText('Copied as').waitFor()

@@ -26,7 +26,7 @@ test('send --opens-at and open name the cause of bad input in one sentence', asy
     [['open', ...genesis, ...lot, ...later], /--from/],
     [['open', ...genesis, ...lot, '--seller', 'alice'], /--seller: expected 64 hex digits/],
     [['open', ...genesis, ...lot, ...later, '--seller', 'ab'.repeat(32)], /cannot be used with/],
-    [['send', ...genesis, ...lot, ...at('21300301120000'), 'x'], /date without separators/],
+    [['send', ...genesis, ...lot, ...at('21300301120000'), 'x'], /looks like a date/],
     [['open', ...genesis, '--namespace', '', ...later, '--from', '1'], /--namespace: expected 1 to 64 bytes/],
     [['open', '--genesis', publicKey, ...lot, ...later, '--from', '1'], /public.key/],
   ]
