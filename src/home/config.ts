@@ -34,7 +34,7 @@ const yamlFaults: Partial<Record<ErrorCode, string>> = {
 }
 
 /** Options whose default opens the node, so that a lost value must not stand for the default. */
-const guards: readonly OptionKey[] = ['permissioned', 'pex', 'requireAccounts']
+const guards: readonly OptionKey[] = ['permissioned', 'requireAccounts']
 
 /** DISEQ_* variables that are not node options: those of client commands, and the passphrase. */
 const otherEnvironmentNames: readonly string[] = [

@@ -201,7 +201,7 @@ test('invalid YAML and duplicate keys are refused with their line', () => {
 })
 
 test('a lost value does not open a node', () => {
-  for (const key of ['permissioned', 'pex', 'requireAccounts'])
+  for (const key of ['permissioned', 'requireAccounts'])
     assert.throws(() => readConfigFile(`${key}:`, 'a'), new RegExp(`${key}: expected one of off, on`))
   for (const text of ['', ' \n']) {
     withFile(text)
