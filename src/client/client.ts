@@ -263,7 +263,7 @@ export class Client {
     throw new ClientError('timeout', `message ${id} is not final yet`, { node, ids: [id as MessageId] })
   }
 
-  /** Sends up to 10,000 messages in one request, which is accepted or rejected as a whole. Retries while the node is
+  /** Sends up to 10,000 messages in one request, which one invalid message fails as a whole. Retries while the node is
    *  full or restarts, and resolves once they are on its disk, with one state per message. Messages in one
    *  namespace become final in this order, and after those of calls that resolved before this one started.
    *  @throws ClientError; with `ids` if a node accepted the messages but waiting for finality failed. */
