@@ -187,7 +187,11 @@ async function begin(test: TestContext, setting: Setting): Promise<Life> {
   if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
   else for (const name of founders) manual.machine(name).installRelease(release)
   // The last release words its output differently. test/full/manual.test.ts compares this page's with that of this one.
-  await manual.follow('docs/run/network.md', undefined, { otherLines: release === undefined ? counts : /./ })
+  await manual.follow('docs/run/network.md', undefined, {
+    // The oldest protocol, so that there is one to upgrade to.
+    words: { '--chain': '--set protocol=1 --chain' },
+    otherLines: release === undefined ? counts : /./,
+  })
   if (setting.isOneDown) await manual.leave('dan')
   const operators = setting.isOneDown ? founders.slice(0, -1) : founders
   return { ...setting, manual, clients: new Clients(manual), operators, unlucky: operators.at(-1) ?? '' }
