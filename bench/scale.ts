@@ -155,6 +155,12 @@ function table(heads: readonly string[], rows: readonly (readonly (string | numb
   return [line(heads), line(heads.map((_, at) => (at === 0 ? '---' : '---:'))), ...rows.map(line)].join('\n')
 }
 
+/** Other placements of the validators give other latencies, so more digits would mean nothing. */
+function roundedMs(ms: number): string {
+  const step = ms < 200 ? 10 : 50
+  return `${step * Math.round(ms / step)} ms`
+}
+
 function text(): string {
   return `# Scalability and leader influence
 
@@ -162,7 +168,7 @@ function text(): string {
 
 ## Larger networks
 
-Validators of equal power are spread over twelve regions of a large cloud provider, with measured round-trip times (\`test/data/wan-rtt-ms.csv\`) and default settings. Clients warm up with one message every three seconds, then send ten 200-byte messages per second, each to a random validator. Offline validators are offline from the start, and never exceed what the fault model tolerates.
+Validators of equal power are spread over twelve regions of a large cloud provider, with measured round-trip times (\`test/data/wan-rtt-ms.csv\`). The first view of a height times out after a fixed 1.5 s, whereas a node adapts that timeout by default. Clients warm up with one message every three seconds, then send ten 200-byte messages per second, each to a random validator. Offline validators are offline from the start, and never exceed what the fault model tolerates.
 
 ${table(
   [
@@ -179,8 +185,8 @@ ${table(
     each.validators,
     each.down,
     each.heights,
-    `${Math.round(each.p50Ms)} ms`,
-    `${Math.round(each.p99Ms)} ms`,
+    roundedMs(each.p50Ms),
+    roundedMs(each.p99Ms),
     each.viewsFirst.toFixed(2),
     each.viewsLater.toFixed(2),
     (each.bytesPerNodeAndBlock / 1000).toFixed(1),
@@ -191,7 +197,7 @@ ${table(
 
 ${unmeasured()}- *Time to finality* is measured from a node's acknowledgement until the block is final on that node. It covers messages sent at the full rate, after the first 16 blocks. During those first blocks, offline validators are still chosen as leaders, and each of their views has to time out. The timeout doubles with every view: with 30% offline, five offline leaders in a row delay a block by 46 s, which happens at one height in four hundred. After that, offline validators move to the end of the leader order.
 - *KB per node and block* is the traffic that a validator receives: each frame once per sender, plus requests and responses. It excludes gossip duplicates, gossip headers and libp2p framing. The simulation also ignores CPU time, which a real network of a hundred validators needs for verifying signatures.
-- In a small network, the latency to a quorum depends heavily on where the validators are placed. The rows for four validators therefore combine eight random placements, those for ten combine four, and those for twenty-one combine two.
+- In a small network, the latency to a quorum depends heavily on where the validators are placed. The rows for four validators therefore combine eight random placements, those for ten combine four, and those for twenty-one combine two. Even so, other placements move the medians by up to a fifth.
 
 ## One continent, and an idle chain
 
@@ -203,8 +209,8 @@ ${table(
     each.validators,
     each.isEurope ? 'Europe' : 'worldwide',
     each.isIdle ? 'idle' : '10/s',
-    `${Math.round(each.p50Ms)} ms`,
-    `${Math.round(each.p99Ms)} ms`,
+    roundedMs(each.p50Ms),
+    roundedMs(each.p99Ms),
   ]),
 )}
 
