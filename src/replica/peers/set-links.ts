@@ -30,6 +30,7 @@ export interface SetLinksOptions {
 const knownAhead = 2
 /** Minimum interval between requests, unless the last one returned new links. */
 const pauseMs = 2_000
+const otherValidators = 'its header is of other validators'
 
 export class SetLinks {
   readonly #options: SetLinksOptions
@@ -112,6 +113,8 @@ export class SetLinks {
       const { newest, newestFrom } = sets
       const read = readLink(link, { newest, newestFrom })
       if (read === 'known') continue
+      // Former validators may have forged the link to the newest set, so a peer that contradicts it may be honest.
+      if (read === otherValidators && sets.validatorPeers.provenFrom !== undefined) return undefined
       if (typeof read === 'string') return read
       const verified = verifier.verifyCertificateBy(read.finalization, newest)
       if (!verified.ok) return verified.detail
@@ -144,7 +147,7 @@ export function readLink(
   const { height, time, validatorsHash, nextValidatorsHash } = header.value
   // The newest set may have come from a forged link that dates it earlier than this one does.
   if (height < newestFrom || nextValidatorsHash === newest.set.hash) return 'known'
-  if (validatorsHash !== newest.set.hash) return 'its header is of other validators'
+  if (validatorsHash !== newest.set.hash) return otherValidators
   const { value } = finalization
   const isOfHeader =
     value.kind === 'finalization' && value.height === height && value.blockId === sha256Hex(link.header)

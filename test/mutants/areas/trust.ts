@@ -92,4 +92,9 @@ export default [
     },
     killedBy: 'an audit with a checkpoint accepts no forged export',
   },
+  {
+    name: 'forged-link-blames-honest-peer',
+    patch: { file: 'replica/peers/set-links.ts', from: 'read === otherValidators &&', to: 'false &&' },
+    killedBy: 'a peer that contradicts a set known only from a link is not reported',
+  },
 ] satisfies Mutant[]

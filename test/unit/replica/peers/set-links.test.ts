@@ -118,3 +118,10 @@ test('a link that does not prove its set is refused, and its bringer reported', 
     assert.equal(sets.newest.set.number, 0, what)
   }
 })
+
+test('a peer that contradicts a set known only from a link is not reported', async () => {
+  const { chain, sets, hear, reports, asked } = await aBeginner()
+  sets.prove(3, { ...chain.state.set, hash: 'f'.repeat(64) as never })
+  await hear(9)
+  assert.deepEqual([asked, reports, sets.newestFrom], [[2], [], 3])
+})
