@@ -122,7 +122,10 @@ test('with the profile monitoring, Prometheus scrapes the four nodes, and has an
     const rules = found?.groups.flatMap((group) => group.rules) ?? []
     return rules.length >= 15 && rules.every(({ health }) => health === 'ok')
   })
-  const queries = dashboardQueries({ rateInterval: '1m' })
+  // These nodes have no accounts. prometheus.test.ts runs those queries against a node that has.
+  const queries = dashboardQueries({ rateInterval: '1m' }).filter(
+    (query) => !query.includes('diseq_account_'),
+  )
   const client = new Client({ nodes: [0, 1, 2].map((node) => `http://127.0.0.1:${publishedPort(node)}`) })
   for (const [at, query] of queries.entries()) {
     await waitFor(`${query} has data`, async () => {
