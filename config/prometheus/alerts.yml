@@ -1,4 +1,4 @@
-# Alerting rules for DISEQ nodes. docs/run/watch.md has the remedy for each.
+# Alerting rules for DISEQ nodes. docs/run/monitoring.md has the remedy for each.
 groups:
   - name: diseq-chain
     rules:

@@ -64,7 +64,7 @@ export interface HealthView {
   readonly sentence: string
 }
 
-/** An alarm from docs/run/watch.md that needs the operator's attention. */
+/** An alarm from docs/run/monitoring.md that needs the operator's attention. */
 export interface AlarmView {
   readonly name: string
   readonly problem: string

@@ -88,7 +88,7 @@ test('every metric that a dashboard or alert names exists in a real node, and mo
 })
 
 test('every alert is explained to operators', () => {
-  const text = readFileSync(join(config, '..', 'docs', 'run', 'watch.md'), 'utf8')
+  const text = readFileSync(join(config, '..', 'docs', 'run', 'monitoring.md'), 'utf8')
   assert.deepEqual(
     alertRules().filter(({ alert }) => !text.includes(alert)),
     [],

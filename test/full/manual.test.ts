@@ -17,7 +17,7 @@ test('the tutorial does what it says', async (t) => {
 test('programs of the manual send, follow and verify, and the simulator runs', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
   await manual.machine('reader').type('npm start', { shown: [], place: 'before' })
-  await manual.follow('docs/programs.md')
+  await manual.follow('docs/client-guide.md')
   await manual.follow('docs/signed-messages.md')
   await manual.follow('docs/reading.md')
   await manual.follow('docs/sealed-messages.md')
@@ -50,11 +50,11 @@ test('a contract on Ethereum accepts a message', async (t) => {
 
 test('four operators begin a network, one joins, one leaves, and eras begin', async (t) => {
   const manual = await Manual.open(t, { people: ['anna', 'ben', 'cleo', 'dan', 'dora', 'emil'] })
-  await manual.follow('docs/run/network.md')
-  await manual.follow('docs/run/watch.md')
+  await manual.follow('docs/run/launch.md')
+  await manual.follow('docs/run/monitoring.md')
   await manual.follow('docs/run/join.md')
   await manual.follow('docs/run/validators.md')
-  await manual.follow('docs/run/eras.md')
+  await manual.follow('docs/run/pruning.md')
 })
 
 test('a permissioned network admits a listed follower and refuses an outsider', async (t) => {

@@ -88,7 +88,7 @@ test('messages that the troubleshooting page explains are those of the program',
       .filter((entry) => entry.isFile() && /\.(ts|mjs)$/.test(entry.name))
       .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8'))
   const program = [...read('src'), ...read('scripts')].join('\n')
-  const page = readFileSync(join(repository, 'docs/trouble.md'), 'utf8')
+  const page = readFileSync(join(repository, 'docs/troubleshooting.md'), 'utf8')
   const words = [...page.matchAll(/^\| `([^`]+)`/gm)].map(([, text]) => text)
   const unknown = words.filter(
     (text) => !text.startsWith('npm ') && !text.split(/ ?… ?/).every((part) => program.includes(part)),

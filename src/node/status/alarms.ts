@@ -1,9 +1,9 @@
-// The alarms in docs/run/watch.md that can be evaluated from a snapshot of a running node. Those that need time series
+// The alarms in docs/run/monitoring.md that can be evaluated from a snapshot of a running node. Those that need time series
 // exist only as Prometheus rules. The remedies match that page, which a test verifies.
 import type { WarningView } from '../../api/index.ts'
 
 export interface Alarm {
-  /** The name in docs/run/watch.md and config/prometheus/alerts.yml. */
+  /** The name in docs/run/monitoring.md and config/prometheus/alerts.yml. */
   readonly name: string
   /** The problem, in one sentence. */
   readonly problem: string
@@ -18,15 +18,15 @@ export const remedies = {
   DiseqNoQuorum: "check this machine's network; if other nodes report the same, the validators are down",
   DiseqNotSigning:
     '`diseq status` gives the reason. A validator that is waiting for its peers resumes automatically once they are online',
-  DiseqKeyUsedElsewhere: 'see "A key that is in use twice" in docs/run/move.md',
+  DiseqKeyUsedElsewhere: 'see "A key that is in use twice" in docs/run/migration.md',
   DiseqClockOff:
     "synchronize the clock by NTP. Block times and message order depend on the validators' clocks",
   DiseqGenesisTime: 'check the clock, then the genesis',
   DiseqOutdated: 'install the latest release and restart the node',
-  DiseqForked: 'see "Two final blocks of one height" in docs/run/models.md',
+  DiseqForked: 'see "Two final blocks of one height" in docs/run/fault-models.md',
   DiseqDelaysNearBound:
     "reduce the load on the late validators' machines and links before the bound is exceeded",
-  DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/models.md',
+  DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/fault-models.md',
   DiseqValidatorCaught:
     'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",

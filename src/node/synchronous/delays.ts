@@ -1,6 +1,6 @@
 // Measures the delays on which the synchronous model's safety depends: round-trip times of small frames to each
 // validator, which bound the one-way delay, and pauses of this process. Frequent tiny probes check reachability;
-// larger probes are rare. Warnings name the validators whose delay approaches or exceeds D (docs/run/models.md).
+// larger probes are rare. Warnings name the validators whose delay approaches or exceeds D (docs/run/fault-models.md).
 import type { WarningView } from '../../api/index.ts'
 import { type SetRules, smallFrameMaxBytes } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'

@@ -109,7 +109,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
   'eras begin, and a validator forgets old ones': async (life) => {
     const { manual, clients } = life
     const words = { ...withoutDan(life), dora: 'dan', 100000: '64', start: `start ${withSigner}` }
-    await manual.follow('docs/run/eras.md', undefined, { words })
+    await manual.follow('docs/run/pruning.md', undefined, { words })
     const machine = manual.machine('anna')
     const { finalHeight } = await statusOf(machine)
     while (((await statusOf(machine)).firstHeight ?? 1) === 1)
@@ -187,7 +187,7 @@ async function begin(test: TestContext, setting: Setting): Promise<Life> {
   if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
   else for (const name of founders) manual.machine(name).installRelease(release)
   // The last release words its output differently. test/full/manual.test.ts compares this page's with that of this one.
-  await manual.follow('docs/run/network.md', undefined, {
+  await manual.follow('docs/run/launch.md', undefined, {
     // The oldest protocol, so that there is one to upgrade to.
     words: { '--chain': '--set protocol=1 --chain' },
     otherLines: release === undefined ? counts : /./,
@@ -216,7 +216,7 @@ async function signAgain({ manual, clients, validators, isOneDown }: Life, dan: 
 }
 
 async function move(manual: Manual, anna: string, to: string): Promise<void> {
-  await manual.follow('docs/run/move.md', '', { words: { anna, 'new-machine': to } })
+  await manual.follow('docs/run/migration.md', '', { words: { anna, 'new-machine': to } })
   manual.changeMachine(anna, to)
 }
 

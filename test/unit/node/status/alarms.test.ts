@@ -16,9 +16,9 @@ const well = {
 const namesOf = (change) => alarmsOf({ ...well, ...change }).map(({ name }) => name)
 
 test('the remedies are those of the manual', () => {
-  const guide = readFileSync(new URL('../../../../docs/run/watch.md', import.meta.url), 'utf8')
+  const guide = readFileSync(new URL('../../../../docs/run/monitoring.md', import.meta.url), 'utf8')
     // Links of the page are names of pages and headings elsewhere.
-    .replace(/\[([^\]]+)\]\((\w+\.md)#[^)]+\)/g, '"$1" in docs/run/$2')
+    .replace(/\[([^\]]+)\]\(([\w-]+\.md)#[^)]+\)/g, '"$1" in docs/run/$2')
   for (const [name, remedy] of Object.entries(remedies)) {
     const row = guide.split('\n').find((line) => line.startsWith(`| ${name} |`))
     assert.equal(row?.split(' | ').at(-1)?.replace(/ \|$/, ''), remedy, name)
