@@ -14,6 +14,9 @@ export const proofTypes = {
   sets: 'diseq/1/set-chain',
 } as const
 
+/** Type of a span proof. It is not in `proofTypes`, because `verifyProof` refuses it: only `verifySpans` accepts it. */
+export const spanProofType = 'diseq/1/span-proof'
+
 /** Type of a checkpoint, which proves nothing: it is trusted, like a genesis file. */
 export const checkpointType = 'diseq/1/checkpoint'
 
@@ -90,6 +93,39 @@ export interface NamespaceProofJson extends CarriesSets {
   readonly finalization: string
   /** One for each header. */
   readonly blocks: readonly (NamespacePresentJson | NamespaceAbsentJson)[]
+}
+
+/** Proves that the next header commits to a table of the span that starts with the jump's own header. */
+export interface SpanSummaryJson {
+  /** From 1 to 5. */
+  readonly level: number
+  /** The number of rows in the table. */
+  readonly size: number
+  /** The table's Merkle root. */
+  readonly root: string
+  /** Index of the leaf `diseq/span/LEVEL` in the next header's `namespacesRoot`, and its path. */
+  readonly position: number
+  readonly path: readonly string[]
+}
+
+/** All messages of the namespace in one block of a span, or a list of 2 to 16 such values, nested at most five deep
+ *  as the span's parts are. */
+export type SpanEntriesJson =
+  | { readonly height: number; readonly time: number; readonly messages: readonly NamespaceMessageJson[] }
+  | readonly SpanEntriesJson[]
+
+/** Covers the blocks from its own header up to, but excluding, the next header. `position` and `path` locate the
+ *  namespace's row in the table, or its neighbours. */
+export type JumpJson = { readonly summary: SpanSummaryJson } & (
+  | { readonly position: number; readonly path: readonly string[]; readonly entries: SpanEntriesJson }
+  | NamespaceAbsentJson
+)
+
+/** Proves the same as a namespace proof, but jumps over blocks. Needs protocol 4. */
+export interface SpanProofJson extends Omit<NamespaceProofJson, 'type' | 'blocks'> {
+  readonly type: typeof spanProofType
+  /** One for each header. The last is never a jump. */
+  readonly blocks: readonly (NamespacePresentJson | NamespaceAbsentJson | JumpJson)[]
 }
 
 /** Proves that a key is in the trie after a block, or that it is not. */

@@ -32,7 +32,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
-  sequencing: /^(eras|evidence|header|merkle|order|roots)\.ts$/,
+  sequencing: /^(eras|evidence|header|merkle|order|roots|spans)\.ts$/,
   proofs: /^(anchor|attach-sets|make|refusal-messages)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
@@ -41,7 +41,7 @@ const entries: Readonly<Record<string, RegExp>> = {
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|util|codec|quorum|proofs|client|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots)\.ts$/
+  /^(types|util|codec|quorum|proofs|client|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
 
 interface Import {
   readonly from: string
