@@ -334,17 +334,19 @@ export class FaultInjector {
 }
 
 /** Makes a node that is down rebuild its database.
- *  @param lost the fraction of its entries of these `kinds` that are unreadable. */
+ *  @param lost the fraction of its entries of these `kinds` that are unreadable.
+ *  @returns the other entries. */
 export function setAsideDamaged(
   { disk, history }: SimulatedNode,
   { lost, random, kinds }: { lost: number; random: Random; kinds: readonly Parameters<typeof allOf>[0][] },
-): void {
+): ReadonlyMap<string, Uint8Array> {
   const { values, pages } = disk.image()
   const prefixes = kinds.map((kind) => Buffer.from(allOf(kind).gte).toString('latin1'))
   const isLost = (key: string) => prefixes.some((prefix) => key.startsWith(prefix)) && random.chance(lost)
-  const readable = [...values].filter(([key]) => !isLost(key))
+  const readable = new Map([...values].filter(([key]) => !isLost(key)))
   disk.restore(emptyImage)
-  history.repair({ values: new Map(readable), pages })
+  history.repair({ values: readable, pages })
+  return readable
 }
 
 /** `diseq checkpoint` from an honest node that has a block, and whose latest validator set is in effect. */

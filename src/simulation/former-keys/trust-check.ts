@@ -4,6 +4,7 @@
 import { decodeHeader, rulesOfSet } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { ValidatorSets } from '../../replica/index.ts'
+import { heightKey } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import type { Common } from '../process.ts'
@@ -28,8 +29,8 @@ export class TrustCheck {
   /** Its database is being rebuilt, and has not reached `own` yet. */
   isRebuilding = false
   readonly #options: TrustCheckOptions
-  /** Number of real links that it has had, from genesis on. */
-  #realLinks = 0
+  /** Heights of the real links that it has had and that no damage has destroyed, from genesis on. */
+  #realLinks: Height[] = []
 
   constructor(options: TrustCheckOptions) {
     this.#options = options
@@ -60,6 +61,17 @@ export class TrustCheck {
     if (!this.onBlock(how, height, id) || this.isFooled || height < this.own) return
     this.own = height
     this.isRebuilding = false
+  }
+
+  /** Call when its database is set aside for a rebuild. @param readable the entries that are left of it. */
+  onDamaged(readable: ReadonlyMap<string, Uint8Array>): void {
+    const isLost = (height: Height) =>
+      (['validatorSet', 'setLink'] as const).some(
+        (kind) => !readable.has(Buffer.from(heightKey(kind, height + 1)).toString('latin1')),
+      )
+    const firstLost = this.#realLinks.findIndex(isLost)
+    if (firstLost >= 0) this.#realLinks.length = firstLost
+    this.isRebuilding = true
   }
 
   onStarted(): void {
@@ -106,7 +118,7 @@ export class TrustCheck {
     }
   }
 
-  /** State sync cannot tie the links below the headers that it keeps, unless the node has had these links before. */
+  /** State sync cannot tie the links below the headers that it keeps, unless the node has these links already. */
   #checkLinks(headers: readonly Uint8Array[]): void {
     const { node, real } = this.#options
     const links = headers.flatMap((bytes) => {
@@ -114,9 +126,10 @@ export class TrustCheck {
       return header.ok ? { height: header.value.height, id: sha256Hex(bytes) } : []
     })
     for (const [index, { height, id }] of links.entries()) {
-      if (index < this.#realLinks || node.store?.blockIdAt(height) !== undefined)
+      if (index < this.#realLinks.length || node.store?.blockIdAt(height) !== undefined)
         this.onBlock('serves a link with', height, id)
-      if (index === this.#realLinks && real.snapshots[height]?.blockId === id) this.#realLinks += 1
+      if (index === this.#realLinks.length && real.snapshots[height]?.blockId === id)
+        this.#realLinks.push(height)
     }
   }
 }

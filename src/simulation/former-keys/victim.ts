@@ -122,8 +122,7 @@ export class Victim {
       disk.restore(emptyImage)
       this.#check = this.#checkFrom(0)
     } else if (action === 'rebuilds' && !this.#check.isRebuilding) {
-      setAsideDamaged(this.#node, { ...damage, random: stage.noise })
-      this.#check.isRebuilding = true
+      this.#check.onDamaged(setAsideDamaged(this.#node, { ...damage, random: stage.noise }))
     }
     const own = `own block ${this.#check.own}${this.#check.isFooled ? ' and forged ones' : ''}`
     const anchor = `${own}, checkpoint ${history.checkpoint?.height ?? 'none'}`
