@@ -33,7 +33,7 @@ export const deltaMsBounds = [250, 60_000] as const
 export const defaultDeltaMs = 1_000
 /** Largest frame to which the synchronous model's delay bound applies. */
 export const smallFrameMaxBytes = 64 * 1024
-/** The maximum entries (K) in a pool commitment in the synchronous model, where a commitment must fit in a small
+/** The maximum entries (M) in a pool commitment in the synchronous model, where a commitment must fit in a small
  *  frame. */
 export const maxSynchronousEntries = 1_600
 
@@ -48,7 +48,7 @@ export const defaultLimits: ProtocolLimits = {
   maxCommitmentEntries: 1_000,
 }
 
-/** K, the maximum entries in a pool commitment (protocol §2). Ensures that all validators' commitments fit in a 1 MiB
+/** M, the maximum entries in a pool commitment (protocol §2). Ensures that all validators' commitments fit in a 1 MiB
  *  proposal. */
 export function commitmentEntriesMax(limits: ProtocolLimits, validatorCount: number): number {
   return Math.min(limits.maxCommitmentEntries, Math.floor(MiB / (commitmentEntryBytes * validatorCount)))

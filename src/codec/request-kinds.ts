@@ -332,7 +332,7 @@ export function fitting(
 /** Size of the largest final block of any set: header, commitments, finalization, batches. */
 function finalBlockMaxBytes(genesis: Genesis): number {
   const { limits } = decodingLimits(genesis)
-  // K, the limit on a pool commitment's entries, keeps the entries of all commitments together below 1 MiB.
+  // M, the limit on a pool commitment's entries, keeps the entries of all commitments together below 1 MiB.
   const entries = Math.min(MiB, commitmentEntryBytes * maxValidators * limits.maxCommitmentEntries)
   const commitments = 128 * maxValidators + entries
   const certificate = 128 + 66 * maxValidators

@@ -9,7 +9,7 @@ export interface NetworkRules {
   readonly powers: readonly number[]
   readonly thresholds: Thresholds
   readonly limits: ProtocolLimits
-  /** K, the maximum entries in a pool commitment. */
+  /** M, the maximum entries in a pool commitment. */
   readonly entriesMax: number
   /** The delay bound D; synchronous model only. */
   readonly deltaMs?: number

@@ -1,4 +1,4 @@
-// Vote tallying and quorum certificates. Aggregates votes into certificates, detects equivocation (E1), and applies
+// Vote tallying and quorum certificates. Aggregates votes into certificates, detects equivocation (J1), and applies
 // each certificate regardless of how this validator voted (V6, V7, V8). Rule labels refer to docs/protocol.md.
 import { assert } from '../util/assert.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
@@ -158,7 +158,7 @@ function tallyOf(view: ViewState, kind: Vote['kind']): ReadonlyMap<ValidatorInde
   return kind === 'notarize' ? view.notarizes : view.finalizes
 }
 
-/** E1: finds a counted vote that conflicts with this one. Notarize and nullify in the same view do not conflict. */
+/** J1: finds a counted vote that conflicts with this one. Notarize and nullify in the same view do not conflict. */
 export function contradictedIn(view: ViewState, vote: Vote): Vote | undefined {
   const { validator } = vote
   if (vote.kind === 'nullify') return view.finalizes.get(validator)

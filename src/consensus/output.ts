@@ -54,7 +54,7 @@ export type Output =
   /** V7: appends the final block, which ends the height. If `block` is absent, the driver must fetch the block
    *  first. */
   | { readonly kind: 'append-block'; readonly finalization: Finalization; readonly block?: Block }
-  /** Equivocation: two conflicting statements from one validator (protocol E1). */
+  /** Equivocation: two conflicting statements from one validator (protocol J1). */
   | { readonly kind: 'evidence'; readonly pair: readonly [Statement, Statement] }
   /** Schedules a `woken` input for this time on the monotonic clock. Replaces the previous request. */
   | { readonly kind: 'wake'; readonly atMs: number }

@@ -212,7 +212,7 @@ function sealedInput({ genesis, sha256 }: SenderTrust, unsigned: Message, sender
   return signingInput({ kind: 'sealed', genesisHash: genesis.hash, bytes })
 }
 
-/** The key derivation function K of Z3. Its input includes the deadline, so a copy of a message with an earlier
+/** The KDF of Z3. Its input includes the deadline, so a copy of a message with an earlier
  *  deadline cannot be decrypted. */
 function derivation({ genesis, sha256 }: SenderTrust, { setNumber, opensAt }: Terms) {
   const context = new ByteWriter().hex(genesis.hash, 32).u32(setNumber).u64(opensAt).finish()

@@ -29,7 +29,7 @@ export type Conflict =
   | 'notarizes'
   | 'finalizes'
   | 'finalize-and-nullify'
-  /** Finalize votes for different blocks in two views (protocol E1s). A conflict only in the synchronous fault model:
+  /** Finalize votes for different blocks in two views (protocol J1s). A conflict only in the synchronous fault model:
    *  in the other models, an honest validator may sign both votes. */
   | 'finalizes-of-a-height'
 

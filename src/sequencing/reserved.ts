@@ -19,7 +19,7 @@ export const evidenceNamespace = 'diseq/evidence'
 export const validatorsNamespace = 'diseq/validators'
 
 /** The canonical message for this evidence of double-signing. The message is as large as the two signed payloads: two
- *  pool commitments of K entries need a `maxMessageBytes` of about 80·K + 300. */
+ *  pool commitments of M entries need a `maxMessageBytes` of about 80·M + 300. */
 export function messageOfEvidence(evidence: Evidence): Message {
   return { namespace: evidenceNamespace, data: encodeEvidence(evidence), timestamp: 0 }
 }

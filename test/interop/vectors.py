@@ -140,14 +140,14 @@ def check_sealed(path):
         )
         terms = struct.pack('>IQ', vector['setNumber'], vector['opensAt'])
 
-        def K(label, *parts):
+        def KDF(label, *parts):
             return H(b'diseq/1/seal-' + label + b'\0' + genesis + terms + b''.join(parts))
 
         unit = math.gcd(*(each['power'] for each in vector['validators']))
         total = sum(each['power'] for each in vector['validators']) // unit
         faulty = (total - 1) // (3 if vector['faultModel'] == 'byzantine' else 2)
-        key = point_encode(point_mul(scalar_of(K(b'key', secret)), BASE))
-        coefficients = [secret] + [K(b'coefficient', secret, bytes([k])) for k in range(1, faulty + 1)]
+        key = point_encode(point_mul(scalar_of(KDF(b'key', secret)), BASE))
+        coefficients = [secret] + [KDF(b'coefficient', secret, bytes([k])) for k in range(1, faulty + 1)]
         data, point, answers = text_bytes('diseq/1/sealed') + terms + key + bytes([total]), 0, []
         for index, each in enumerate(vector['validators']):
             # From the validator's side: the sender uses its own seed and the voting key.
@@ -156,12 +156,12 @@ def check_sealed(path):
                 share = bytes(32)
                 for term in reversed(coefficients):
                     share = xor(term, [field_times(byte, point) for byte in share])
-                data += xor(share, K(b'share', agreed, key, bytes([point]))) + K(b'check', key, bytes([point]), share)
+                data += xor(share, KDF(b'share', agreed, key, bytes([point]))) + KDF(b'check', key, bytes([point]), share)
                 shares += share
             answer = text_bytes('diseq/1/answer') + H(encoded) + block + struct.pack('>HB', index, 1) + shares
             answers.append(answer.hex() if shares else None)
         padded = struct.pack('>I', len(content)) + content + bytes(-(len(content) + 4) % 256)
-        data += struct.pack('>I', len(padded)) + xor(padded, hashlib.shake_256(K(b'body', secret)).digest(len(padded)))
+        data += struct.pack('>I', len(padded)) + xor(padded, hashlib.shake_256(KDF(b'body', secret)).digest(len(padded)))
         whole = decode_message(encoded, 65536)['data']
         sender, sealed = (whole[15:47], whole[111:]) if 'senderSeed' in vector else (bytes(32), whole)
         unsigned = encoded[: -len(whole) - 4] + struct.pack('>I', len(data)) + data

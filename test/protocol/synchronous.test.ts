@@ -429,7 +429,7 @@ describe('A1', () => {
   })
 })
 
-test('X1, X2, E1s: reports what cannot be', () => {
+test('X1, X2, J1s: reports what cannot be', () => {
   const core = new SynchronousCore()
   core.gets({ kind: 'vote', vote: aVote({ kind: 'finalize', validator: 1 }) })
   const outputs = core.gets({

@@ -116,7 +116,7 @@ function heldFor({ synchronous }: SynchronousViewState, vote: Vote): Verified<Ce
   return synchronous.notarizations.get(vote.blockId)?.certificate as Verified<Certificate> | undefined
 }
 
-/** E1s: finds a counted finalize vote for a different block in any view of the height. */
+/** J1s: finds a counted finalize vote for a different block in any view of the height. */
 function otherFinalize(state: SynchronousCore, vote: Vote): Vote | undefined {
   if (vote.kind !== 'finalize') return undefined
   for (const { finalizes } of state.views.values()) {

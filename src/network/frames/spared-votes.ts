@@ -1,5 +1,5 @@
 // Holds surplus votes: those that arrive after their certificate is complete, and are therefore not verified (protocol
-// §4). Such a vote can still become evidence (E1) if a conflicting one arrives later.
+// §4). Such a vote can still become evidence (J1) if a conflicting one arrives later.
 import type { Height, PeerId, Vote } from '../../types/index.ts'
 
 export interface SparedVote {

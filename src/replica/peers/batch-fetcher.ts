@@ -16,7 +16,7 @@ const retryMs = 500
 const urgentMs = 125
 /** The reply is limited to a few MiB. */
 const idsPerRequest = Math.min(64, maxRequestedBatches)
-/** Limit on wanted batches. n validators list at most n · K, and a Byzantine validator's fake ids are dropped with the
+/** Limit on wanted batches. n validators list at most n · M, and a Byzantine validator's fake ids are dropped with the
  *  height. */
 const wantedMax = 60_000
 

@@ -1,4 +1,4 @@
-// Persists evidence of double-signing, one piece per validator, and submits it to the chain as a message (protocol E1).
+// Persists evidence of double-signing, one piece per validator, and submits it to the chain as a message (protocol J1).
 // A full pool may reject that message, so submission is retried after each block, until the pool accepts the message or
 // the chain has other evidence against the validator.
 

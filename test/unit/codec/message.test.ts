@@ -169,6 +169,6 @@ test('a pool commitment lists batches in strictly ascending order, received befo
       1,
     ).ok,
     false,
-    'more than K',
+    'more than M',
   )
 })

@@ -231,7 +231,7 @@ describe('bounded wait', () => {
     [1_000, 1_000, 80],
     [2, 10, 60],
   ])
-    test(`validators that received batches in different orders agree on some (K = ${entriesMax}, ${bytes} bytes)`, () => {
+    test(`validators that received batches in different orders agree on some (M = ${entriesMax}, ${bytes} bytes)`, () => {
       const isDone = (final) => final.length === 40
       assert.ok(
         blocksOf(inFourOrders(bytes), { rules: rulesWith({ entriesMax }), isDone }).length <= heightsMax,
