@@ -13,6 +13,7 @@ import {
   verifyVrf,
 } from '../crypto/native/index.ts'
 import type { Hash, PublicKey, Validator, VrfPublicKey } from '../types/index.ts'
+import { errorMessage } from '../util/errors.ts'
 import { HomeError } from './home-error.ts'
 import { type NodeKeys, publicKeysOf } from './keys.ts'
 
@@ -128,7 +129,7 @@ function parseJson(text: string, refuse: (why: string) => HomeError): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw refuse(`invalid JSON (${error instanceof Error ? error.message : 'unreadable'})`)
+    throw refuse(`invalid JSON (${errorMessage(error)})`)
   }
 }
 

@@ -4,6 +4,7 @@ import type { ApiServer } from '../api/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
 import type { Replica } from '../replica/index.ts'
+import { toError } from '../util/errors.ts'
 import { systemClock } from './clock.ts'
 import { notifyFollowers } from './follower-announcements.ts'
 import { keepHistory } from './history/history.ts'
@@ -180,7 +181,7 @@ class Node implements RunningNode {
 
   #fail(error: unknown): void {
     if (this.#parts.isStopping) return
-    const failure = error instanceof Error ? error : new Error(String(error))
+    const failure = toError(error)
     const { core, head } = this.#replica ?? {}
     const state = { height: core?.context.height, view: core?.view, finalHeight: head?.state.height }
     this.#options.log.error({ error: failure, ...state }, `shutting down: ${failure.message}`)

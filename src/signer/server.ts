@@ -1,6 +1,7 @@
 // The remote signer's server: handles the connections from one validator's nodes and dispatches to service.ts.
 import type { Duplex } from 'node:stream'
 import { SigningRefused, StorageError } from '../storage/index.ts'
+import { errorMessage } from '../util/errors.ts'
 import { type Client, SignerService, type SignerServiceOptions } from './service.ts'
 import { readLines, readMethodCall, writeLine } from './wire.ts'
 
@@ -56,7 +57,7 @@ export class SignerServer {
             this.#options.onFatal(error)
             return
           }
-          writeLine(stream, { id, error: error instanceof Error ? error.message : String(error) })
+          writeLine(stream, { id, error: errorMessage(error) })
         },
       )
     })

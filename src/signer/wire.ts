@@ -2,6 +2,7 @@
 // a malformed line means that the wrong program is at the other end, and the connection is closed.
 import type { Duplex } from 'node:stream'
 import type { Gap, SigningHalt } from '../storage/index.ts'
+import { toError } from '../util/errors.ts'
 import { type MethodName, type MethodCall, methods } from './methods.ts'
 
 export const signerProtocol = 2
@@ -51,7 +52,7 @@ export function readLines(stream: Duplex, onValue: (value: unknown) => void): vo
       if (rest.length > lineMaxChars) throw new SyntaxError('the line is too long')
       for (const line of lines) onValue(JSON.parse(line, decodeBytes))
     } catch (error) {
-      stream.destroy(error instanceof Error ? error : new Error(String(error)))
+      stream.destroy(toError(error))
     }
   })
 }

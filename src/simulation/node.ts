@@ -6,6 +6,7 @@ import { signingInput } from '../crypto/native/index.ts'
 import type { AnySigning, Replica, Submission } from '../replica/index.ts'
 import { type ChainStore, readSigningNumber, SigningRecord, StorageError } from '../storage/index.ts'
 import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
+import { errorMessage } from '../util/errors.ts'
 import { Behaviours } from './behaviours.ts'
 import { SimulatedHistory } from './history.ts'
 import { nodeOfPeerId } from './genesis.ts'
@@ -238,7 +239,7 @@ export class SimulatedNode implements Machine {
 
   /** Stops the process after a disk failure or an invariant violation. */
   #fail(error: unknown): void {
-    this.#options.events.onLog('fatal', error instanceof Error ? error.message : String(error), {})
+    this.#options.events.onLog('fatal', errorMessage(error), {})
     const isDisk =
       error instanceof StorageError &&
       (this.disk.isFull || this.record.isFull || this.disk.isDamaged || error.code === 'record-corrupted')

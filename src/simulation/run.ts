@@ -1,6 +1,7 @@
 // Runs a scenario: wires up nodes, network, faults and checks, and drives them from the first event to the last. Runs
 // are deterministic: the same scenario gives the same run, bit for bit.
 import { goodSignatures } from '../network/frames/verify.ts'
+import { errorStack } from '../util/errors.ts'
 import { listenToMarks, type Mark } from '../util/marks.ts'
 import type { FinalEvent } from '../replica/index.ts'
 import type { MessageId, PeerId } from '../types/index.ts'
@@ -247,7 +248,7 @@ class Run {
   }
 
   onUncaught(error: unknown): void {
-    this.#violate('uncaught', error instanceof Error ? (error.stack ?? error.message) : String(error))
+    this.#violate('uncaught', errorStack(error))
   }
 
   #isTainted(validator: number): boolean {
@@ -301,10 +302,7 @@ class Run {
         onDiscarded: (height) => this.#checks.onDiscarded(standby?.validator ?? validator, height),
         onFatal: (error) => {
           if (!node.isByzantine && !this.#faults.isTainted(node))
-            this.#violate(
-              'fatal',
-              `node ${number} stopped: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
-            )
+            this.#violate('fatal', `node ${number} stopped: ${errorStack(error)}`)
         },
         onCrashed: () => {
           this.#trace(`node ${number} goes down`)

@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises'
 import { decodeCertificate, encodeCertificate } from '../codec/index.ts'
 import type { BlockId, Finalization, Height } from '../types/index.ts'
+import { errorCode } from '../util/errors.ts'
 import { StorageError } from './errors.ts'
 import { replaceFile } from './whole-file.ts'
 
@@ -35,7 +36,7 @@ export class ForkFile {
     try {
       text = await readFile(this.#path, 'utf8')
     } catch (error) {
-      if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return []
+      if (errorCode(error) === 'ENOENT') return []
       throw new StorageError('read-failed', `${this.#path} could not be read: ${String(error)}`, {
         cause: error,
       })

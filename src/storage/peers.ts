@@ -2,6 +2,7 @@
 // because a failed LevelDB write is fatal (write-guard.ts) and losing the peer list is no reason to stop a node.
 import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
+import { errorCode } from '../util/errors.ts'
 import { stripChecksum } from './checksummed.ts'
 import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
@@ -32,7 +33,7 @@ export class PeerFile {
     try {
       bytes = await readFile(this.#path)
     } catch (error) {
-      if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined
+      if (errorCode(error) === 'ENOENT') return undefined
       throw new StorageError('read-failed', `${this.#path} could not be read: ${String(error)}`, {
         cause: error,
       })

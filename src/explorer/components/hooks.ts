@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { errorMessage } from '../../util/errors.ts'
 import { nodeNow } from '../data/clock.ts'
 
 /** Empty while loading. */
@@ -28,7 +29,7 @@ export function useAsync<T>(
     const run = async (): Promise<void> => {
       const next: AsyncState<T> = await load().then(
         (value) => ({ value }),
-        (error: unknown) => ({ error: error instanceof Error ? error.message : String(error) }),
+        (error: unknown) => ({ error: errorMessage(error) }),
       )
       if (!isCurrent) return
       setState(next)

@@ -1,5 +1,6 @@
 // Submits a message and opens its view, which tracks it until it is final.
 import { useState } from 'preact/hooks'
+import { errorMessage } from '../../util/errors.ts'
 import { Card, Page, Verdict } from '../components/common.tsx'
 import { CopyAs } from '../components/copy-as.tsx'
 import { client, ownNode } from '../data/api.ts'
@@ -22,7 +23,7 @@ export function SendView() {
       const [sent] = await client.send([message])
       if (sent !== undefined) location.hash = hrefOf({ view: 'message', id: sent.id })
     } catch (error) {
-      setError(error instanceof Error ? error.message : String(error))
+      setError(errorMessage(error))
     } finally {
       setSending(false)
     }

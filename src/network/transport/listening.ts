@@ -5,6 +5,7 @@ import { networkInterfaces } from 'node:os'
 import type { Listener } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { errorCode, errorMessage } from '../../util/errors.ts'
 import { NetworkError } from '../errors.ts'
 
 type CreateTcp = ReturnType<typeof tcp>
@@ -64,17 +65,13 @@ export class Listening {
 }
 
 function isWithoutIpv6(address: string, error: unknown): boolean {
-  if (!address.startsWith('/ip6/') || !nonLocalCodes.includes(codeOf(error) ?? '')) return false
+  if (!address.startsWith('/ip6/') || !nonLocalCodes.includes(errorCode(error) ?? '')) return false
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
   return own.every(({ family }) => family !== 'IPv6')
 }
 
-function codeOf(error: unknown): string | undefined {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
-}
-
 function reasonOf(error: unknown): string {
-  const code = codeOf(error)
+  const code = errorCode(error)
   switch (code) {
     case 'EADDRINUSE':
       return 'address already in use; choose another port, or stop the program that is using it'
@@ -87,6 +84,6 @@ function reasonOf(error: unknown): string {
     case 'EAI_AGAIN':
       return 'this name does not resolve; use an address of this machine'
     default:
-      return code ?? (error instanceof Error ? error.message : String(error))
+      return code ?? errorMessage(error)
   }
 }

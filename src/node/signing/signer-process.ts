@@ -29,6 +29,7 @@ import {
   signatureCount,
 } from '../../storage/index.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
+import { toError } from '../../util/errors.ts'
 import { deriveAttestingKey } from './attesting-key.ts'
 import { deriveOpeningKey } from './opening-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
@@ -124,7 +125,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       isOwn: ({ kind, bytes, signature }: SignedPayload) =>
         verifySignature({ publicKey: votingKey, message: inputOf(kind, bytes), signature }),
       log,
-      onFatal: (error) => stop(error instanceof Error ? error : new Error(String(error))),
+      onFatal: (error) => stop(toError(error)),
     })
     const keep = (stream: Socket) => {
       sockets.add(stream)

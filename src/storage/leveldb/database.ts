@@ -4,6 +4,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
+import { errorMessage } from '../../util/errors.ts'
 import { lostValue } from '../checksummed.ts'
 import { likelyCause, StorageError } from '../errors.ts'
 import { lockFailure } from '../home-lock.ts'
@@ -159,7 +160,9 @@ export function openFailure(error: unknown, directory: string): StorageError {
   const [code, message] = isUnreadable(cause)
     ? (['corrupted', `the database in ${directory} is corrupted`] as const)
     : (['open-failed', `${directory} cannot be opened`] as const)
-  return lockFailure(cause, directory) ?? new StorageError(code, `${message}: ${reasonOf(cause)}`, { cause })
+  return (
+    lockFailure(cause, directory) ?? new StorageError(code, `${message}: ${errorMessage(cause)}`, { cause })
+  )
 }
 
 /** LevelDB also rejects all writes once a compaction has hit a corrupt table. */
@@ -168,7 +171,7 @@ export function writeFailure(error: unknown): StorageError {
   const [code, question] = isCorruption(causeOf(error))
     ? (['corrupted', ''] as const)
     : (['write-failed', `; ${likelyCause(error)}`] as const)
-  return new StorageError(code, `the database could not be written (${reasonOf(error)})${question}`, {
+  return new StorageError(code, `the database could not be written (${errorMessage(error)})${question}`, {
     cause: error,
   })
 }
@@ -177,7 +180,7 @@ export function readFailure(error: unknown): StorageError {
   if (error instanceof StorageError) return error
   const cause = causeOf(error)
   const code = isUnreadable(cause) ? 'corrupted' : 'read-failed'
-  return new StorageError(code, `the database could not be read: ${reasonOf(cause)}`, { cause: error })
+  return new StorageError(code, `the database could not be read: ${errorMessage(cause)}`, { cause: error })
 }
 
 /** The error that Level wrapped. */
@@ -188,13 +191,11 @@ function causeOf(error: unknown): unknown {
 /** LevelDB reports a read past the end of a truncated table as an invalid argument. */
 function isCorruption(error: unknown): boolean {
   const { code } = (error ?? {}) as { code?: unknown }
-  return code === 'LEVEL_CORRUPTION' || /\.ldb: Invalid argument/.test(reasonOf(error))
+  return code === 'LEVEL_CORRUPTION' || /\.ldb: Invalid argument/.test(errorMessage(error))
 }
 
 function isUnreadable(error: unknown): boolean {
-  return isCorruption(error) || /\.ldb: (No such file|Input\/output error|I\/O error)/.test(reasonOf(error))
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
+  return (
+    isCorruption(error) || /\.ldb: (No such file|Input\/output error|I\/O error)/.test(errorMessage(error))
+  )
 }

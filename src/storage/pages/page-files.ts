@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PagePiece } from '../../trie/ports.ts'
+import { errorMessage } from '../../util/errors.ts'
 import { likelyCause, StorageError } from '../errors.ts'
 import { syncDirectory, writeAll } from '../whole-file.ts'
 import { WriteGuard } from '../write-guard.ts'
@@ -80,7 +81,7 @@ export class PageFiles extends PageSource implements PageLog {
         files.push({ first, path, sizeBytes: size, syncedBytes: size })
       }
     } catch (error) {
-      const message = `${directory} cannot be opened: ${reasonOf(error)}`
+      const message = `${directory} cannot be opened: ${errorMessage(error)}`
       throw new StorageError('open-failed', message, { cause: error })
     }
     return new PageFiles(directory, files, {
@@ -246,15 +247,11 @@ export class PageFiles extends PageSource implements PageLog {
 
   #writeFailure(error: unknown): StorageError {
     if (error instanceof StorageError) return error
-    const message = `${this.#directory} could not be written (${reasonOf(error)}); ${likelyCause(error)}`
+    const message = `${this.#directory} could not be written (${errorMessage(error)}); ${likelyCause(error)}`
     return new StorageError('write-failed', message, { cause: error })
   }
 }
 
 function endOf({ first, sizeBytes }: PageFile): number {
   return first + sizeBytes
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -3,6 +3,7 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { BoundedMap } from '../../util/bounded-map.ts'
+import { errorMessage } from '../../util/errors.ts'
 import { corrupted, isBadSector, StorageError } from '../errors.ts'
 import { pageFileName } from './page-bytes.ts'
 
@@ -59,6 +60,6 @@ export class ReadDescriptors {
 }
 
 export function readFailure(path: string, error: unknown): StorageError {
-  const reason = error instanceof Error ? error.message : String(error)
+  const reason = errorMessage(error)
   return new StorageError('read-failed', `${path} could not be read: ${reason}`, { cause: error })
 }

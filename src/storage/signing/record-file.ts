@@ -8,6 +8,7 @@
 import { constants, statSync, writeFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
+import { errorCode, errorMessage } from '../../util/errors.ts'
 import { likelyCause, StorageError } from '../errors.ts'
 import { replaceFile, syncDirectory } from '../whole-file.ts'
 
@@ -44,11 +45,11 @@ export class NodeRecordFile implements RecordFile {
       this.#sizeBytes = bytes.length
       return bytes
     } catch (error) {
-      if (isMissing(error)) {
+      if (errorCode(error) === 'ENOENT') {
         this.#sizeBytes = 0
         return undefined
       }
-      throw new StorageError('read-failed', `${this.#path} could not be read: ${reasonOf(error)}`, {
+      throw new StorageError('read-failed', `${this.#path} could not be read: ${errorMessage(error)}`, {
         cause: error,
       })
     }
@@ -112,15 +113,7 @@ export class NodeRecordFile implements RecordFile {
 
   #writeFailure(error: unknown): StorageError {
     if (error instanceof StorageError) return error
-    const message = `${this.#path} could not be written (${reasonOf(error)}); ${likelyCause(error)}`
+    const message = `${this.#path} could not be written (${errorMessage(error)}); ${likelyCause(error)}`
     return new StorageError('write-failed', message, { cause: error })
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT'
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -3,6 +3,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { GenerateOptions, RunReport } from '../../../simulation/index.ts'
+import { errorStack } from '../../../util/errors.ts'
 
 type Answer = { readonly report: RunReport } | { readonly error: string }
 
@@ -55,8 +56,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url) && process.send !== undef
   process.on('message', (options: GenerateOptions) => {
     run(generateScenario(options)).then(
       (report) => send({ report }),
-      (error: unknown) =>
-        send({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
+      (error: unknown) => send({ error: errorStack(error) }),
     )
   })
 }
