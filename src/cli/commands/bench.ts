@@ -13,6 +13,7 @@ import {
   tableOf,
   type Workload,
 } from '../../bench/index.ts'
+import { sleep } from '../../client/durations.ts'
 import { plainHex, readTextFile } from '../../home/text.ts'
 import { makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'
 import {
@@ -140,7 +141,7 @@ async function runStages(
     if (options.kill >= options.validators) throw new UsageError(`there is no validator ${options.kill}`)
     network.kill(options.kill)
     terminal.note(`Killed node${options.kill}; measurement starts in ${afterKillMs / 1000} s.`)
-    await new Promise((resolve) => setTimeout(resolve, afterKillMs))
+    await sleep(afterKillMs)
   }
   const alive = all.filter((_, index) => index !== options.kill)
   const [first, reader] = [alive[0], alive.at(-1)]

@@ -1,6 +1,7 @@
 // The explorer's live state: what the node reports, and what has been verified. Views read these signals; only this
 // file writes them.
 import { computed, signal } from '@preact/signals'
+import { sleep } from '../../client/durations.ts'
 import type { NodeStatus } from '../../client/index.ts'
 import type { TrustedBlock } from '../../proofs/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'
@@ -99,7 +100,7 @@ async function trustNode(): Promise<boolean> {
     } catch (error) {
       if (!(error instanceof NodeError)) throw error
       isReachable.value = false
-      await pause(retryMs)
+      await sleep(retryMs)
     }
   }
 }
@@ -148,7 +149,7 @@ async function fetchBlocks(): Promise<void> {
   try {
     while (failure.value === undefined && (live.value?.finalHeight ?? 0) > (tip?.height ?? 0)) {
       // Retry here, because an idle chain sends no event that would trigger it.
-      await pause((await succeeds(fetchPage(live.value?.finalHeight ?? 0))) ? fetchPauseMs : retryMs)
+      await sleep((await succeeds(fetchPage(live.value?.finalHeight ?? 0))) ? fetchPauseMs : retryMs)
     }
   } finally {
     isFetching = false
@@ -228,8 +229,4 @@ export function rememberNamespaces(found: readonly (string | undefined)[]): void
   const known = new Set(namespaces.value)
   const fresh = found.filter((name) => name !== undefined && !known.has(name)) as string[]
   if (fresh.length > 0) namespaces.value = [...new Set([...namespaces.value, ...fresh])].slice(-200)
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms))
 }

@@ -1,4 +1,5 @@
 // Polls a network's final blocks over HTTP for `devnet`, with failover between nodes.
+import { sleep } from '../../../client/durations.ts'
 import { type BlockReply, Client, ClientError } from '../../../client/index.ts'
 
 interface BlockWatchOptions {
@@ -33,7 +34,7 @@ export async function watchBlocks(
       if (!(error instanceof ClientError || error instanceof TypeError)) throw error
     }
     if (isLastPoll) return
-    await pause(pollIntervalMs, signal)
+    await sleep(pollIntervalMs, signal)
   }
 }
 
@@ -54,19 +55,6 @@ export async function untilAllAnswer(
       answer.status === 'fulfilled' ? [answer.value.finalHeight] : [],
     )
     if (heights.length > 0 && heights.length === addresses.length) return Math.max(...heights)
-    await pause(pollIntervalMs, signal)
+    await sleep(pollIntervalMs, signal)
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve()
-    const end = () => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', end)
-      resolve()
-    }
-    const timer = setTimeout(end, ms)
-    signal.addEventListener('abort', end)
-  })
 }

@@ -1,5 +1,6 @@
 // `diseq validators ready` and `submit`: signs an incoming validator's readiness confirmation, and submits a change
 // request with all its signatures.
+import { sleep } from '../../../client/durations.ts'
 import { ClientError } from '../../../client/index.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'
@@ -218,7 +219,7 @@ async function waitForIncoming({
       terminal.note(`Waiting for the node of ${who}, which must be running before the change takes effect.`)
       isReported = true
     }
-    await pause()
+    await sleep(pollMs)
   }
 }
 
@@ -253,7 +254,7 @@ async function untilTaken(options: {
       )
     reported = why
     timestamp += 1
-    await pause()
+    await sleep(pollMs)
   }
 }
 
@@ -271,7 +272,7 @@ async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<str
 
 /** @throws Failure on timeout */
 async function untilFinal({ client, address }: OwnNode, height: number): Promise<void> {
-  for (const deadline = performance.now() + takenMaxMs; performance.now() < deadline; await pause()) {
+  for (const deadline = performance.now() + takenMaxMs; performance.now() < deadline; await sleep(pollMs)) {
     try {
       if ((await client.status()).finalHeight >= height) return
     } catch (error) {
@@ -281,8 +282,4 @@ async function untilFinal({ client, address }: OwnNode, height: number): Promise
   throw new Failure(
     `${address}: block ${height} was not finalized within ten minutes; the change takes effect after it, and "diseq status" shows who is offline`,
   )
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, pollMs))
 }
