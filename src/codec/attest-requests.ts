@@ -1,6 +1,7 @@
 // Wire format of the `attest` and `attesters` requests (docs/attesting.md), which nodes use to collect signatures for
 // Ethereum contracts and to exchange their stored attester lists.
 import type { Height, ValidatorIndex } from '../types/index.ts'
+import { bytesToHex } from '../util/hex.ts'
 import {
   type Attestation,
   type AddressBinding,
@@ -9,7 +10,6 @@ import {
   readNamespaceBlocks,
   type SignedList,
 } from './attestation.ts'
-import { bytesToHex } from './hex.ts'
 import { maxRegistrySize, maxValidators, signatureBytes } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'

@@ -1,7 +1,7 @@
 // Encodings that Ethereum contracts read (docs/ethereum.md): the attester list and a namespace range.
 // attest-requests.ts has the requests that collect signatures over them.
 import type { Hash, Height, ValidatorIndex } from '../types/index.ts'
-import { bytesToHex } from './hex.ts'
+import { bytesToHex } from '../util/hex.ts'
 import { hashBytes, maxNamespaceBytes, maxValidators } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import type { NetworkRules } from './rules.ts'

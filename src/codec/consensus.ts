@@ -14,7 +14,7 @@ import type {
   Vote,
   VoteBody,
 } from '../types/index.ts'
-import { bytesToHex } from './hex.ts'
+import { bytesToHex } from '../util/hex.ts'
 import {
   hashBytes,
   maxChainIdBytes,

@@ -12,6 +12,7 @@ import type {
   Statement,
   WithVerified,
 } from '../types/index.ts'
+import { bytesToHex } from '../util/hex.ts'
 import {
   decodeBlock,
   decodeCertificate,
@@ -24,7 +25,6 @@ import {
   encodeProposal,
   encodeVote,
 } from './consensus.ts'
-import { bytesToHex } from './hex.ts'
 import { maxConfigurableBytes, signatureBytes } from './limits.ts'
 import { decodeBatch, decodePoolCommitment, type Sha256, type Sha256Hex } from './message.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll, unwrap } from './reader.ts'

@@ -9,7 +9,7 @@ import type {
   Validator,
   VrfPublicKey,
 } from '../types/index.ts'
-import { bytesToHex, hexToBytes, isHexOf } from './hex.ts'
+import { bytesToHex, hexToBytes, isHexOf } from '../util/hex.ts'
 import { parseStrictJson } from './json-text.ts'
 import {
   batchOverheadBytes,

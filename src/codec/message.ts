@@ -11,7 +11,7 @@ import type {
   SetPlan,
   ValidatorIndex,
 } from '../types/index.ts'
-import { bytesToHex } from './hex.ts'
+import { bytesToHex } from '../util/hex.ts'
 import { commitmentEntryBytes, maxNamespaceBytes, minMessageBytes } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'

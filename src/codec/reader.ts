@@ -1,6 +1,6 @@
 // Bounds-checked reader for the canonical encoding. Checks every length against the remaining input before allocating,
 // so a short frame that claims a large list costs nothing.
-import { bytesToHex } from './hex.ts'
+import { bytesToHex } from '../util/hex.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

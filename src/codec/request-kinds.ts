@@ -2,6 +2,7 @@
 // All types derive from the rows, and network/requests/asking.ts uses them to send and serve requests. Each row needs
 // one handler in `Answers`.
 import type { BatchId, Genesis, PeerId } from '../types/index.ts'
+import { bytesToHex } from '../util/hex.ts'
 import {
   type AttestReply,
   type BindingsAndLists,
@@ -36,7 +37,6 @@ import {
   messageCountOf,
   type VerifiedFrame,
 } from './frames.ts'
-import { bytesToHex } from './hex.ts'
 import { commitmentEntryBytes, maxValidators, signatureBytes } from './limits.ts'
 import type { Decoded } from './reader.ts'
 import {

@@ -11,6 +11,7 @@ import type {
   ValidatorSet,
   VrfPublicKey,
 } from '../types/index.ts'
+import { bytesToHex } from '../util/hex.ts'
 import {
   requireDistinctKeys,
   encodeValidators,
@@ -19,7 +20,6 @@ import {
   peerIdOf,
   readLimits,
 } from './genesis.ts'
-import { bytesToHex } from './hex.ts'
 import { maxNameBytes, maxRegistrySize, maxValidators, protocolNumber } from './limits.ts'
 import type { Sha256 } from './message.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'

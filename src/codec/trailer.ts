@@ -2,7 +2,7 @@
 // O4). No message is valid in their reserved namespaces, so every software version stores and forwards them with their
 // batch, and every block skips them (B4).
 import type { Batch, BatchId, Message } from '../types/index.ts'
-import { bytesToHex, hexToBytes } from './hex.ts'
+import { bytesToHex, hexToBytes } from '../util/hex.ts'
 import { hashBytes, minMessageBytes } from './limits.ts'
 
 const trailerNamespace = 'diseq/after'

@@ -1,5 +1,5 @@
 // Writer for the canonical encoding: fixed-width big-endian integers and length-prefixed variable fields.
-import { hexToBytes } from './hex.ts'
+import { hexToBytes } from '../util/hex.ts'
 
 const utf8 = new TextEncoder()
 

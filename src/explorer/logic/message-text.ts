@@ -1,5 +1,6 @@
 // Formats message data for display. The data is untrusted, so the result is always plain text, truncated if long.
 import { bytesToHex } from '../../codec/index.ts'
+import { hexToBytes } from '../../util/hex.ts'
 import { describeTransaction } from './ethereum.ts'
 import { formatJson } from './json-text.ts'
 
@@ -69,8 +70,5 @@ function hasControlCharacters(text: string): boolean {
 /** Parses user input as hex (0x is optional), or else as UTF-8 text. */
 export function bytesOfInput(text: string): Uint8Array {
   const hex = /^\s*(?:0x)?((?:[0-9a-f]{2})+)\s*$/i.exec(text)?.[1]
-  if (hex === undefined) return new TextEncoder().encode(text)
-  return Uint8Array.from({ length: hex.length / 2 }, (_, at) =>
-    Number.parseInt(hex.slice(2 * at, 2 * at + 2), 16),
-  )
+  return hex === undefined ? new TextEncoder().encode(text) : hexToBytes(hex.toLowerCase())
 }
