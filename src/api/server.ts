@@ -14,11 +14,10 @@ import { compressReplies } from './compression.ts'
 import type { ApiContext } from './context.ts'
 import { answerExpectations } from './continuing.ts'
 import { allowOrigins } from './cors.ts'
-import { RequestCounters, type RequestCounts } from './counters.ts'
 import { describeRoutes } from './description.ts'
 import { ApiError, replyToBadConnection, replyWithError } from './errors.ts'
 import { KnownPaths, replyNotFound } from './not-found.ts'
-import { type ApiOptions, defaultApiOptions, type ReplyTime } from './options.ts'
+import { type ApiOptions, defaultApiOptions } from './options.ts'
 import type { ApiPorts } from './ports.ts'
 import { RateLimiter } from './rate-limit.ts'
 import { requestTarget } from './request-target.ts'
@@ -57,13 +56,11 @@ export class ApiServer {
   /** For tests (`inject`), and to add routes before `listen`. */
   readonly app: FastifyInstance
   readonly #context: ApiContext
-  readonly #counters: RequestCounters
   readonly #addresses: AllAddresses
 
-  constructor(app: FastifyInstance, context: ApiContext, counters: RequestCounters) {
+  constructor(app: FastifyInstance, context: ApiContext) {
     this.app = app
     this.#context = context
-    this.#counters = counters
     this.#addresses = new AllAddresses(app.server)
   }
 
@@ -95,10 +92,6 @@ export class ApiServer {
     }
   }
 
-  requestCounts(): RequestCounts {
-    return this.#counters.counts()
-  }
-
   /** Stream statistics: connected clients, clients disconnected for stalling, and total buffered bytes. */
   streamFigures(): { readonly readers: number; readonly letGo: number; readonly bufferedBytes: number } {
     const { count, letGoCount, bufferedBytes } = this.#context.readers
@@ -128,13 +121,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     pending: new PendingReaders((listener) => ports.onPending(listener)),
     limiter: options.rateLimit === false ? undefined : new RateLimiter(options.rateLimit),
   }
-  const counters = new RequestCounters()
-  const count = (reply: ReplyTime): void => {
-    const { method, route, status, seconds } = reply
-    counters.count(method, route === unmatched ? undefined : route, status)
-    options.onReply({ method, route, status, seconds })
-  }
-  const app = fastifyOf(options, count)
+  const app = fastifyOf(options)
   const paths = new KnownPaths()
   paths.watch(app)
   describeRoutes(app, options.version)
@@ -160,7 +147,12 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     dropRestOfBody(request.raw, options.requestTimeoutMs)
     const { method } = request
     const seconds = reply.elapsedTime / 1000
-    count({ method, route: request.routeOptions.url ?? unmatched, status: reply.statusCode, seconds })
+    options.onReply({
+      method,
+      route: request.routeOptions.url ?? unmatched,
+      status: reply.statusCode,
+      seconds,
+    })
     done()
   })
   app.addHook('onReady', async () => {
@@ -174,7 +166,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   })
   app.addHook('onClose', async () => context.finality.stop())
   registerRoutes(app, context)
-  return new ApiServer(app, context, counters)
+  return new ApiServer(app, context)
 }
 
 function liveClients(ports: ApiPorts, options: ApiOptions): LiveClients {
@@ -203,8 +195,7 @@ function streamReaders(ports: ApiPorts, options: ApiOptions): StreamReaders {
   })
 }
 
-/** @param count called for responses that bypass our hooks because the request was malformed. */
-function fastifyOf(options: ApiOptions, count: (reply: ReplyTime) => void): FastifyInstance {
+function fastifyOf(options: ApiOptions): FastifyInstance {
   const { logger } = options
   const app = fastify({
     ...(logger === undefined ? {} : { loggerInstance: logger }),
@@ -226,11 +217,11 @@ function fastifyOf(options: ApiOptions, count: (reply: ReplyTime) => void): Fast
     },
     clientErrorHandler: (error, socket) => {
       const status = replyToBadConnection(error, socket)
-      if (status !== undefined) count({ method: 'none', route: unmatched, status, seconds: 0 })
+      if (status !== undefined) options.onReply({ method: 'none', route: unmatched, status, seconds: 0 })
     },
     frameworkErrors: (error, request, reply) => {
       replyWithError(error, request, reply)
-      count({ method: request.method, route: unmatched, status: reply.statusCode, seconds: 0 })
+      options.onReply({ method: request.method, route: unmatched, status: reply.statusCode, seconds: 0 })
     },
   })
   app.server.maxConnections = options.maxConnections

@@ -18,6 +18,8 @@ export interface OpenApiDocument {
 export interface Calls<N> {
   readonly node: N
   readonly server: ApiServer
+  /** Replies that the server has reported to `onReply`, as `GET /v1/status 200`. */
+  readonly reported: readonly string[]
   readonly call: (request: InjectOptions) => Promise<LightMyRequestResponse>
   readonly get: (url: string, headers?: Record<string, string>) => Promise<LightMyRequestResponse>
   /** Sends `application/json` unless the headers say otherwise. Bodies that are not text are written as JSON. */
@@ -41,7 +43,11 @@ export function callsTo(
   overrides: Partial<ApiOptions> = {},
   node = new FakeNode(),
 ): Calls<FakeNode> {
-  const server = createServer(node, overrides)
+  const reported: string[] = []
+  const server = createServer(node, {
+    onReply: ({ method, route, status }) => reported.push(`${method} ${route} ${status}`),
+    ...overrides,
+  })
   defer(test, () => server.close())
   const call = async (request: InjectOptions): Promise<LightMyRequestResponse> => {
     const reply = await server.app.inject(request)
@@ -52,6 +58,7 @@ export function callsTo(
   return {
     node,
     server,
+    reported,
     call,
     get: (url, headers = {}) => call({ method: 'GET', url, headers }),
     post: (url, body, headers = {}) =>

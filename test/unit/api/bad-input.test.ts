@@ -78,18 +78,14 @@ async function warmCalls(t: Parameters<typeof callsTo>[0]) {
 
 /** Sends a request and checks the rules for all refusals. @returns its status. */
 async function askBadly(
-  { call, server }: Awaited<ReturnType<typeof warmCalls>>,
+  { call, reported }: Awaited<ReturnType<typeof warmCalls>>,
   request: InjectOptions & { readonly url: string; readonly method: string },
 ): Promise<number> {
-  const total = () =>
-    Object.values(server.requestCounts())
-      .flatMap((byStatus) => Object.values(byStatus))
-      .reduce((sum, count) => sum + count, 0)
-  const before = total()
+  const before = reported.length
   const reply = await call(request)
   const what = `${request.method} ${request.url.slice(0, 100)}: ${reply.statusCode} ${reply.body.slice(0, 200)}`
   assert.ok(reply.statusCode < 500 || reply.statusCode === 503, what)
-  assert.equal(total(), before + 1, `counted: ${what}`)
+  assert.equal(reported.length, before + 1, `counted: ${what}`)
   if (reply.statusCode >= 400 && !original.test(request.url)) {
     const { detail, code, status } = reply.json() as { detail: string; code: string; status: number }
     assert.equal(status, reply.statusCode, what)
@@ -170,7 +166,10 @@ test('a path that is no URL is refused, wherever it leads', async (t) => {
     assert.equal(await askBadly(calls, { method: 'GET', url }), 400, url)
   const tooLong = await askBadly(calls, { method: 'GET', url: `/v1/blocks/${'x'.repeat(20_000)}` })
   assert.equal(tooLong, 400)
-  assert.deepEqual(calls.server.requestCounts()['GET unmatched'], { 400: 5 })
+  assert.deepEqual(
+    calls.reported.filter((reply) => reply.includes('unmatched')),
+    Array(5).fill('GET unmatched 400'),
+  )
 })
 
 test('a stream from where there is none is refused', async (t) => {

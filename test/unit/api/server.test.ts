@@ -241,13 +241,14 @@ test('lets pages of other origins call only where they are allowed', async (t) =
 })
 
 test('counts replies by route and status', async (t) => {
-  const { get, server } = callsTo(t)
+  const { get, reported } = callsTo(t)
   await get('/v1/blocks/0')
   await get('/v1/blocks/7')
   await get('/nope')
-  const counts = server.requestCounts()
-  assert.deepEqual(counts['GET /v1/blocks/:height'], { 200: 1, 404: 1 })
-  assert.deepEqual(counts['GET unmatched'], { 404: 1 })
+  assert.deepEqual(
+    reported.filter((reply) => !reply.includes('openapi')),
+    ['GET /v1/blocks/:height 200', 'GET /v1/blocks/:height 404', 'GET unmatched 404'],
+  )
 })
 
 test('ends waits with what is true when it closes, and listens to the node no more', async () => {
@@ -262,7 +263,7 @@ test('ends waits with what is true when it closes, and listens to the node no mo
 })
 
 test('answers what is no request, or came too slowly, with a problem, and closes', (t) => {
-  const { server } = callsTo(t)
+  const { server, reported } = callsTo(t)
   for (const [code, status] of [
     ['HPE_INVALID_METHOD', 400],
     ['ERR_HTTP_REQUEST_TIMEOUT', 408],
@@ -274,7 +275,7 @@ test('answers what is no request, or came too slowly, with a problem, and closes
     assert.equal(JSON.parse(body).status, status)
     assert.ok(socket.writableEnded)
   }
-  assert.deepEqual(server.requestCounts()['none unmatched'], { 400: 1, 408: 1 })
+  assert.deepEqual(reported, ['none unmatched 400', 'none unmatched 408'])
 })
 
 test('answers HEAD wherever it answers GET, streams too', async (t) => {
