@@ -14,6 +14,7 @@ import {
   type SignedList,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import { SerialQueue } from '../../util/serial-queue.ts'
 import { storedRules } from '../validator-sets.ts'
 import { askToAttest, type RegistryPeer, registryPeers } from './asking.ts'
 import { AddressBindings } from './address-bindings.ts'
@@ -49,7 +50,7 @@ export class ListKeeper {
   #set = { number: -1, sinceMs: 0, isAsked: false }
   #lastRound = { height: -1, endMs: 0 }
   #turn = 0
-  #checked: Promise<unknown> = Promise.resolve()
+  readonly #checks = new SerialQueue()
   #saving: Promise<unknown> = Promise.resolve()
   #isSaved = true
   /** Whether the next list must wait for a new block: a list cannot succeed another of the same height, and genesis has
@@ -202,9 +203,7 @@ export class ListKeeper {
       if (reply === undefined) return
       this.bindings.learn(reply.cards, peerId)
       // Process peers sequentially: most return the same lists, which are then verified only once.
-      const taken = this.#checked.then(() => this.#takeOver(reply.lists, peerId))
-      this.#checked = taken.catch(() => undefined)
-      if (!(await taken)) return
+      if (!(await this.#checks.run(() => this.#takeOver(reply.lists, peerId)))) return
       this.#handover.note(validator, reply.lists)
       if (reply.lists.length < listsPerReply) return
       await pause(clock, readEveryMs)

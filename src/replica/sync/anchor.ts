@@ -6,6 +6,7 @@ import { decodeHeader, maxRequestedBlocks, maxRequestedHeaders, rulesOfSet } fro
 import { sha256Hex } from '../../crypto/native/index.ts'
 import type { BlockId, Checkpoint, Genesis, Height, PeerId } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
+import { SerialQueue } from '../../util/serial-queue.ts'
 import { askForBlock, OtherHistory, WrongAnswer } from '../peers/asking.ts'
 import type { Transport, Verifier } from '../ports.ts'
 import type { OwnChain } from './own-chain.ts'
@@ -38,7 +39,7 @@ export class Anchor {
   #isTied: boolean
   /** A checkpoint below the anchor, until it has been compared. A damaged database may have lost that block's id. */
   #earlier: Checkpoint | undefined
-  #walking: Promise<unknown> = Promise.resolve()
+  readonly #walks = new SerialQueue()
 
   constructor(options: AnchorOptions) {
     const { genesis, checkpoint, own } = options
@@ -81,9 +82,7 @@ export class Anchor {
    *  @throws SourceEnded; OtherHistory if the node's own blocks, or the checkpoint's validators, contradict the
    *  checkpoint. */
   idAt(height: Height): Promise<BlockId> {
-    const walk = this.#walking.then(() => this.#walkTo(height))
-    this.#walking = walk.catch(() => undefined)
-    return walk
+    return this.#walks.run(() => this.#walkTo(height))
   }
 
   get #lowest(): KnownId {

@@ -12,6 +12,7 @@
 // disabled until a **recovery** has asked peers for those signatures and closed the gap.
 import { randomBytes } from 'node:crypto'
 import type { Height, SignedKind, SignedPayload } from '../../types/index.ts'
+import { SerialQueue } from '../../util/serial-queue.ts'
 import type { RecordFile } from './record-file.ts'
 import {
   decodeRecord,
@@ -78,7 +79,7 @@ export class SigningRecord {
   #failure: unknown
   #isClosed = false
   /** Serializes calls, so that each is checked against all earlier ones. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #calls = new SerialQueue()
 
   private constructor(options: SigningRecordOptions, content: RecordContent, file: Uint8Array | undefined) {
     this.#options = options
@@ -262,7 +263,7 @@ export class SigningRecord {
   /** Stops signing. Resolves when pending writes have finished, so that the record's lock can be released. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#last
+    await this.#calls.settled
     await this.#options.file.close?.()
   }
 
@@ -338,15 +339,12 @@ export class SigningRecord {
 
   #inTurn<T>(action: () => Promise<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(new SigningRefused({ kind: 'refused', code: 'closed' }))
-    const turn = this.#last.then(() => {
+    return this.#calls.run(() => {
       if (this.#failure !== undefined) {
         throw new SigningRefused({ kind: 'refused', code: 'record-failed' }, { cause: this.#failure })
       }
       return action()
     })
-    // The next call waits for this one even if it fails. Only this call's caller sees the error.
-    this.#last = turn.catch(() => undefined)
-    return turn
   }
 }
 
