@@ -12,7 +12,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { usageOf } from '../src/bench/processes.ts'
-import { ended, freePorts } from '../src/cli/commands/bench/bench-network.ts'
+import { freePorts } from '../src/cli/commands/bench/bench-network.ts'
+import { stopProcess } from '../src/cli/node-process.ts'
 import { readGenesisFile } from '../src/home/genesis.ts'
 import { homePaths, makeHome } from '../src/home/home.ts'
 import { LevelStore } from '../src/storage/index.ts'
@@ -57,7 +58,7 @@ async function measure(home: string): Promise<void> {
   const { finalHeight } = await answered(full)
   if (finalHeight !== Math.ceil(messages / blockMessages)) throw new Error(`${home} has another chain`)
   print('first start', full)
-  await ended(full.child)
+  await stopProcess(full.child)
   full = start(home, { http: port, p2p: port + 1 })
   await answered(full)
   print('start after a stop', full)

@@ -11,7 +11,8 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { ended, freePorts } from '../src/cli/commands/bench/bench-network.ts'
+import { freePorts } from '../src/cli/commands/bench/bench-network.ts'
+import { stopProcess } from '../src/cli/node-process.ts'
 import { readGenesisFile } from '../src/home/genesis.ts'
 import { homePaths, makeHome } from '../src/home/home.ts'
 import { keptAt } from '../src/sequencing/index.ts'
@@ -90,11 +91,11 @@ async function measureJoining(source: string, history: 'all' | 'eras'): Promise<
   const joiner = start(home, [...addresses, '--history', history])
   await until(port + 2, ({ finalHeight }) => finalHeight >= blocks)
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1)
-  await ended(joiner)
+  await stopProcess(joiner)
   const disk = megabytes(sizeOf(homePaths(home).database))
   console.log(`  a new node joins in ${seconds} s, receives ${megabytes(wire.received())}, and takes ${disk}`)
   wire.server.close()
-  await ended(first)
+  await stopProcess(first)
   rmSync(home, { recursive: true })
 }
 

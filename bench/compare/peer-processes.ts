@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { MeasuredProcess } from '../../src/bench/index.ts'
-import { ended } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
+import { stopProcess } from '../../src/cli/node-process.ts'
 
 const readyTimeoutMs = 60_000
 const replyTimeoutMs = 5_000
@@ -69,7 +69,7 @@ export class PeerProcesses {
 
   async stop(): Promise<void> {
     const running = this.#started.filter(({ child }) => child.pid !== undefined)
-    await Promise.all(running.map(({ child }) => ended(child)))
+    await Promise.all(running.map(({ child }) => stopProcess(child)))
     rmSync(this.folder, { recursive: true, force: true })
   }
 }

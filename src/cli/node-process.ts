@@ -1,5 +1,6 @@
-// Arguments and environment for spawning the nodes of a local network. Some memory settings can only be set from
-// outside the process.
+// Arguments and environment for spawning the nodes of a local network, and how they are stopped. Some memory settings
+// can only be set from outside the process.
+import type { ChildProcess } from 'node:child_process'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -26,4 +27,20 @@ function mainFileHere(): string {
 /** Adds the memory settings to `env`, which takes precedence. */
 export function nodeEnvironment(env: Readonly<Record<string, string | undefined>>): NodeJS.ProcessEnv {
   return { ...memoryEnvironment, ...env }
+}
+
+/** Stops a process gracefully, and kills it after the timeout. Resolves with whether it had to be killed. */
+export function stopProcess(child: ChildProcess, timeoutMs = 30_000): Promise<boolean> {
+  if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve(false)
+  return new Promise((resolve) => {
+    let isKilled = false
+    const timer = setTimeout(() => {
+      isKilled = child.kill('SIGKILL')
+    }, timeoutMs)
+    child.once('exit', () => {
+      clearTimeout(timer)
+      resolve(isKilled)
+    })
+    child.kill('SIGTERM')
+  })
 }

@@ -7,7 +7,7 @@ import { environmentNameOf, optionKeys, optionOf } from '../../../home/config.ts
 import { homePaths } from '../../../home/home.ts'
 import type { TestnetNode } from '../../../home/testnet.ts'
 import { environmentOf } from '../../config-flags.ts'
-import { nodeArguments, nodeEnvironment } from '../../node-process.ts'
+import { nodeArguments, nodeEnvironment, stopProcess } from '../../node-process.ts'
 
 interface ChildNodesEvents {
   /** Called with each warning or error in a node's log. */
@@ -64,15 +64,9 @@ export class ChildNodes {
   async stop(): Promise<readonly TestnetNode[]> {
     this.#isStopping = true
     const children = [...this.#children]
-    for (const { process } of children) process.kill('SIGTERM')
-    let late: readonly TestnetNode[] = []
-    const timer = setTimeout(() => {
-      late = this.nodes
-      this.kill()
-    }, stopTimeoutMs)
+    const killed = await Promise.all(children.map(({ process }) => stopProcess(process, stopTimeoutMs)))
     await Promise.all(children.map(({ ended }) => ended))
-    clearTimeout(timer)
-    return late
+    return children.filter((_, at) => killed[at]).map(({ node }) => node)
   }
 
   /** Kills all nodes immediately. Accepted messages are already on disk. */
