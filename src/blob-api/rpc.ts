@@ -1,9 +1,22 @@
 // JSON-RPC 2.0: parses requests, dispatches them and serializes the responses.
 import { weighJson } from '../codec/index.ts'
 import type { Call, CallHandler } from './calls.ts'
-import { nodeFailed, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
+import { nodeFailed, overSizeLimit, rpcCodes, RpcError, wrongParams } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
-import { byPlace } from './named-params.ts'
+
+const parameterNames: Readonly<Record<string, readonly string[]>> = {
+  'blob.Submit': ['blobs', 'options'],
+  'blob.Get': ['height', 'namespace', 'commitment'],
+  'blob.GetAll': ['height', 'namespaces'],
+  'blob.GetProof': ['height', 'namespace', 'commitment'],
+  'blob.Included': ['height', 'namespace', 'proof', 'commitment'],
+  'blob.Subscribe': ['namespace', 'fromHeight'],
+  'blob.SubscribeFromStartHeight': ['namespace', 'startHeight'],
+  'header.GetByHeight': ['height'],
+  'header.GetByHash': ['hash'],
+  'header.GetRangeByHeight': ['from', 'to'],
+  'header.WaitForHeight': ['height'],
+}
 
 /** Maximum JSON arrays, objects and fields in a call or batch; enough for ten thousand blobs. */
 const maxParts = 100_000
@@ -64,7 +77,7 @@ export function requestOf(value: unknown): RpcRequest {
   const text = idText(id)
   if (typeof method !== 'string' || (text === undefined && id !== undefined))
     throw new RpcError('not a JSON-RPC request', rpcCodes.request)
-  return { id: text, method, params: byPlace(method, params) }
+  return { id: text, method, params: positionalParams(method, params) }
 }
 
 /** Returns undefined if the value is not a valid id. */
@@ -143,4 +156,18 @@ export function errorText(id: RequestId | undefined, error: unknown): string | u
   const known = error instanceof RpcError ? error : new RpcError(nodeFailed)
   const { code, message } = known
   return id && `{"jsonrpc":"2.0","id":${id},"error":${JSON.stringify({ code, message })}}`
+}
+
+/** Converts named parameters to positional ones. @throws RpcError for an unknown name. */
+function positionalParams(method: string, params: unknown): readonly unknown[] {
+  if (params === undefined || params === null) return []
+  if (Array.isArray(params)) return params
+  if (typeof params !== 'object') throw wrongParams('params: expected a list or an object')
+  // Other methods either take no parameters or get a "method not found" error.
+  const known = Object.hasOwn(parameterNames, method) ? parameterNames[method] : undefined
+  if (known === undefined) return []
+  const other = Object.keys(params).find((name) => !known.includes(name))
+  if (other !== undefined)
+    throw wrongParams(`params: ${method} has no parameter "${other}"; expected ${known.join(', ')}`)
+  return known.map((name) => (params as Record<string, unknown>)[name])
 }

@@ -1,16 +1,26 @@
 // Streams a network's final blocks over Server-Sent Events, with failover between nodes. Every block is delivered
 // exactly once and in order, even if individual nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
-import { stepsToAhead } from './newer-node.ts'
 import { childOf } from './durations.ts'
 import { ClientError, isInvalid, isWithheld, requireChain } from './errors.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
 import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'
-import type { HttpOptions } from './http.ts'
-import { type FollowedBlock, followedFromJson } from './replies.ts'
+import { unlessFrozen } from './failover.ts'
+import { type HttpOptions, requestJson } from './http.ts'
+import { type FollowedBlock, followedFromJson, type NodeStatus } from './replies.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 import { unreachable } from './unreachable.ts'
 import { isPassing } from './waiting.ts'
+
+const askTimeoutMs = 5_000
+
+interface Followed {
+  /** Index of the current node, modulo the number of nodes. */
+  readonly at: number
+  /** The height that the client is waiting for. */
+  readonly next: number | undefined
+  readonly genesisHash: string | undefined
+}
 
 /** Idle timeout, after which the client fails over. Nodes send something at least every 15 seconds. */
 const silenceTimeoutMs = 45_000
@@ -229,5 +239,30 @@ class Silence {
 
   end(): void {
     clearTimeout(this.#timer)
+  }
+}
+
+/** The distance from the current node to the next one that has finalized the block; 0 if none has. A node
+ *  that is partitioned from the validators keeps responding and sending heartbeats indefinitely. */
+async function stepsToAhead(http: HttpOptions, followed: Followed): Promise<number> {
+  const { nodes } = http
+  const others = nodes.slice(1).map((_, at) => nodes[(followed.at + at + 1) % nodes.length] ?? '')
+  const answers = await Promise.all(
+    others.map((node) => hasBlock({ ...http, busyTimeoutMs: 0 }, node, followed)),
+  )
+  return answers.indexOf(true) + 1
+}
+
+async function hasBlock(http: HttpOptions, node: string, { next, genesisHash }: Followed): Promise<boolean> {
+  if (next === undefined) return false
+  try {
+    const reply = await unlessFrozen(http, node, (own) =>
+      requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs }),
+    )
+    const isOther = genesisHash !== undefined && (reply.genesisHash ?? genesisHash) !== genesisHash
+    return !isOther && (reply.body as NodeStatus).finalHeight >= next
+  } catch {
+    // Treat an unresponsive node as not ahead.
+    return false
   }
 }

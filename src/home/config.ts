@@ -2,7 +2,6 @@
 // variables and flags. Values are validated against the table in options.ts, and errors name the option and its
 // source.
 import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
-import { isOfService } from './environment.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import type { Read } from './option-types.ts'
@@ -17,6 +16,21 @@ import {
 import { passphraseNames } from './passphrase.ts'
 import { suggestion } from './spelling.ts'
 import { isThere, plainValue, readTextFile } from './text.ts'
+
+/** Kubernetes and Docker links inject the addresses of any service named `diseq` or `diseq-*` as variables. These are
+ *  their name suffixes and value formats. Both must match, so that a misspelled option is still rejected. */
+const serviceForms: readonly (readonly [RegExp, RegExp])[] = [
+  [/_SERVICE_HOST$/, /^[0-9a-fA-F.:]+$/],
+  [/_SERVICE_PORT(_[A-Z0-9_]+)?$/, /^\d{1,5}$/],
+  [/_PORT$/, /^(tcp|udp|sctp):\/\//],
+  [/_PORT_\d+_(TCP|UDP|SCTP)(_START|_END)?$/, /^(tcp|udp|sctp):\/\//],
+  [/_PORT_\d+_(TCP|UDP|SCTP)_PROTO$/, /^(tcp|udp|sctp)$/],
+  [/_PORT_\d+_(TCP|UDP|SCTP)_PORT(_START|_END)?$/, /^\d{1,5}$/],
+  [/_PORT_\d+_(TCP|UDP|SCTP)_ADDR$/, /^[0-9a-fA-F.:]+$/],
+  // Docker links only: both containers' names, and the linked container's environment.
+  [/_NAME$/, /^\/[\w.-]+\/[\w.-]+$/],
+  [/^DISEQ(_[A-Z0-9_]+)?_ENV_\w+$/, /^/],
+]
 
 export { formatHostPort, type HostPort } from './option-types.ts'
 export {
@@ -137,7 +151,7 @@ function readEnvironment(env: Environment): Values {
     if (!name.startsWith('DISEQ_') || otherEnvironmentNames.includes(name) || text === undefined) continue
     const key = names.get(name)
     if (key === undefined) {
-      if (isOfService(name, text)) continue
+      if (isServiceVariable(name, text)) continue
       throw unknownOption(`environment variable ${name}`, name, [...names.keys(), ...otherEnvironmentNames])
     }
     // `DISEQ_HTTP=${HTTP:-}` in a compose file sets nothing. An empty list is a value.
@@ -189,4 +203,9 @@ function checkTogether(config: NodeConfig): NodeConfig {
 
 function firstLine(text: string): string {
   return (text.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '')
+}
+
+/** Whether a variable was injected by Kubernetes service discovery or a Docker link. */
+function isServiceVariable(name: string, value: string): boolean {
+  return serviceForms.some(([ending, form]) => ending.test(name) && form.test(value))
 }

@@ -16,6 +16,9 @@ import type {
 } from '../types/index.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
 
+export { encodeSetChange } from '../codec/index.ts'
+export { validatorsNamespace } from '../sequencing/index.ts'
+
 /** A signature file and where it was found. */
 export interface FoundSignature {
   readonly source: string

@@ -1,13 +1,23 @@
 // `diseq attest`: prints transaction data for the light client and inbox contracts on Ethereum (docs/ethereum.md).
 import { type Command, InvalidArgumentError } from 'commander'
-import { decodeAttesters, maxNamespaceBytes, maxRangeBlocks } from '../../ethereum/index.ts'
+import { Client } from '../../client/index.ts'
+import {
+  attestedBatch,
+  attestedBlock,
+  attestedMessage,
+  decodeAttesters,
+  inboxConstructorData,
+  maxNamespaceBytes,
+  maxRangeBlocks,
+} from '../../ethereum/index.ts'
 import { plainHex } from '../../home/text.ts'
 import { type Context, hashOf, integerOption, newCommand, nodeOption, noteIdleOptions } from '../command.ts'
 import { UsageError } from '../errors.ts'
-import { retryWhileLagging } from '../lagging-node.ts'
-import { printInbox, printMessage, printRange, printRecord } from './attest/calls.ts'
+import { MaybeLagging, retryWhileLagging } from '../lagging-node.ts'
 import { printChanges, printCheck, printList } from './attest/lists.ts'
 import type { AttestOptions } from './attest/output.ts'
+import { creationOf, print, requireThreshold } from './attest/output.ts'
+import { whyNotFinal } from './proof.ts'
 
 const height = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
@@ -114,4 +124,39 @@ function addressOf(text: string): string {
 function namespaceOf(text: string): string {
   if (text !== '' && Buffer.byteLength(text) <= maxNamespaceBytes) return text
   throw new InvalidArgumentError(`Expected 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
+}
+
+async function printMessage(id: string, options: AttestOptions): Promise<void> {
+  const { node, recorded, list } = options
+  const found = await attestedMessage({ nodes: [node], id, list, isRecorded: recorded === true })
+  if (found === undefined)
+    throw new MaybeLagging(`message ${id}: ${await whyNotFinal(new Client({ nodes: [node] }), id, node)}`)
+  await requireThreshold(`message ${id}`, found, options)
+  print(found, options)
+}
+
+async function printRecord(height: number, options: AttestOptions): Promise<void> {
+  const { node, list } = options
+  const found = await attestedBlock({ nodes: [node], height, list })
+  if (found === undefined) throw new MaybeLagging(`block ${height}: not final at ${node}`)
+  await requireThreshold(`block ${height}`, found, options)
+  print(found, options)
+}
+
+async function printRange(namespace: string, options: AttestOptions): Promise<void> {
+  const { node, height: from = 1, blocks, list, terminal, json } = options
+  const to = blocks === undefined ? undefined : from + blocks - 1
+  const found = await attestedBatch({ nodes: [node], namespace, from, to, list })
+  if (found === undefined) throw new MaybeLagging(`block ${from}: not final at ${node}`)
+  await requireThreshold(`blocks ${from} to ${found.to}`, found, options)
+  print(found, options)
+  if (json !== true)
+    terminal.note(
+      `Messages in blocks ${from} to ${found.to}: ${found.count}. Continue with --height ${found.to + 1}.`,
+    )
+}
+
+function printInbox(lightClient: string, namespace: string, options: AttestOptions): void {
+  const values = inboxConstructorData({ lightClient, namespace, from: options.height ?? 1 })
+  print({ data: creationOf('OrderedInbox', values) }, options)
 }

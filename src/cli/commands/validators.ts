@@ -7,11 +7,12 @@ import { readVotingKeys } from '../../home/keys.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { checkValidatorRecord } from '../../home/validator-record.ts'
 import { approve } from '../../membership/collect.ts'
-import { differenceOf } from '../../membership/difference.ts'
+import { type Difference, differenceOf, type Strength } from '../../membership/difference.ts'
 import { type RequestFile, requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
 import type { WantedParameter } from '../../membership/parameters.ts'
 import { proposeChange, type WantedPower } from '../../membership/propose.ts'
 import type { Validator } from '../../types/index.ts'
+import type { Genesis } from '../../types/index.ts'
 import {
   type CommonOptions,
   type Context,
@@ -22,12 +23,11 @@ import {
 } from '../command.ts'
 import { confirm } from '../confirm.ts'
 import { Failure, UsageError } from '../errors.ts'
-import { formatText, table } from '../format.ts'
+import { formatText, formatTime, plural, table } from '../format.ts'
 import { addHomeOfNode, askNodeOfHome } from '../home-node.ts'
 import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import type { Terminal } from '../terminal.ts'
-import { differenceLines } from './validators/difference-lines.ts'
 import { askOwnNode, requirePossible, ownIndexOf, readRequest } from './validators/own-node.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
 
@@ -221,4 +221,35 @@ function addPower(text: string, before: readonly WantedPower[] | undefined): rea
 
 function capital(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
+}
+
+/** Describes a change request to the operators who sign it. */
+function differenceLines(
+  { request }: RequestFile,
+  { changed, parameters, before, after }: Difference,
+  { chainId, hash }: Genesis,
+): string[] {
+  const rows = changed.map(({ index, validator, kind, powerBefore }): [string, string] => {
+    const { name, power, votingKey, peerId } = validator
+    const powers = powerBefore === 0 ? `power ${power}` : `power ${powerBefore} to ${power}`
+    const who = name === '' ? `validator ${index}` : `${formatText(name)} (validator ${index})`
+    return [kind, `${who}, ${powers}, voting key ${votingKey}, node ${peerId}`]
+  })
+  const limits = parameters.map(({ name, before: from, after: to }): [string, string] => [
+    name,
+    `${from} to ${to}`,
+  ])
+  return [
+    `Change request ${request.number} for "${chainId}" (genesis ${hash}), valid until ${formatTime(request.until)}:`,
+    ...[rows, limits].filter(({ length }) => length > 0).map(table),
+    table([
+      ['before', strengthText(before)],
+      ['after', strengthText(after)],
+    ]),
+  ]
+}
+
+function strengthText({ memberCount, powerTotal, quorum, faultyMax }: Strength): string {
+  const who = `${plural(memberCount, 'validator')}, voting power ${powerTotal}`
+  return `${who}; quorum ${quorum}, tolerates ${faultyMax} faulty`
 }

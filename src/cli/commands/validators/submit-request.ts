@@ -6,9 +6,11 @@ import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'
 import {
   collectSignatures,
+  encodeSetChange,
   type FoundSignature,
   ownIndex,
   signReadiness,
+  validatorsNamespace,
 } from '../../../membership/collect.ts'
 import {
   type RequestFile,
@@ -16,7 +18,6 @@ import {
   type SignatureFile,
   signatureToJson,
 } from '../../../membership/files.ts'
-import { encodeChange, validatorsNamespace } from '../../../membership/message.ts'
 import { findValidator } from '../../../membership/propose.ts'
 import type { SetChange, ValidatorIndex } from '../../../types/index.ts'
 import { Failure } from '../../errors.ts'
@@ -233,7 +234,7 @@ async function untilTaken(options: {
   readonly terminal: Terminal
 }): Promise<number> {
   const { path, file, change, own, terminal } = options
-  const data = encodeChange(change)
+  const data = encodeSetChange(change)
   let timestamp = Math.floor(Date.now() / 1000)
   const deadline = performance.now() + takenMaxMs
   for (let reported = ''; ; ) {
