@@ -367,7 +367,11 @@ export class Replica {
     return restored && this.#sendable(restored)
   }
 
-  /** Advances every component to the next height. */
+  /** Advances every component to the next height; the chain and the pool already reflect the block. A part is
+   *  notified by `onFinal`; the other calls are actions that other events trigger too. Keep this order:
+   *  1. Renewal comes first. It replaces batches, and all that follows must see the resulting pool.
+   *  2. `signing` precedes the driver. The block may show that the key is in use elsewhere, and so forbid signing.
+   *  3. Listeners come last, so that they find the replica at the new height. */
   #onFinal(appended: FinalEvent): void {
     const { signing, clock, onFatal } = this.#options
     const { renewal, batches, admission, own, handover } = this.#parts
@@ -376,14 +380,14 @@ export class Replica {
     const { blockPace, fetcher, missing, links, awaited, driver, submissions, evidence, poolWork } =
       this.#parts
     const batchIds = event.final.batches.map(({ id }) => id)
-    signing?.noticeFinal(event)
-    blockPace.onBlock(clock.elapsedMs())
-    fetcher.settle(event.height, batchIds)
-    missing.settle(event.height)
+    signing?.onFinal(event)
+    blockPace.onFinal(clock.elapsedMs())
+    fetcher.onFinal(event.height, batchIds)
+    missing.onFinal(event.height)
     if (this.sets.isOutdated) this.#halt()
     else driver.onFinal(this.#signedEarlier(event.height + 1))
     awaited.poll()
-    links.onHeight()
+    links.offerFinalization()
     this.attesting.lists.onFinal()
     submissions.onFinal(batchIds.length)
     admission.onFinal([...batchIds, ...appended.removedBatches])

@@ -118,7 +118,7 @@ const trieSettings = {
 /** A Byzantine validator's signing, which continues even if another process uses its key. */
 class ByzantineSigning extends Signing {
   override notice(): void {}
-  override noticeFinal(): void {}
+  override onFinal(): void {}
 }
 
 export class SimulatedProcess {

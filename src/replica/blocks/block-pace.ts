@@ -14,7 +14,7 @@ export class BlockPace {
   }
 
   /** Call with the monotonic time whenever a block is finalized. */
-  onBlock(nowMs: number): void {
+  onFinal(nowMs: number): void {
     const sinceMs = Math.min(intervalMaxMs, nowMs - this.#lastMs)
     this.#lastMs = nowMs
     this.#intervalMs += (sinceMs - this.#intervalMs) * gain

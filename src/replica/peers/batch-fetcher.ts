@@ -98,7 +98,7 @@ export class BatchFetcher {
   }
 
   /** Drops wanted batches of heights up to `height`, except those not yet requested. */
-  settle(height: Height, arrived: Iterable<BatchId> = []): void {
+  onFinal(height: Height, arrived: Iterable<BatchId> = []): void {
     for (const id of arrived) this.#wants.delete(id)
     this.#settledHeight = height
     for (const want of this.#wants.values())

@@ -41,7 +41,7 @@ export class MissingBatches {
   }
 
   /** Call when blocks up to this height are final. */
-  settle(finalHeight: Height): void {
+  onFinal(finalHeight: Height): void {
     for (const height of this.#first.keys()) if (height <= finalHeight) this.#first.delete(height)
   }
 

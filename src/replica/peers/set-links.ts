@@ -66,8 +66,8 @@ export class SetLinks {
       })
   }
 
-  /** Call when a height begins. */
-  onHeight(): void {
+  /** Passes a held finalization to the core if its height has begun. */
+  offerFinalization(): void {
     const { head, inputs } = this.#options
     const certificate = this.#finalization
     if (certificate?.height !== head.state.height + 1) return
@@ -82,7 +82,7 @@ export class SetLinks {
       const { firstBlock, links } = await transport.ask(peer, 'sets', after)
       this.#noteFirst(peer, firstBlock)
       const fault = this.#take(links)
-      this.onHeight()
+      this.offerFinalization()
       if (fault !== undefined) throw new WrongAnswer(fault)
       isMore = sets.newestFrom - 1 > after
     }

@@ -42,7 +42,7 @@ export class DoppelgangerDetector {
   }
 
   /** Examines a final block, because block sync delivers signatures that never arrived in a frame. */
-  noticeFinal({ final, messages }: Pick<FinalEvent, 'final' | 'messages'>): void {
+  onFinal({ final, messages }: Pick<FinalEvent, 'final' | 'messages'>): void {
     const validator = this.#options.validator()
     if (validator === undefined) return
     const { block, finalization } = final

@@ -118,9 +118,9 @@ export class SharedSigning implements AnySigning {
     this.#watch.notice(frame)
   }
 
-  noticeFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
+  onFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
     this.#options.signer.settle(event.height)
-    this.#watch.noticeFinal(event)
+    this.#watch.onFinal(event)
   }
 
   async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {

@@ -39,7 +39,7 @@ export interface AnySigning
     | 'halted'
     | 'firstHeight'
     | 'notice'
-    | 'noticeFinal'
+    | 'onFinal'
     | 'finishRecovery'
     | 'discardCommitment'
     | 'entries'
@@ -136,8 +136,8 @@ export class Signing {
   }
 
   /** Examines a final block, because block sync delivers signatures that never arrived in a frame. */
-  noticeFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
-    this.#watch.noticeFinal(event)
+  onFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
+    this.#watch.onFinal(event)
   }
 
   /** Closes the gap called `name`, and resumes signing at height `from`. The change is on disk when the promise

@@ -63,7 +63,7 @@ if (lie === 'contradicts') {
     for (const each of frames) publish.call(this, each)
   }
   Signing.prototype.notice = () => undefined
-  Signing.prototype.noticeFinal = () => undefined
+  Signing.prototype.onFinal = () => undefined
 } else {
   const { signAll } = Signing.prototype
   Signing.prototype.signAll = function (wanted) {

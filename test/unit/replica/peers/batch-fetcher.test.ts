@@ -53,7 +53,7 @@ test('a batch that is listed anew is asked for although each height was over bef
   for (let height = 7; height < 12; height += 1) {
     fetcher.want('a' as BatchId, { height, holders: [2], isUrgent: false })
     pass(18)
-    fetcher.settle(height)
+    fetcher.onFinal(height)
     runDue()
   }
   assert.deepEqual(
@@ -77,7 +77,7 @@ for (const [who, validators] of [
       fetcher.want('a' as BatchId, { height, holders: validators, isUrgent: false })
       pass(50)
       runDue()
-      fetcher.settle(height)
+      fetcher.onFinal(height)
       requests.at(-1)?.reply([])
       await turn()
     }
@@ -90,7 +90,7 @@ for (const [who, validators] of [
 test('a batch that no connected peer lists is forgotten some time after its height', () => {
   const { fetcher, requests, runDue, pass } = aFetcher([])
   fetcher.want('a' as BatchId, { height: 7, holders: [2], isUrgent: false })
-  fetcher.settle(7)
+  fetcher.onFinal(7)
   assert.equal(fetcher.wantedCount, 1)
   pass(1_000)
   runDue()
@@ -103,7 +103,7 @@ test('a batch that was asked for is taken although its height is over when it co
   fetcher.want('a' as BatchId, { height: 7, holders: [2], isUrgent: true })
   runDue()
   assert.deepEqual(requests[0]?.wanted, ['a'])
-  fetcher.settle(7)
+  fetcher.onFinal(7)
   assert.equal(fetcher.wantedCount, 0)
   requests[0]?.reply([batch('a')])
   await turn()

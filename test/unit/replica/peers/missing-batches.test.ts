@@ -40,8 +40,8 @@ function someWants({ inChain = [] as BatchId[], inHand = [] as BatchId[] } = {})
   })
   const settle = (height: number) => {
     state.height = height
-    fetcher.settle(height)
-    wants.settle(height)
+    fetcher.onFinal(height)
+    wants.onFinal(height)
   }
   return { wants, wanted, fetcher, settle }
 }

@@ -57,7 +57,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
   }
   const begin = (height: number) => {
     head.state.height = height - 1
-    links.onHeight()
+    links.offerFinalization()
   }
   return { chain, sets, hear, begin, inputs, asked, reports, clock }
 }

@@ -228,7 +228,7 @@ test('a client that sends one message after another does not make the next wait 
   const pace = new BlockPace()
   const blockMs = 19
   const { send, after, fire, batches, now } = await makePaced({ blockPace: pace })
-  pace.onBlock(now())
+  pace.onFinal(now())
   let tookMs = 0
   for (let number = 0; number < 50; number++) {
     const sentMs = now()
@@ -236,7 +236,7 @@ test('a client that sends one message after another does not make the next wait 
     await fire()
     assert.equal(batches.length, number + 1)
     await after(blockMs)
-    pace.onBlock(now())
+    pace.onFinal(now())
     tookMs = now() - sentMs
   }
   assert.equal(tookMs, blockMs)

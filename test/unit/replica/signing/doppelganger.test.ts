@@ -154,7 +154,7 @@ describe('a validator whose key another process uses', () => {
   for (const [part, event] of Object.entries(finals)) {
     it(`stops signing when block sync brings it in the ${part} of a block`, async () => {
       const { signing } = await aValidator()
-      signing.noticeFinal({ messages: [], ...event } as FinalEvent)
+      signing.onFinal({ messages: [], ...event } as FinalEvent)
       assert.equal(signing.halted, 'used-elsewhere')
     })
   }
