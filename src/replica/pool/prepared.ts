@@ -153,22 +153,15 @@ export function accepted(ids: readonly MessageId[], known: ReadonlySet<MessageId
   return duplicates.length === 0 ? { kind: 'accepted', ids } : { kind: 'accepted', ids, duplicates }
 }
 
-export const poolFull: SubmitRefusal = {
-  kind: 'refused',
-  code: 'pool-full',
-  reason: 'the pool is full; retry shortly',
-  retryAfterSeconds: 1,
+/** @param use what is used of which limit, with the numbers. */
+export function poolFull(use: string): SubmitRefusal {
+  return { ...refused('pool-full', `the pool is full (${use}); retry shortly`), retryAfterSeconds: 1 }
 }
 
 export const outdated: SubmitRefusal = {
   kind: 'refused',
   code: 'not-ready',
   reason: 'the chain uses a newer protocol than this node supports; send messages to another node',
-}
-
-export const behind: SubmitRefusal = {
-  ...poolFull,
-  reason: 'the backlog of pending messages is too large; retry shortly',
 }
 
 export function refused(code: SubmitRefusal['code'], reason: string, index?: number): SubmitRefusal {

@@ -15,7 +15,6 @@ import { pack } from './packing.ts'
 import type { PoolAdmission } from './pool-admission.ts'
 import {
   accepted,
-  behind,
   type CheckOptions,
   groupRefusal,
   type Pending,
@@ -104,7 +103,7 @@ export class Submissions {
     const rejected = new Set<MessageId>()
     if (await this.#collect(items, known, rejected)) return accepted(ids, known)
     const others = new Set(accepted(ids, new Set([...known, ...rejected])).duplicates)
-    return { ...poolFull, stored: [...ids.keys()].filter((at) => !others.has(at)) }
+    return { ...this.#shareFull(), stored: [...ids.keys()].filter((at) => !others.has(at)) }
   }
 
   /** Like `submit`, for an atomic group: one block includes all the messages, contiguously and in order, or none of
@@ -126,7 +125,7 @@ export class Submissions {
     if (isFinal) return accepted(ids, known)
     const name = ids.join()
     const underWay = this.#groups.get(name)
-    if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : poolFull
+    if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : this.#shareFull()
     if (mempool.hasPinnedGroup(ids, keys.nodeKey)) return accepted(ids, known)
     // After a client's failover, another node's batch may hold the same group. Whichever batch a block includes, the
     // group stays whole.
@@ -149,7 +148,7 @@ export class Submissions {
     this.#groups.set(name, isCollected)
     const isAccepted = await isCollected
     this.#groups.delete(name)
-    return isAccepted ? accepted(ids, new Set()) : poolFull
+    return isAccepted ? accepted(ids, new Set()) : this.#shareFull()
   }
 
   /** Call when a block is final and the pool has been updated. An accepted message counts as drained from the backlog
@@ -218,9 +217,19 @@ export class Submissions {
     const hasRoom =
       pinnedBytes <= maxBytes ||
       (pinnedBytes <= 2 * maxBytes && this.#options.own.shares.haveRoomFor(items, maxBytes))
-    if (from === 'client' && !hasRoom) return behind
+    if (from === 'client' && !hasRoom)
+      return poolFull(`backlog of ${pinnedBytes} bytes, limit ${Math.round(maxBytes)}`)
     const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0)
-    return this.#isStopped || this.#collectedBytes + sizeBytes > collectedMaxBytes ? poolFull : undefined
+    const bytes = this.#collectedBytes + sizeBytes
+    if (!this.#isStopped && bytes <= collectedMaxBytes) return undefined
+    return poolFull(`${bytes} bytes to write, limit ${collectedMaxBytes}`)
+  }
+
+  #shareFull(): SubmitRefusal {
+    const { used, max } = this.#options.mempool.stats().parts.local
+    return poolFull(
+      `${used.bytes} of ${max.bytes} bytes and ${used.batches} of ${max.batches} batches for clients`,
+    )
   }
 
   #collect(

@@ -55,6 +55,7 @@ test('a request that fills the pool midway says which of its new messages are st
   const refusal = await submissions.submit([0, 1, 1, 2, 3].map(messageOf))
   assert(refusal.kind === 'refused')
   assert.deepEqual([refusal.code, refusal.stored, mempool.stats().messages], ['pool-full', [1, 3], 3])
+  assert.match(refusal.reason, /^the pool is full \(\d+ of \d+ bytes and 3 of \d+ batches for clients\)/)
 })
 
 test('while the backlog is too long, clients are asked to retry; known messages and the node’s own are still accepted', async () => {
@@ -83,6 +84,7 @@ test('while the backlog is too long, clients are asked to retry; known messages 
   for (let at = 0; at < 5; at++) block(10 * MiB)
   const refusal = await submit()
   assert.ok(refusal.kind === 'refused' && refusal.code === 'pool-full' && refusal.retryAfterSeconds === 1)
+  assert.match(refusal.reason, /\(backlog of 10485760 bytes, limit \d+\)/)
   assert.deepEqual(await submissions.submit([messageOf(0)]), { ...first, duplicates: [0] })
   assert.equal((await submit('node')).kind, 'accepted')
   block(MiB)
