@@ -1,4 +1,4 @@
-// Three nodes, a stranger that follows no rules, and every fault that a frame can have.
+// Three nodes, an outsider that follows no rules, and every fault that a frame can have.
 import assert from 'node:assert/strict'
 import { after, before } from 'node:test'
 import type { Connection } from '@libp2p/interface'
@@ -24,7 +24,7 @@ const past = final - 1
 const farAhead = 2 ** 52
 export const MiB = 1024 * 1024
 export let nodes: TestNode[] = []
-let strangers = 0
+let outsiders = 0
 
 before(async () => {
   // These tests are about the guards behind the time budget, which would slow a sender down before they act.
@@ -165,12 +165,12 @@ export function faultsOf(kind: GossipKind): Fault[] {
 }
 
 /** A libp2p node that follows no rules. It sends a status like a node of the chain, so that it is not disconnected. */
-export async function withStranger(
-  act: (stranger: { node: Libp2pNode; peer: PeerId; connection: Connection }) => Promise<void>,
+export async function withOutsider(
+  act: (outsider: { node: Libp2pNode; peer: PeerId; connection: Connection }) => Promise<void>,
 ): Promise<void> {
-  strangers += 1
+  outsiders += 1
   const node = await createNode({
-    identitySeed: seedOf(strangers, 8),
+    identitySeed: seedOf(outsiders, 8),
     listen: [],
     announce: [],
     maxConnections: 10,
@@ -229,8 +229,8 @@ export async function assertUnharmed(): Promise<void> {
   const isConnected = ({ network }: TestNode) =>
     nodes.every((other) => other.network === network || network.chainPeers().includes(other.network.peerId))
   assert.ok(nodes.every(isConnected))
-  strangers += 1
-  const batch = chain.batch({ author: 1, text: `still here ${strangers}` })
+  outsiders += 1
+  const batch = chain.batch({ author: 1, text: `still here ${outsiders}` })
   nodes[1]?.network.publish({ kind: 'batch', batch })
   const has = ({ handler }: TestNode) =>
     handler.frames.some(({ frame }) => frame.kind === 'batch' && frame.batch.id === batch.id)

@@ -1,4 +1,4 @@
-// A newcomer's first steps: a network of four processes, a message, Ctrl-C, and a second start with the same data.
+// A new user's first steps: a network of four processes, a message, Ctrl-C, and a second start with the same data.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'

@@ -15,12 +15,12 @@ import {
   frameOf,
   gossipKinds,
   here,
-  withStranger,
+  withOutsider,
 } from './bad-input.ts'
 
 for (const kind of gossipKinds) {
   test(`a faulty frame of kind ${kind} is refused on its topic, and on every other`, async () => {
-    await withStranger(async ({ node }) => {
+    await withOutsider(async ({ node }) => {
       const { pubsub } = node.services
       const channel = channelOf[kind]
       await waitFor('it is in the mesh', () => pubsub.getSubscribers(topicOf(chainId, channel)).length > 0)
@@ -38,7 +38,7 @@ for (const kind of gossipKinds) {
   })
 
   test(`a faulty frame of kind ${kind} is refused on a direct stream`, async () => {
-    await withStranger(async ({ connection }) => {
+    await withOutsider(async ({ connection }) => {
       const stream = await connection.newStream(`/diseq/${chainId}/direct/1`)
       for (const { what, counter, bytes } of faultsOf(kind))
         await assertCounted(`${kind} ${what}`, counter, () => sendRecord(stream, bytes))
@@ -48,7 +48,7 @@ for (const kind of gossipKinds) {
 }
 
 test('a message too large for its topic is refused before it is read', async () => {
-  await withStranger(async ({ node }) => {
+  await withOutsider(async ({ node }) => {
     const { pubsub } = node.services
     for (const channel of ['messages', 'commitments'] as const) {
       const size = rulesOfTopic(channel).frameMaxBytes(chain.genesis) + 1
@@ -63,7 +63,7 @@ test('a message too large for its topic is refused before it is read', async () 
 })
 
 test('a record too large for any frame ends its stream', async () => {
-  await withStranger(async ({ connection }) => {
+  await withOutsider(async ({ connection }) => {
     const direct = await connection.newStream(`/diseq/${chainId}/direct/1`)
     await assertCounted('direct', 'rejected_too-large', () =>
       sendRecord(direct, new Uint8Array(maxGossipFrameBytes + 1)),
@@ -79,7 +79,7 @@ test('a record too large for any frame ends its stream', async () => {
 })
 
 test('a connection that brings its bytes one by one is cut: each would be kept apart, at a hundred times its size', async () => {
-  await withStranger(async ({ connection }) => {
+  await withOutsider(async ({ connection }) => {
     const stream = await connection.newStream(`/diseq/${chainId}/direct/1`)
     // A record of 2 MiB is announced, and comes.
     stream.send(Uint8Array.of(0x80, 0x80, 0x80, 0x01))
@@ -95,7 +95,7 @@ test('a connection that brings its bytes one by one is cut: each would be kept a
 
 test('a block is refused where only gossip goes, and a tag that there is not everywhere', async () => {
   const block = encodeFrame({ kind: 'block', block: chain.block({ height: here }) })
-  await withStranger(async ({ node, connection }) => {
+  await withOutsider(async ({ node, connection }) => {
     const direct = await connection.newStream(`/diseq/${chainId}/direct/1`)
     await assertCounted('block', 'rejected_wrong-channel', () => sendRecord(direct, block))
     await assertCounted('tag 8', 'rejected_malformed', () => sendRecord(direct, Uint8Array.of(8, 1, 2)))

@@ -29,7 +29,7 @@ import {
   otherChain,
   status,
   victim,
-  withStranger,
+  withOutsider,
 } from './bad-input.ts'
 
 const view = (pushed: readonly Uint8Array[] = []) => encodeViewRequest({ holding, pushed })
@@ -68,7 +68,7 @@ const badRequests: Record<string, (readonly [what: string, bytes: Uint8Array])[]
 
 for (const [name, requests] of Object.entries(badRequests)) {
   test(`an invalid request for ${name} is counted and not answered`, async () => {
-    await withStranger(async ({ connection }) => {
+    await withOutsider(async ({ connection }) => {
       const open = () => connection.newStream(`/diseq/${chainId}/${name}/1`)
       for (const [what, bytes] of requests) {
         const stream = await open()
@@ -94,7 +94,7 @@ for (const [name, request] of Object.entries({ view, batches })) {
       : (['proposal', 'pool-commitment', 'vote', 'certificate', 'evidence'] as const)
   for (const kind of kinds) {
     test(`a faulty frame of kind ${kind} is refused when it is pushed with a request for ${name}`, async () => {
-      await withStranger(async ({ connection }) => {
+      await withOutsider(async ({ connection }) => {
         const misplaced = name === 'batches' ? frameOf.vote({ number: 60 }) : frameOf.batch({ number: 60 })
         const faults = [
           ...faultsOf(kind),
@@ -125,7 +125,7 @@ test('blocks of heights that there are not are none, and no fault', async () => 
 })
 
 test('replies that are none are errors, and counted', async () => {
-  await withStranger(async ({ node, peer }) => {
+  await withOutsider(async ({ node, peer }) => {
     const { network } = victim()
     const block = encodeFrame({ kind: 'block', block: chain.block({ height: here }) })
     // The node also asks for the status by itself, at any time, and gets good replies.
@@ -152,7 +152,7 @@ test('replies that are none are errors, and counted', async () => {
     await assertCounted('a reply to peers', 'replies_invalid_peers', () =>
       answer(node, 'peers', () => [Uint8Array.of(0, 1, 9)]),
     )
-    // It asks again and again, and would cut the stranger off before a slow test ends.
+    // It asks again and again, and would cut the outsider off before a slow test ends.
     await node.unhandle(`/diseq/${chainId}/peers/1`)
     for (const [name, [reply, ask]] of Object.entries(asks)) {
       await answer(node, name, reply)
@@ -165,7 +165,7 @@ test('replies that are none are errors, and counted', async () => {
 })
 
 test('a status of another genesis parts the two, and is counted', async () => {
-  await withStranger(async ({ node, connection }) => {
+  await withOutsider(async ({ node, connection }) => {
     const stream = await connection.newStream(`/diseq/${chainId}/status/1`)
     const ofOther = encodeStatus({ ...victim().handler.status(), genesisHash: otherChain.genesis.hash })
     await assertCounted('status', 'disconnected_other_genesis', () => sendRecord(stream, ofOther))

@@ -140,11 +140,11 @@ export async function stopAll(nodes: readonly TestNode[]): Promise<void> {
   await Promise.all(nodes.map(({ network }) => network.stop()))
 }
 
-/** Whether the messages of a stranger on a topic reach its one peer. It may learn of the subscription before its own
+/** Whether the messages of an outsider on a topic reach its one peer. It may learn of the subscription before its own
  *  stream is open, and gossip drops messages until then. */
-export function canPublish(stranger: Libp2pNode, topic: string): boolean {
-  const { pubsub } = stranger.services
-  return pubsub.getSubscribers(topic).length > 0 && hasGossip(pubsub, stranger.getConnections())
+export function canPublish(outsider: Libp2pNode, topic: string): boolean {
+  const { pubsub } = outsider.services
+  return pubsub.getSubscribers(topic).length > 0 && hasGossip(pubsub, outsider.getConnections())
 }
 
 /** Whether every node has greeted every other. */

@@ -125,10 +125,10 @@ test('more transfers at once than a peer may have are refused, and none of the o
 
 test('a peer that is not connected and a request over the limit are errors with a code', async () => {
   const { asker, peer } = pair()
-  const stranger = chain.genesis.validators[3]?.peerId
-  assert.ok(stranger)
+  const outsider = chain.genesis.validators[3]?.peerId
+  assert.ok(outsider)
   await assert.rejects(
-    asker.network.ask(stranger, 'status', asker.handler.status()),
+    asker.network.ask(outsider, 'status', asker.handler.status()),
     (error) => networkErrorCode(error) === 'not-connected',
   )
   const pushed = Array.from({ length: 9 }, () => new Uint8Array(1024 * 1024))

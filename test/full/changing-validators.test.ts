@@ -14,7 +14,7 @@ async function trustIn(node: NodeProcess) {
   return trust.value
 }
 
-test('a dead newcomer is refused, and so is the removal of a live validator while another is down', async (t) => {
+test('a dead incoming validator is refused, and so is the removal of a live validator while another is down', async (t) => {
   const network = await TestNetwork.running(t)
   const operators = new Operators(t)
   const validators = network.nodes.slice(0, 3)

@@ -96,7 +96,7 @@ test('the last release and this one read the same replies of each other', { skip
   const replies: Awaited<ReturnType<typeof repliesTo>>[] = []
   for (const Asker of askers)
     for (const node of nodes) {
-      const asker = await aStranger(t, { Asker, genesis, node })
+      const asker = await anOutsider(t, { Asker, genesis, node })
       const own = statusOf(genesis)
       const all = await repliesTo(own, (name, request) => asker.ask(peerOf(node), name, request))
       // All kinds of byte arrays become one.
@@ -143,7 +143,7 @@ const statusOf = ({ hash }: Genesis): PeerStatus => ({
 })
 
 /** A peer without a chain that is connected to one node. */
-async function aStranger(
+async function anOutsider(
   test: TestScope,
   options: { readonly Asker: typeof Network; readonly genesis: Genesis; readonly node: NodeProcess },
 ) {

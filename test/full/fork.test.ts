@@ -23,13 +23,13 @@ test('nodes with two final blocks of one height stop, and go on with the block t
     bootstrap: (index) => (index === 0 ? [1] : []),
   })
   // Validator 1 votes beside validator 0 in one network, and beside validator 2 in the other.
-  const [one, liar, other] = network.nodes
+  const [one, byzantine, other] = network.nodes
   const twin = await network.addFollower(one)
-  cpSync(homePaths(liar.home).keys, homePaths(twin.home).keys, { recursive: true })
+  cpSync(homePaths(byzantine.home).keys, homePaths(twin.home).keys, { recursive: true })
   const twinAddress = twin.p2pAddress.replace(/\/p2p\/.*/, `/p2p/${network.genesis.validators[1].peerId}`)
   await Promise.all([
     one.start(),
-    liar.start(),
+    byzantine.start(),
     other.start('--bootstrap', twinAddress),
     twin.start('--bootstrap', other.p2pAddress),
   ])
@@ -39,7 +39,7 @@ test('nodes with two final blocks of one height stop, and go on with the block t
   await waitFor('both sides make a block', async () =>
     (await Promise.all(honest.map(heightOf))).every((height) => height >= 1),
   )
-  await Promise.all([liar.stop(), twin.stop()])
+  await Promise.all([byzantine.stop(), twin.stop()])
   await other.stop()
 
   await other.start('--bootstrap', one.p2pAddress)

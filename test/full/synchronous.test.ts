@@ -9,7 +9,7 @@ import { waitFor } from '../support/wait.ts'
 
 /** Long, because several processes share a core here: all waits are multiples of it. */
 const deltaMs = 2_000
-const liar = new URL('../support/bad-input/lying-process.ts', import.meta.url).href
+const byzantine = new URL('../support/bad-input/lying-process.ts', import.meta.url).href
 
 type Lie = 'contradicts' | 'withholds'
 
@@ -20,7 +20,7 @@ async function aNetwork(t: TestContext, count: number, lies: Readonly<Record<num
     faultModel: 'synchronous',
     deltaMs,
     environment: (index) =>
-      lies[index] === undefined ? {} : { NODE_OPTIONS: `--import=${liar}`, TEST_LIE: lies[index] },
+      lies[index] === undefined ? {} : { NODE_OPTIONS: `--import=${byzantine}`, TEST_LIE: lies[index] },
   })
   return { network, honest: network.nodes.filter((_, index) => lies[index] === undefined) }
 }

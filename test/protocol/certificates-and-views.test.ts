@@ -171,7 +171,7 @@ describe('timers', () => {
     assert.equal(timersIn(core.said).filter((timer) => timer === 'view 0 growth 0').length, 1)
   })
 
-  test('of view 0 starts with votes of power > l, not of exactly l: one liar must not make empty blocks', () => {
+  test('of view 0 starts with votes of power > l, not of exactly l: one Byzantine validator must not make empty blocks', () => {
     const core = aCoreWithContext()
     core.getsVote({ validator: 0 })
     core.getsVote({ validator: 0, kind: 'nullify' })

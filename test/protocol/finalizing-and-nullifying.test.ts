@@ -215,7 +215,7 @@ describe('two votes that no honest validator sends are evidence', () => {
   })
 })
 
-describe('more liars than the fault model allows stop the node', () => {
+describe('more Byzantine validators than the fault model allows stop the node', () => {
   const impossible = {
     'two blocks notarized in a view': [aNotarization(0, 'A'), aNotarization(0, 'B')],
     'a view nullified and then final': [aNullification(0), aCertificate({ kind: 'finalization' })],

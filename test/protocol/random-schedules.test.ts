@@ -1,5 +1,5 @@
 // Protocol §6.1, §6.2 and §6.6 beyond the reach of an exhaustive search: four to seven validators of unequal power,
-// liars up to l, crashes and restarts between saving, signing and sending, loss, duplication, long heights.
+// Byzantine validators up to l, crashes and restarts between saving, signing and sending, loss, duplication, long heights.
 // To repeat one schedule: SCHEDULE=17 node --test test/protocol/random-schedules.test.ts
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'

@@ -1,6 +1,6 @@
 // Protocol §8: the rules of the synchronous fault model, one by one with a clock of the test's own, and then all of
-// them against liars that plan every hand-over. D is 1,000 ms. Five validators: f is 2, a quorum 3, a strong one 4.
-// To repeat one schedule: SCHEDULE=17 node --test test/protocol/synchronous.test.ts
+// them against Byzantine validators that plan every hand-over. D is 1,000 ms. Five validators: f is 2, a quorum 3, a strong
+// one 4. To repeat one schedule: SCHEDULE=17 node --test test/protocol/synchronous.test.ts
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { step } from '../../src/consensus/index.ts'
@@ -446,7 +446,7 @@ test('X1, X2, J1s: reports what cannot be', () => {
   )
 })
 
-test('no schedule of liars that plan every hand-over breaks a promise', () => {
+test('no schedule of Byzantine validators that plan every hand-over breaks a promise', () => {
   const seeds = wanted === undefined ? Array.from({ length: 1_000 }, (_, at) => at + 1) : [Number(wanted)]
   const trace = wanted === undefined ? undefined : console.log
   for (const seed of seeds)

@@ -14,7 +14,14 @@ function finalViews(options: {
 }): number[] {
   const { powers, absent = [], faultModel = 'byzantine', heights = 1 } = options
   const leaders = [...powers.keys()]
-  const world = new VotingWorld({ powers, faultModel, liars: [], absent, leaders, random: new Random(1) })
+  const world = new VotingWorld({
+    powers,
+    faultModel,
+    byzantineNodes: [],
+    absent,
+    leaders,
+    random: new Random(1),
+  })
   world.start()
   world.becomeTimely(1 + heights, { roundsMax: 100 })
   return Array.from({ length: heights }, (_, at) => world.finals.get(at + 1)?.view ?? Number.NaN)

@@ -32,7 +32,7 @@ export function testSeeds(first: number, last: number, faultModel?: FaultModel):
 /** As `testSeeds`, for so many seeds that nearly everything comes up. */
 export function testManySeeds(first: number, last: number): void {
   const tally = testSeeds(first, last)
-  test('has tried faults and liars of every kind it knows in these seeds, or nearly', () => {
+  test('has tried faults and Byzantine validators of every kind it knows in these seeds, or nearly', () => {
     const { faults, heightsUnderFaults } = tally.summary()
     assert.ok(Object.keys(faults).length >= 20, Object.keys(faults).join(', '))
     assert.ok(heightsUnderFaults > 100)

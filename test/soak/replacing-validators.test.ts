@@ -25,7 +25,7 @@ test('all four validators are replaced one by one under load, and proofs from ge
   const operators = new Operators(t)
   // Clients leave a validator before it does.
   let leaving: NodeProcess | undefined
-  // The load pauses while a newcomer syncs: on a busy machine the chain can grow as fast as it catches up.
+  // The load pauses while an incoming validator syncs: on a busy machine the chain can grow as fast as it catches up.
   let isSyncing = false
   const load = startLoad(() => network.running.filter((node) => node !== leaving && !isSyncing), {
     perSecond: 10,
@@ -36,27 +36,30 @@ test('all four validators are replaced one by one under load, and proofs from ge
   const urls = () => network.running.map(({ url }) => url)
   let light = new LightClient({ trust, nodes: urls() })
 
-  for (const leaver of network.nodes.slice(0, 4)) {
+  for (const outgoing of network.nodes.slice(0, 4)) {
     // It knows genesis and one address.
-    const newcomer = await network.addFollower(network.node(3))
+    const incoming = await network.addFollower(network.node(3))
     isSyncing = true
-    await newcomer.start()
-    await waitForReady(newcomer.url)
+    await incoming.start()
+    await waitForReady(incoming.url)
     isSyncing = false
-    const validators = network.running.filter((node) => node !== newcomer)
-    const record = await operators.recordOf(newcomer)
-    const request = await operators.propose(newcomer, '--add', record, '--remove', leaver.name)
+    const validators = network.running.filter((node) => node !== incoming)
+    const record = await operators.recordOf(incoming)
+    const request = await operators.propose(incoming, '--add', record, '--remove', outgoing.name)
     const approvals = await operators.sign(request, validators.slice(0, 3))
-    leaving = leaver
-    const { code, out, err } = await operators.submit(request, [record, request, ...approvals], newcomer)
+    leaving = outgoing
+    const { code, out, err } = await operators.submit(request, [record, request, ...approvals], incoming)
     assert.equal(code, 0, err)
     assert.match(out, /in effect from height \d+/)
-    await waitFor(`${leaver.name} may be switched off`, async () => {
-      const { membership } = await leaver.json<LeavingStatus>('/v1/status')
+    await waitFor(`${outgoing.name} may be switched off`, async () => {
+      const { membership } = await outgoing.json<LeavingStatus>('/v1/status')
       return membership?.mayStop === true
     })
-    await leaver.stop()
-    await waitFor('the newcomer is a validator', async () => (await statusOf(newcomer)).validator !== null)
+    await outgoing.stop()
+    await waitFor(
+      'the incoming validator has joined',
+      async () => (await statusOf(incoming)).validator !== null,
+    )
     light = new LightClient({ trust: light.trust, checkpoint: light.tip, nodes: urls() })
     await light.nextHeaders()
   }

@@ -13,7 +13,7 @@ export class ChainNode extends FakeNode {
   readonly chain: ProvenChain
   /** Accepted messages that no block has yet. */
   waiting: Message[] = []
-  /** Replaces the node's proofs, to simulate a liar. */
+  /** Replaces the node's proofs, to simulate a Byzantine peer. */
   lie: ((text: string) => string) | undefined
 
   constructor(chain: ProvenChain) {

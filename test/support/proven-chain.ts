@@ -1,4 +1,4 @@
-// A chain for making and verifying proofs, with a node's side and a stranger's.
+// A chain for making and verifying proofs, with a node's side and a verifier's.
 import assert from 'node:assert/strict'
 import { encodeHeader, genesisToJson } from '../../src/codec/index.ts'
 import { createSigner, sha256, signingInput, verifySignature } from '../../src/crypto/native/index.ts'

@@ -1,4 +1,4 @@
-// A stranger that joins a network's gossip and records every signed statement. It answers nothing, and sends only what
+// An outsider that joins a network's gossip and records every signed statement. It answers nothing, and sends only what
 // a test tells it to.
 import { randomBytes } from 'node:crypto'
 import type { Answers, Frame } from '../../src/codec/index.ts'

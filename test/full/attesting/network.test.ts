@@ -78,7 +78,7 @@ test('contracts follow a network', async (t) => {
       return isNewest && String(attesters.map(({ validator }) => validator)) === String(validators)
     })
   const refused: (string | undefined)[] = []
-  const newcomers = async (count: number) => {
+  const incomingNodes = async (count: number) => {
     const added: NodeProcess[] = []
     while (added.length < count) added.push(await network.addFollower(node))
     await Promise.all(added.map((each) => start(each)))
@@ -104,12 +104,12 @@ test('contracts follow a network', async (t) => {
     const { code, err } = await operators.submit(request, files, node)
     assert.equal(code, 0, err)
   }
-  const switchOff = async (leaver: NodeProcess) => {
+  const switchOff = async (outgoing: NodeProcess) => {
     await waitFor(
-      `${leaver.name} may stop`,
-      async () => (await clientOf(leaver).status()).membership?.mayStop === true,
+      `${outgoing.name} may stop`,
+      async () => (await clientOf(outgoing).status()).membership?.mayStop === true,
     )
-    await stop(leaver)
+    await stop(outgoing)
   }
 
   assert.match(
@@ -155,7 +155,7 @@ test('contracts follow a network', async (t) => {
 
   await t.test('a validator that begins to attest comes into the list', () => follow(contract, [0, 1, 2, 3]))
 
-  const fifth = there((await newcomers(1))[0])
+  const fifth = there((await incomingNodes(1))[0])
   await t.test('a node without a vote answers too', async () => {
     node = fifth
     await follow(contract, [0, 1, 2, 3])
@@ -189,7 +189,7 @@ test('contracts follow a network', async (t) => {
 
   await t.test('all four are replaced at once, and switched off as soon as they may', async () => {
     const old = [first, third, fourth, fifth]
-    const added = await newcomers(4)
+    const added = await incomingNodes(4)
     await change(old, added, old)
     await Promise.all(old.map(switchOff))
     node = there(added[0])

@@ -40,7 +40,7 @@ test('the other validators keep finalizing while one is flooded', async (t) => {
     assertOthersUnharmed(t, network, {
       begin: () => floodP2p(network.node(0).p2pAddress, network.genesis.chainId),
       isRefused: (counts) =>
-        (counts.get('noise cut') ?? 0) > 100 && (counts.get('stranger cut off') ?? 0) > 1,
+        (counts.get('noise cut') ?? 0) > 100 && (counts.get('outsider cut off') ?? 0) > 1,
     }),
   )
 })

@@ -36,7 +36,7 @@ function victim(): TestNode {
 }
 
 /** A libp2p node that follows no rules. */
-async function aStranger(index: number): Promise<Libp2pNode> {
+async function anOutsider(index: number): Promise<Libp2pNode> {
   const node = await createNode({
     identitySeed: seedOf(index, 9),
     listen: [],
@@ -58,13 +58,13 @@ function addressOf({ network }: TestNode) {
   return multiaddr(address)
 }
 
-function invalidCountOf(stranger: Libp2pNode): number | undefined {
+function invalidCountOf(outsider: Libp2pNode): number | undefined {
   const infos = victim().network.peers()
-  return infos.find(({ peer }) => peer === stranger.peerId.toString())?.invalidCount
+  return infos.find(({ peer }) => peer === outsider.peerId.toString())?.invalidCount
 }
 
-async function cutOff(stranger: Libp2pNode): Promise<void> {
-  await waitFor('it is cut off', () => stranger.getConnections().length === 0)
+async function cutOff(outsider: Libp2pNode): Promise<void> {
+  await waitFor('it is cut off', () => outsider.getConnections().length === 0)
 }
 
 async function assertUnharmed(text: string): Promise<void> {
@@ -77,99 +77,99 @@ async function assertUnharmed(text: string): Promise<void> {
 }
 
 test('a peer that gossips garbage is cut off and refused; the others are unharmed and got none of it', async () => {
-  const stranger = await aStranger(1)
+  const outsider = await anOutsider(1)
   try {
-    await stranger.dial(addressOf(victim()))
+    await outsider.dial(addressOf(victim()))
     const topic = topicOf(chain.genesis.chainId, 'messages')
-    const { pubsub } = stranger.services
-    await waitFor('it is in the mesh', () => canPublish(stranger, topic))
+    const { pubsub } = outsider.services
+    await waitFor('it is in the mesh', () => canPublish(outsider, topic))
     for (let index = 0; index < 30; index++) {
       const frame = encodeFrame({ kind: 'batch', batch: chain.batch({ text: `garbage ${index}` }) })
       await pubsub.publish(topic, flipped(frame, frame.length - 1))
     }
-    await cutOff(stranger)
+    await cutOff(outsider)
     assert.equal(victim().network.counters().peers_cut_off, 1)
     // The dialling side may finish its handshake before the victim knows who it is.
     let isLetIn = false
-    stranger.addEventListener('peer:identify', () => {
+    outsider.addEventListener('peer:identify', () => {
       isLetIn = true
     })
-    await stranger.dial(addressOf(victim())).catch(() => undefined)
-    await cutOff(stranger)
+    await outsider.dial(addressOf(victim())).catch(() => undefined)
+    await cutOff(outsider)
     assert.equal(isLetIn, false)
     for (const { network } of nodes.slice(1))
       assert.equal(network.counters()['rejected_bad-signature'] ?? 0, 0)
     await assertUnharmed('after garbage')
   } finally {
-    await stranger.stop()
+    await outsider.stop()
   }
 })
 
 test('frames on the wrong topic count as garbage', async () => {
-  const stranger = await aStranger(2)
+  const outsider = await anOutsider(2)
   try {
-    await stranger.dial(addressOf(victim()))
+    await outsider.dial(addressOf(victim()))
     const topic = topicOf(chain.genesis.chainId, 'commitments')
-    const { pubsub } = stranger.services
-    await waitFor('it is in the mesh', () => canPublish(stranger, topic))
+    const { pubsub } = outsider.services
+    await waitFor('it is in the mesh', () => canPublish(outsider, topic))
     for (let index = 0; index < 12; index++) {
       const frame = encodeFrame({ kind: 'batch', batch: chain.batch({ text: `misplaced ${index}` }) })
       await pubsub.publish(topic, frame)
     }
-    await cutOff(stranger)
+    await cutOff(outsider)
     assert.ok((victim().network.counters()['rejected_wrong-channel'] ?? 0) >= 10)
     await assertUnharmed('after misplaced frames')
   } finally {
-    await stranger.stop()
+    await outsider.stop()
   }
 })
 
 test('garbage on a direct stream and in requests is counted the same way', async () => {
-  const stranger = await aStranger(3)
+  const outsider = await anOutsider(3)
   try {
-    const connection = await stranger.dial(addressOf(victim()))
+    const connection = await outsider.dial(addressOf(victim()))
     const stream = await connection.newStream(`/diseq/${chain.genesis.chainId}/direct/1`)
     for (let index = 0; index < 9; index++) sendRecord(stream, Uint8Array.of(1, 2, 3, index))
-    await waitFor('nine are counted', () => invalidCountOf(stranger) === 9)
-    assert.equal(stranger.getConnections().length, 1, 'nine are not yet too many')
+    await waitFor('nine are counted', () => invalidCountOf(outsider) === 9)
+    assert.equal(outsider.getConnections().length, 1, 'nine are not yet too many')
     const request = await connection.newStream(`/diseq/${chain.genesis.chainId}/view/1`)
     sendRecord(request, Uint8Array.of(9))
-    await cutOff(stranger)
+    await cutOff(outsider)
     assert.equal(victim().network.counters().peers_cut_off, 3)
     await assertUnharmed('after garbage requests')
   } finally {
-    await stranger.stop()
+    await outsider.stop()
   }
 })
 
 test('a peer of another genesis is sent away with a reason in the log', async () => {
   const other = aChain({ salt: 1 })
-  const stranger = aNode(other, 3, { bootstrap: victim().network.addresses() })
+  const outsider = aNode(other, 3, { bootstrap: victim().network.addresses() })
   try {
-    await stranger.network.start()
+    await outsider.network.start()
     const isLogged = ({ handler }: TestNode, { genesis }: typeof other) =>
       handler.lines.some((line) => line.includes(genesis.hash))
     await waitFor(
       'both sides know why',
-      () => isLogged(victim(), other) && isLogged(stranger, victim().handler.chain),
+      () => isLogged(victim(), other) && isLogged(outsider, victim().handler.chain),
     )
-    await waitFor('they part', () => stranger.network.peers().length === 0)
-    assert.equal(stranger.handler.frames.length, 0)
-    assert.ok(!victim().network.chainPeers().includes(stranger.network.peerId))
+    await waitFor('they part', () => outsider.network.peers().length === 0)
+    assert.equal(outsider.handler.frames.length, 0)
+    assert.ok(!victim().network.chainPeers().includes(outsider.network.peerId))
     await assertUnharmed('after another genesis')
   } finally {
-    await stranger.network.stop()
+    await outsider.network.stop()
   }
 })
 
 test('a peer that speaks none of the protocols does not stay', async (t) => {
   // Unlike a node, it neither hangs up nor dials again.
-  const stranger = await aStranger(4)
-  defer(t, () => stranger.stop())
+  const outsider = await anOutsider(4)
+  defer(t, () => outsider.stop())
   const disconnected = () => victim().network.counters().disconnected_no_greeting ?? 0
   const before = disconnected()
-  await stranger.dial(addressOf(victim()))
-  await cutOff(stranger)
+  await outsider.dial(addressOf(victim()))
+  await cutOff(outsider)
   assert.ok(disconnected() > before)
-  await assertUnharmed('after a stranger')
+  await assertUnharmed('after an outsider')
 })

@@ -1,4 +1,4 @@
-// The blob API shows the same of a final block for ever: whatever strangers send later, and whichever node is asked.
+// The blob API shows the same of a final block for ever: whatever outsiders send later, and whichever node is asked.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { lastMessageOf, lastNamespaceOf } from '../../../src/blob-api/cut-blobs.ts'
@@ -162,7 +162,7 @@ test('each block shows the same blobs for ever, whatever comes later, on all nod
   )
 })
 
-test("a stranger's last message that names places without a message hides no blob", async () => {
+test("an outsider's last message that names places without a message hides no blob", async () => {
   const chain = await BlobChain.create({ maxMessageBytes })
   const [{ id } = assert.fail()] = chain.sent
   const heights = [0, 1, chain.height + 1, chain.height + 2]
@@ -218,7 +218,7 @@ test('a block has the same proof after its message came again', async () => {
   assert.deepEqual(await answers(), first)
 })
 
-test("a stranger's lists of many small pieces take no room from a large blob", async (t) => {
+test("an outsider's lists of many small pieces take no room from a large blob", async (t) => {
   const chain = await BlobChain.create({ maxMessageBytes })
   // Each in a block of its own, so that one list of them uses up all that readers put together of the old form.
   for (let timestamp = 0; timestamp < eraBlocks; timestamp += 1) {

@@ -39,7 +39,7 @@ const proofs: readonly object[] = [
 const anyType = fc.constantFrom(...Object.values(proofTypes))
 
 /** All entry points of the verifier. */
-const doors: readonly ((proof: unknown) => Verdict<object>)[] = [
+const entryPoints: readonly ((proof: unknown) => Verdict<object>)[] = [
   (proof) => verifyProof({ trust, proof }),
   (proof) => verifyFinality({ trust, proof }),
   (proof) => verifyNamespace({ trust, proof }),
@@ -52,7 +52,7 @@ const doors: readonly ((proof: unknown) => Verdict<object>)[] = [
 test('any JSON is answered', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
-      for (const verify of doors) {
+      for (const verify of entryPoints) {
         assert(!verify(value).ok)
         assert(!verify(JSON.stringify(value)).ok)
       }
@@ -79,7 +79,7 @@ test('any JSON with the type of a proof, and any of its fields replaced, is answ
       // Another name between the same neighbours is absent too, and then the proof proves just that.
       const isOfOtherName = at?.name === 'namespace' && verdict.ok && verdict.namespace === value
       assert.equal(verdict.ok, before === after || isOfOtherName)
-      for (const verify of doors) assert(!verify(copy).ok || verdict.ok)
+      for (const verify of entryPoints) assert(!verify(copy).ok || verdict.ok)
     }),
     { numRuns: 2_000 },
   )

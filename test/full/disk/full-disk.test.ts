@@ -45,17 +45,17 @@ test('what was answered after a write without room is either refused or there at
   await reopened.close()
 })
 
-test('validators without room while a stranger connects lose nothing that they answer once there is room', {
+test('validators without room while an outsider connects lose nothing that they answer once there is room', {
   skip,
 }, async (t) => {
   const network = await TestNetwork.running(t, { powers: [1, 1] })
   await network.finalize('before')
   const validators = [...network.nodes]
   for (const node of validators) limitFiles(pidOf(node), newestLogBytes(homePaths(node.home).database) + 50)
-  const stranger = await network.addFollower(network.node(0))
-  await stranger.start()
-  const peerId = stranger.p2pAddress.split('/').at(-1) ?? ''
-  await waitFor('all know the stranger', () =>
+  const outsider = await network.addFollower(network.node(0))
+  await outsider.start()
+  const peerId = outsider.p2pAddress.split('/').at(-1) ?? ''
+  await waitFor('all know the outsider', () =>
     validators.every(({ home }) => {
       const { peers } = homePaths(home)
       return existsSync(peers) && readFileSync(peers, 'utf8').includes(peerId)

@@ -96,14 +96,14 @@ test('every message of a block is final, with its place, namespace and data', as
   }
 })
 
-test('fewer than a quorum, a stranger, or one validator twice are not enough', async () => {
+test('fewer than a quorum, an outsider, or one validator twice are not enough', async () => {
   const four = signed(quorum.slice(1))
-  const stranger = new TestAttesters(genesis, [new Uint8Array(32)]).sign('block', id, { by: [0] })
+  const outsider = new TestAttesters(genesis, [new Uint8Array(32)]).sign('block', id, { by: [0] })
   assert.equal(await recordError(nothing), 'NoQuorum')
   assert.equal(await recordError(inOrder(four)), 'NoQuorum')
-  assert.equal(await recordError(inOrder([...four, ...stranger])), 'NoQuorum')
+  assert.equal(await recordError(inOrder([...four, ...outsider])), 'NoQuorum')
   assert.equal(await recordError(inOrder([...four, there(four[0])])), 'NotAscending')
-  assert.equal(await recordError(inOrder([...signed(quorum), ...stranger])), undefined)
+  assert.equal(await recordError(inOrder([...signed(quorum), ...outsider])), undefined)
 })
 
 test('signatures that are cut, out of order or of zeros are refused', async () => {
@@ -139,7 +139,7 @@ test('signatures for another chain, or another kind of statement, do not count',
     attesters.sign('attesters', id, { by: quorum }),
     attesters.sign('batch', id, { by: quorum }),
   ]
-  // The contract recovers strangers from them, in any order.
+  // The contract recovers unknown addresses from them, in any order.
   for (const each of wrong)
     assert.match((await recordError(inOrder(each))) ?? '', /^(NoQuorum|NotAscending)$/)
 })

@@ -30,20 +30,20 @@ const whole = {
 function report(options: SearchOptions, result: SearchResult): string {
   const { statesCount, nodesCount, isComplete } = result
   const extent = isComplete ? 'all' : 'the first drawn of the'
-  return `liar ${options.liar}, ${options.viewsMax} views: ${extent} states, ${statesCount} of them, made of ${nodesCount}`
+  return `Byzantine validator ${options.byzantine}, ${options.viewsMax} views: ${extent} states, ${statesCount} of them, made of ${nodesCount}`
 }
 
 describe('every schedule of two views, with four validators, one of which lies, crashes and restarts', () => {
-  // Validator v leads view v, so the liar leads the first view, the second, or none. Other numbers of states mean other
-  // rules, or another search: change them only on purpose.
-  for (const { liar, statesCount } of [
-    { liar: 0, statesCount: 516_548 },
-    { liar: 1, statesCount: 317_052 },
-    { liar: 2, statesCount: 61_079 },
-    { liar: 3, statesCount: 61_079 },
+  // Validator v leads view v, so the Byzantine validator leads the first view, the second, or none. Other numbers of states
+  // mean other rules, or another search: change them only on purpose.
+  for (const { byzantine, statesCount } of [
+    { byzantine: 0, statesCount: 516_548 },
+    { byzantine: 1, statesCount: 317_052 },
+    { byzantine: 2, statesCount: 61_079 },
+    { byzantine: 3, statesCount: 61_079 },
   ]) {
-    test(`keeps agreement with validator ${liar} lying`, (context) => {
-      const options = { ...whole, liar }
+    test(`keeps agreement with validator ${byzantine} lying`, (context) => {
+      const options = { ...whole, byzantine }
       const result = search(options)
       context.diagnostic(report(options, result))
       assert.equal(result.violation, undefined)
@@ -55,10 +55,17 @@ describe('every schedule of two views, with four validators, one of which lies, 
 })
 
 describe('schedules of three views, as many as fit', () => {
-  for (const liar of [0, 1, 2, 3]) {
-    test(`keep agreement with validator ${liar} lying`, (context) => {
-      const random = new Random(liar)
-      const options = { liar, viewsMax: 3, statesMax: 400_000, withRestarts: true, isReduced: true, random }
+  for (const byzantine of [0, 1, 2, 3]) {
+    test(`keep agreement with validator ${byzantine} lying`, (context) => {
+      const random = new Random(byzantine)
+      const options = {
+        byzantine,
+        viewsMax: 3,
+        statesMax: 400_000,
+        withRestarts: true,
+        isReduced: true,
+        random,
+      }
       const result = search(options)
       context.diagnostic(report(options, result))
       assert.equal(result.violation, undefined)
@@ -69,9 +76,15 @@ describe('schedules of three views, as many as fit', () => {
 })
 
 describe('schedules of two views in which nothing is left out, as many as fit', () => {
-  for (const liar of [0, 1, 2, 3]) {
-    test(`keep agreement with validator ${liar} lying`, (context) => {
-      const options = { liar, viewsMax: 2, statesMax: 200_000, withRestarts: true, random: new Random(liar) }
+  for (const byzantine of [0, 1, 2, 3]) {
+    test(`keep agreement with validator ${byzantine} lying`, (context) => {
+      const options = {
+        byzantine,
+        viewsMax: 2,
+        statesMax: 200_000,
+        withRestarts: true,
+        random: new Random(byzantine),
+      }
       const result = search(options)
       context.diagnostic(report(options, result))
       assert.equal(result.violation, undefined)
@@ -85,42 +98,42 @@ describe('the search finds', () => {
   const right = thresholdsOf(powers, 'byzantine')
   const mutants: readonly {
     readonly fault: string
-    readonly options: Partial<SearchOptions> & { liar: number }
+    readonly options: Partial<SearchOptions> & { byzantine: number }
     readonly violation: RegExp
   }[] = [
     {
       fault: 'a quorum that is one too small',
-      options: { liar: 0, thresholds: { ...right, quorum: right.quorum - 1 } },
+      options: { byzantine: 0, thresholds: { ...right, quorum: right.quorum - 1 } },
       violation: /two blocks/,
     },
     {
       fault: 'finalize after nullify',
-      options: { liar: 3, step: finalizesAfterNullify },
+      options: { byzantine: 3, step: finalizesAfterNullify },
       violation: /contradicting votes/,
     },
     {
       fault: 'nullify after finalize',
-      options: { liar: 3, step: nullifiesAfterFinalize },
+      options: { byzantine: 3, step: nullifiesAfterFinalize },
       violation: /contradicting votes/,
     },
     {
       fault: 'a second notarize in a view',
-      options: { liar: 0, step: notarizesTwice },
+      options: { byzantine: 0, step: notarizesTwice },
       violation: /contradicting votes|one vote twice/,
     },
     {
       fault: 'a proposal that is not justified and is notarized',
-      options: { liar: 1, step: ignoresJustification },
+      options: { byzantine: 1, step: ignoresJustification },
       violation: /two blocks/,
     },
     {
       fault: 'a view that is left without a certificate',
-      options: { liar: 1, step: movesOnWithoutCertificate },
+      options: { byzantine: 1, step: movesOnWithoutCertificate },
       violation: /two blocks|nullified/,
     },
     {
       fault: 'a restart that forgets what was signed',
-      options: { liar: 0, step: forgetsWhatItSigned },
+      options: { byzantine: 0, step: forgetsWhatItSigned },
       violation: /contradicting votes|one vote twice/,
     },
   ]
@@ -133,10 +146,10 @@ describe('the search finds', () => {
 })
 
 describe('from states that the search found', () => {
-  for (const liar of [0, 1, 2, 3]) {
-    test(`a timely network ends the height within two more views, validator ${liar} having fallen silent`, (context) => {
-      const options = { liar, viewsMax: 3, withRestarts: true, isReduced: true }
-      const result = search({ ...options, statesMax: 60_000, random: new Random(liar) })
+  for (const byzantine of [0, 1, 2, 3]) {
+    test(`a timely network ends the height within two more views, validator ${byzantine} having fallen silent`, (context) => {
+      const options = { byzantine, viewsMax: 3, withRestarts: true, isReduced: true }
+      const result = search({ ...options, statesMax: 60_000, random: new Random(byzantine) })
       let tried = 0
       for (let at = 0; at < result.statesCount; at += 101) {
         // Beyond its bounds the search neither arms timers nor sends proposals.
@@ -154,7 +167,7 @@ describe('from states that the search found', () => {
 
 /** Puts the validators of a state into a network of their own. */
 function worldFrom(
-  options: { readonly liar: number; readonly viewsMax: number },
+  options: { readonly byzantine: number; readonly viewsMax: number },
   result: SearchResult,
   at: number,
 ): VotingWorld {
@@ -162,7 +175,7 @@ function worldFrom(
   const world = new VotingWorld({
     powers: [1, 1, 1, 1],
     faultModel: 'byzantine',
-    liars: [options.liar],
+    byzantineNodes: [options.byzantine],
     random: new Random(at),
     leaders: universe.leaders,
   })

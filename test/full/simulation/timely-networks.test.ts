@@ -1,6 +1,6 @@
 // The synchronous fault model in the simulator: up to half of the power lies or fails. With a bound on delays that
 // holds nothing breaks. With one that is broken, two blocks may become final, and then all who signed for both are
-// liars.
+// Byzantine validators.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { run, type Scenario, generateScenario } from '../../../src/simulation/index.ts'
@@ -20,7 +20,7 @@ test('a network that keeps its bound keeps every invariant', async () => {
   assert.ok(lies > 3, `only ${lies} lies`)
 })
 
-/** Two honest validators that a cut keeps apart from the start, and a liar with a home on each side. */
+/** Two honest validators that a cut keeps apart from the start, and a Byzantine validator with a home on each side. */
 function cutApart(forMs = 9_000): Scenario {
   const groups = [
     [0, 2],
@@ -38,7 +38,7 @@ function cutApart(forMs = 9_000): Scenario {
   })
 }
 
-test('a cut network and a liar with a home on each side make two blocks final, and only the liar signed both', async () => {
+test('a cut network and a Byzantine validator with a home on each side make two blocks final, and only the Byzantine validator signed both', async () => {
   const report = await run(cutApart())
   assert.equal(report.violation, undefined)
   assert.equal(report.isForked, true)
@@ -59,7 +59,7 @@ test('X2: a cut that ends before the second block is final is reported, and the 
   assert.fail('no leader order put one side behind')
 })
 
-test('liars of more power than the fault model allows are an error of the scenario, not of the node', async () => {
+test('Byzantine validators of more power than the fault model allows are an error of the scenario, not of the node', async () => {
   const { violation } = await run({ ...cutApart(700), powers: [1, 2, 3] })
   assert.equal(violation?.text, 'voting power 3 is faulty, but the fault model tolerates 2')
 })

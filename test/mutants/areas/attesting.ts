@@ -60,6 +60,6 @@ export default [
   {
     name: 'leaves-after-one-keeper',
     patch: { file: 'replica/attesting/handover.ts', from: 'power > thresholds.faultyMax', to: 'power > 0' },
-    killedBy: 'EA8: a leaver stays',
+    killedBy: 'EA8: an outgoing validator stays',
   },
 ] satisfies Mutant[]

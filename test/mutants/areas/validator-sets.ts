@@ -58,7 +58,7 @@ export default [
     killedBy: 'a block is due without traffic exactly at the last height',
   },
   {
-    name: 'leaver-commits-on',
+    name: 'outgoing-commits-on',
     patch: { file: 'consensus/voting.ts', from: 'nextVoters.self !== undefined && ', to: '' },
     killedBy: 'not by a validator without power at that height',
   },
@@ -115,16 +115,16 @@ export default [
       from: '    checkReady(whole, changeContext) ??\n    checkAlive(whole, changeContext) ??\n',
       to: '',
     },
-    killedBy: '(d) needs the word of every newcomer',
+    killedBy: '(d) needs the word of every incoming validator',
   },
   {
-    name: 'newcomers-alone-are-alive',
+    name: 'incoming-alone-are-alive',
     patch: { file: setChange, from: '    checkAlive(whole, changeContext) ??\n', to: '' },
     killedBy: '(e) needs a quorum of the new set alive',
   },
   {
-    name: 'leaver-off-too-early',
+    name: 'outgoing-off-too-early',
     patch: { file: 'replica/peers/leaving.ts', from: 'isNeeded = power < needed || ', to: 'isNeeded = ' },
-    killedBy: 'a leaver may stop once enough others',
+    killedBy: 'an outgoing validator may stop once enough others',
   },
 ] satisfies Mutant[]

@@ -84,7 +84,7 @@ export const searches: Readonly<Record<string, Search>> = {
   ...each(
     among([...faults, 'validators']),
     `set-a-height-early next-height-by-this-set newest-set-for-all-heights sets-forgotten-at-restart
-    request-taken-again last-block-not-due leaver-commits-on thresholds-of-genesis nobody-need-be-alive
+    request-taken-again last-block-not-due outgoing-commits-on thresholds-of-genesis nobody-need-be-alive
     era-window-one-short life-one-longer`,
   ),
   ...each(
@@ -102,7 +102,7 @@ export const searches: Readonly<Record<string, Search>> = {
   'timer-not-growing': among(['network']),
   'order-by-clamped-time': among(['clock', 'liars']),
   'checkpoint-before-its-pages': among(['crash']),
-  'newcomers-alone-are-alive': among(['disk', 'crash', 'validators']),
+  'incoming-alone-are-alive': among(['disk', 'crash', 'validators']),
   'set-of-a-notarized-block': among([...faults, 'validators'], { lies: ['quorum-chooser'] }),
 
   'fork-left-ahead': seam('fork'),

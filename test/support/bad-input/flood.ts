@@ -78,7 +78,7 @@ function reply(
   })
 }
 
-/** Attacks the libp2p port: sockets that send noise instead of a handshake, and strangers that send garbage by gossip
+/** Attacks the libp2p port: sockets that send noise instead of a handshake, and outsiders that send garbage by gossip
  *  and direct streams. When they are disconnected they return under another name. */
 export function floodP2p(address: string, chainId: string): Flood {
   const flood = new Counts()
@@ -86,12 +86,12 @@ export function floodP2p(address: string, chainId: string): Flood {
   const rawSender = async () => {
     while (!flood.isStopped) flood.note(await noise(host, Number(port)))
   }
-  const stranger = async () => {
+  const outsider = async () => {
     while (!flood.isStopped) flood.note(await garbage(address, chainId, () => flood.isStopped))
   }
   const senders = [
     ...Array.from({ length: rawConnections }, rawSender),
-    ...Array.from({ length: 2 }, stranger),
+    ...Array.from({ length: 2 }, outsider),
   ]
   return {
     counts: flood.counts,
@@ -112,7 +112,7 @@ function noise(host: string, port: number): Promise<string> {
 }
 
 async function garbage(address: string, chainId: string, isStopped: () => boolean): Promise<string> {
-  const stranger = await createNode({
+  const outsider = await createNode({
     identitySeed: randomBytes(32),
     listen: [],
     announce: [],
@@ -121,22 +121,22 @@ async function garbage(address: string, chainId: string, isStopped: () => boolea
     gossip: gossipOptions({ chainId, sha256, pointsOf: () => 0 }),
     gater: {},
   })
-  await stranger.start()
+  await outsider.start()
   try {
-    const connection = await stranger.dial(multiaddr(address))
+    const connection = await outsider.dial(multiaddr(address))
     const stream = await connection.newStream(`/diseq/${chainId}/direct/1`)
     const topic = topicOf(chainId, 'messages')
-    stranger.services.pubsub.subscribe(topic)
-    while (!isStopped() && stranger.getConnections().length > 0) {
+    outsider.services.pubsub.subscribe(topic)
+    while (!isStopped() && outsider.getConnections().length > 0) {
       sendRecord(stream, randomBytes(2_000))
-      await stranger.services.pubsub.publish(topic, randomBytes(2_000))
+      await outsider.services.pubsub.publish(topic, randomBytes(2_000))
       await new Promise((resolve) => setImmediate(resolve))
     }
-    return stranger.getConnections().length === 0 ? 'stranger cut off' : 'stranger stopped'
+    return outsider.getConnections().length === 0 ? 'outsider cut off' : 'outsider stopped'
   } catch {
     // Refused at the start, or disconnected later.
-    return 'stranger cut off'
+    return 'outsider cut off'
   } finally {
-    await stranger.stop()
+    await outsider.stop()
   }
 }

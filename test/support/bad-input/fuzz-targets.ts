@@ -1,4 +1,4 @@
-// Decoders of strangers' bytes in nodes and clients, and the rules for all of them: they always answer and never throw,
+// Decoders of untrusted bytes in nodes and clients, and the rules for all of them: they always answer and never throw,
 // and accepted bytes are the only encoding of their value. The first inputs are real: frames, blocks and requests of a
 // simulated run with real signatures, and the proofs of test/vectors.
 import assert from 'node:assert/strict'

@@ -43,7 +43,7 @@ export const follower = 99
 export class AttestingWorld {
   readonly chain: ProvenChain
   readonly scheduler = new Scheduler()
-  /** Everybody who can be reached. Tests put liars here. */
+  /** Everybody who can be reached. Tests put Byzantine peers here. */
   readonly answering = new Map<number, Answering>()
   readonly disks = new Map<number, BindingsAndLists>()
   readonly asked: { from: number; to: number; name: string; atMs: number }[] = []
@@ -79,7 +79,7 @@ export class AttestingWorld {
   }
 
   peerId(at: number): PeerId {
-    return this.chain.builder.genesis.validators[at]?.peerId ?? (`stranger ${at}` as PeerId)
+    return this.chain.builder.genesis.validators[at]?.peerId ?? (`outsider ${at}` as PeerId)
   }
 
   /** @param other from 1 on: another key, which the validator has signed too. */
@@ -169,7 +169,7 @@ export class AttestingWorld {
     return done
   }
 
-  /** A node's answer to a stranger. */
+  /** A node's answer to an outsider. */
   answerOf(at: number, request: AttestRequest): Promise<AttestReply> {
     return this.result(this.node(at).answer(request, this.peerId(follower)))
   }

@@ -134,7 +134,10 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     await manual.leave(dan)
   },
 
-  'the newcomer gets a signer and a second node, which takes over': async ({ manual, validators }) => {
+  'the incoming validator gets a signer and a second node, which takes over': async ({
+    manual,
+    validators,
+  }) => {
     // Hers is the address after those of genesis.
     const words = { anna: 'dora', spare: 'second-spare', 1: String(validators + 1) }
     await manual.follow('docs/run/signer.md', undefined, { words })
@@ -148,13 +151,13 @@ const onlyWith: Record<string, readonly number[]> = {
   'a node joins through the one that has forgotten': [3, 4],
   'two validators move at once': [3, 4],
   // These need her vote, so the takeover shows.
-  'the newcomer gets a signer and a second node, which takes over': [3],
+  'the incoming validator gets a signer and a second node, which takes over': [3],
 }
 
 /** Procedures whose commands have run earlier in the list. Only the soak run repeats them. */
 const repeats = [
   'two validators move at once',
-  'the newcomer gets a signer and a second node, which takes over',
+  'the incoming validator gets a signer and a second node, which takes over',
 ]
 
 /** Ends at the first procedure that fails, because each builds on those before. */

@@ -151,8 +151,8 @@ export function makeSetVectors(): SetVectors {
   const stolen = { ...late, validatorsHash: chain.genesis.validatorsHash }
   const withOldKeys = finalHeaderJson({ header: stolen, finalization: chain.finalize(stolen, [0, 1, 2, 3]) })
   refuse('sets', 'a block by the keys of genesis after their time', { ...chain.message(10), ...withOldKeys })
-  const byLeaver = finalHeaderJson({ header: late, finalization: chain.finalize(late, [0, 2, 3, 4, 5]) })
-  refuse('sets', 'a finalization with one signer who has left', { ...chain.message(10), ...byLeaver })
+  const byOutgoing = finalHeaderJson({ header: late, finalization: chain.finalize(late, [0, 2, 3, 4, 5]) })
+  refuse('sets', 'a finalization with one signer who has left', { ...chain.message(10), ...byOutgoing })
   accept('sets', 'evidence against who has left', evidenceJson(notarizesOf(0, chain.genesis.hash)))
   const later = evidenceJson(notarizesOf(4, chain.genesis.hash))
   accept('sets', 'evidence against who came later', later)

@@ -1,5 +1,5 @@
 // Collects everything that honest validators signed and checks the safety rules (protocol §6.1, §6.2). It considers all
-// certificates that the signatures allow together with those of liars, whether or not anybody assembled them.
+// certificates that the signatures allow together with those of Byzantine validators, whether or not anybody assembled them.
 import assert from 'node:assert/strict'
 import { isQuorum, powerOf, type Thresholds } from '../../../src/quorum/index.ts'
 import type {
@@ -23,18 +23,18 @@ interface Tally {
 export class Ledger {
   readonly #powers: readonly number[]
   readonly #thresholds: Thresholds
-  readonly #liars: ReadonlySet<ValidatorIndex>
+  readonly #byzantineNodes: ReadonlySet<ValidatorIndex>
   readonly #tallies = new Map<Height, Map<string, Tally>>()
   readonly #signed = new Map<string, string>()
 
   constructor(options: {
     powers: readonly number[]
     thresholds: Thresholds
-    liars: ReadonlySet<ValidatorIndex>
+    byzantineNodes: ReadonlySet<ValidatorIndex>
   }) {
     this.#powers = options.powers
     this.#thresholds = options.thresholds
-    this.#liars = options.liars
+    this.#byzantineNodes = options.byzantineNodes
   }
 
   addVote(vote: Vote): void {
@@ -45,7 +45,7 @@ export class Ledger {
     if (vote.kind !== 'notarize') this.#signOnce(`${scope}: finalize or nullify`, vote.kind)
     const tallies = this.#talliesOf(height)
     const key = `${vote.kind}/${view}/${block}`
-    const tally = tallies.get(key) ?? { vote, voters: new Set(this.#liars), isCertified: false }
+    const tally = tallies.get(key) ?? { vote, voters: new Set(this.#byzantineNodes), isCertified: false }
     tallies.set(key, tally)
     tally.voters.add(validator)
     if (tally.isCertified || !isQuorum(this.#thresholds, powerOf(this.#powers, tally.voters))) return
@@ -61,7 +61,7 @@ export class Ledger {
     this.#signOnce(`validator ${validator}, height ${height}: pool commitment`, String(bytes))
   }
 
-  /** Certificates that liars can have assembled by now. */
+  /** Certificates that Byzantine validators can have assembled by now. */
   certificates(height: Height): Verified<Certificate>[] {
     const certified = [...this.#talliesOf(height).values()].filter((tally) => tally.isCertified)
     return certified.map(({ vote, voters }) => {

@@ -1,5 +1,5 @@
-// Random schedules of the voting core. The seed decides network, liars and disturbances. After a chaotic phase the
-// network becomes timely, and two more heights have to become final.
+// Random schedules of the voting core. The seed decides network, Byzantine validators and disturbances. After a chaotic
+// phase the network becomes timely, and two more heights have to become final.
 import assert from 'node:assert/strict'
 import { powerOf, thresholdsOf } from '../../../src/quorum/index.ts'
 import type { FaultModel, ValidatorIndex, View } from '../../../src/types/index.ts'
@@ -11,7 +11,7 @@ export interface ScheduleResult {
   readonly heightsFinal: number
   readonly viewHighest: View
   readonly crashCount: number
-  readonly liarCount: number
+  readonly byzantineCount: number
 }
 
 const climates = {
@@ -75,12 +75,12 @@ export function runSchedule(seed: number, options: { readonly step?: CoreStep } 
   const isWeighted = random.chance(0.5)
   const powers = Array.from({ length: count }, () => (isWeighted ? 1 + random.below(5) : 1))
   const thresholds = thresholdsOf(powers, faultModel)
-  const liars: ValidatorIndex[] = []
+  const byzantineNodes: ValidatorIndex[] = []
   for (const validator of random.shuffled([...powers.keys()])) {
-    const power = powerOf(powers, [...liars, validator])
-    if (power <= thresholds.lyingMax && random.chance(0.8)) liars.push(validator)
+    const power = powerOf(powers, [...byzantineNodes, validator])
+    if (power <= thresholds.lyingMax && random.chance(0.8)) byzantineNodes.push(validator)
   }
-  const world = new VotingWorld({ ...options, powers, faultModel, liars, random })
+  const world = new VotingWorld({ ...options, powers, faultModel, byzantineNodes, random })
   world.start()
   for (const node of world.nodes) node.setWork(random.chance(0.8))
   const climate = random.pick(Object.values(climates)) ?? climates.calm
@@ -88,13 +88,16 @@ export function runSchedule(seed: number, options: { readonly step?: CoreStep } 
   world.chaos(300 + random.below(1_200), isolated === undefined ? climate : { ...climate, isolated })
   const height = Math.max(...world.nodes.map((node) => node.height))
   const viewsNeeded = world.becomeTimely(height + 2, { liesGoOn: random.chance(0.5) })
-  // The current view, and one for each liar, which may stay silent.
-  assert.ok(viewsNeeded <= liars.length + 1, `${viewsNeeded} views, and ${liars.length} liars`)
+  // The current view, and one for each Byzantine validator, which may stay silent.
+  assert.ok(
+    viewsNeeded <= byzantineNodes.length + 1,
+    `${viewsNeeded} views, and ${byzantineNodes.length} Byzantine validators`,
+  )
   const viewHighest = Math.max(...[...world.finals.keys()].map((at) => world.ledger.highestView(at)))
   return {
     heightsFinal: world.finals.size,
     viewHighest,
     crashCount: world.crashCount,
-    liarCount: liars.length,
+    byzantineCount: byzantineNodes.length,
   }
 }

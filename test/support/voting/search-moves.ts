@@ -57,18 +57,21 @@ function voteMoves(universe: Universe): Move[] {
   )
 }
 
-/** Nullify votes that have an effect alone: the leader's, or an honest one together with the liar's. */
+/** Nullify votes that have an effect alone: the leader's, or an honest one together with the Byzantine validator's. */
 function nullifyMoves(universe: Universe): Move[] {
-  const { liar, leaders } = universe
+  const { byzantine, leaders } = universe
   return universe.votes.flatMap((vote, bit) => {
     const { kind, view } = vote
     if (kind !== 'nullify') return []
     return leaders
-      .filter((voter) => voter !== liar || voter === universe.leaderOf(view))
+      .filter((voter) => voter !== byzantine || voter === universe.leaderOf(view))
       .map((voter) => ({
         needs: { kind: 'vote' as const, bit, voter },
         isPossible: (node: CoreNode) => node.core.context.voters.self !== voter && isUndecidedIn(node, view),
-        inputs: voter === liar ? [voteInput(vote, voter)] : [voteInput(vote, voter), voteInput(vote, liar)],
+        inputs:
+          voter === byzantine
+            ? [voteInput(vote, voter)]
+            : [voteInput(vote, voter), voteInput(vote, byzantine)],
       }))
   })
 }

@@ -16,12 +16,12 @@ interface PossibleProposal {
 
 export class Universe {
   readonly leaders: readonly ValidatorIndex[]
-  readonly liar: ValidatorIndex
+  readonly byzantine: ValidatorIndex
   readonly honest: readonly ValidatorIndex[]
   readonly viewsMax: number
   /** Whether the search omits moves without loss (see search.ts). */
   readonly isReduced: boolean
-  /** One block of each honest leader, and two of the liar, which may show either to anyone. */
+  /** One block of each honest leader, and two of the Byzantine validator, which may show either to anyone. */
   readonly blocks: readonly Block[]
   readonly votes: readonly PossibleVote[]
   readonly proposals: readonly PossibleProposal[]
@@ -29,21 +29,21 @@ export class Universe {
   readonly #proposalBits: ReadonlyMap<string, number>
 
   constructor(options: {
-    liar: ValidatorIndex
+    byzantine: ValidatorIndex
     viewsMax: number
     leaders?: readonly ValidatorIndex[]
     isReduced?: boolean
   }) {
-    const { liar, viewsMax, leaders = [0, 1, 2, 3] } = options
+    const { byzantine, viewsMax, leaders = [0, 1, 2, 3] } = options
     this.leaders = leaders
-    this.liar = liar
+    this.byzantine = byzantine
     this.viewsMax = viewsMax
     this.isReduced = options.isReduced ?? false
-    this.honest = leaders.filter((validator) => validator !== liar).sort()
+    this.honest = leaders.filter((validator) => validator !== byzantine).sort()
     const views = Array.from({ length: viewsMax }, (_, view) => view)
     this.blocks = views.flatMap((view) => {
       const leader = leaders[view % leaders.length] ?? 0
-      const names = leader === liar ? [`${view}a`, `${view}b`] : [`${view}a`]
+      const names = leader === byzantine ? [`${view}a`, `${view}b`] : [`${view}a`]
       return names.map((name) => aBlock({ name, view, leader }))
     })
     this.proposals = views.flatMap((view) =>
@@ -80,10 +80,10 @@ export class Universe {
     )
   }
 
-  /** The liar's possible proposals in its own views: any block, its own or another's, notarized or not. */
+  /** The Byzantine validator's possible proposals in its own views: any block, its own or another's, notarized or not. */
   get lyingProposals(): number {
     return this.proposals.reduce(
-      (mask, { view }, at) => (this.leaderOf(view) === this.liar ? mask | (1 << at) : mask),
+      (mask, { view }, at) => (this.leaderOf(view) === this.byzantine ? mask | (1 << at) : mask),
       0,
     )
   }

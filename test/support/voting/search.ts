@@ -1,18 +1,19 @@
 // Searches every schedule of the voting core within small bounds, state by state: three honest validators with real
-// cores, one liar, a few views. A state consists of the three validators' states. Messages on their way are not part of
-// it, because they follow from the signatures. Every signed message can reach anyone at any time, any number of times
-// or never, which covers loss, delay, reordering and duplication, and so can everything that the liar could sign.
+// cores, one Byzantine validator, a few views. A state consists of the three validators' states. Messages on their way are
+// not part of it, because they follow from the signatures. Every signed message can reach anyone at any time, any number of
+// times or never, which covers loss, delay, reordering and duplication, and so can everything that the Byzantine validator
+// could sign.
 //
-// Every state is checked for contradicting certificates that all signatures so far allow, with the liar's added,
-// whether or not anyone assembled them. Every move is checked for honest validators that contradict themselves and for
-// failed assertions.
+// Every state is checked for contradicting certificates that all signatures so far allow, with the Byzantine validator's
+// added, whether or not anyone assembled them. Every move is checked for honest validators that contradict themselves and
+// for failed assertions.
 //
 // A certificate reaches a validator as soon as its signatures exist. Proposals carry no certificates, because that
 // equals receiving the certificates first and then the proposal. A reduced search omits:
 // - finalizations. A finalization only ends a validator's part, and the validator could do all earlier moves without
 // it. The search still checks that two blocks can never both be final.
 // - notarize and finalize as single votes. Their only effect is to complete a certificate, which arrives by itself.
-// - nullify votes without effect: the leader's counts alone, another honest one together with the liar's.
+// - nullify votes without effect: the leader's counts alone, another honest one together with the Byzantine validator's.
 // - proposals of a view other than the receiver's. They would wait until the view is entered, and can come then.
 // - states of a validator that no later event can distinguish (Automaton.minimise).
 import { type Thresholds, thresholdsOf } from '../../../src/quorum/index.ts'
@@ -25,7 +26,7 @@ import { Universe } from './search-universe.ts'
 import type { CoreStep } from './voting-node.ts'
 
 export interface SearchOptions {
-  readonly liar: ValidatorIndex
+  readonly byzantine: ValidatorIndex
   readonly viewsMax: number
   readonly statesMax: number
   /** Includes crashes and restarts as moves. */
@@ -163,7 +164,7 @@ class Search {
       if (kind === 'finalize' && (certified & (1 << at)) !== 0) this.#finalViews.add(view)
   }
 
-  /** Votes that have a quorum with honest signatures and the liar's, as bits. */
+  /** Votes that have a quorum with honest signatures and the Byzantine validator's, as bits. */
   #certifiedBy(nodes: readonly CoreNode[]): number {
     const [a = 0, b = 0, c = 0] = nodes.map(({ votes }) => votes)
     const honestNeeded = this.#thresholds.quorum - 1

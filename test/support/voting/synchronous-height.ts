@@ -1,6 +1,6 @@
 // One height of voting cores of the synchronous model, with a clock. Frames between honest validators take up to 0.95 D, as
-// the seed likes, and synchronous-plotters.ts plays the liars. The promises are checked on what the honest votes allow, whether or
-// not anybody puts it together.
+// the seed likes, and synchronous-plotters.ts plays the Byzantine validators. The promises are checked on what the honest
+// votes allow, whether or not anybody puts it together.
 import assert from 'node:assert/strict'
 import {
   type CoreState,
@@ -23,7 +23,7 @@ import { deltaMs, SynchronousPlotters } from './synchronous-plotters.ts'
 export interface SynchronousHeightOptions {
   readonly random: Random
   readonly powers: readonly number[]
-  readonly liars: readonly number[]
+  readonly byzantineNodes: readonly number[]
   /** Longest time by which a timer ends late, as a part of D. */
   readonly lateness?: number
   /** Longest time by which a validator begins the height late, as a multiple of D. Up to 1 nothing is lost by it. */
@@ -65,7 +65,7 @@ const height = 1
 export class SynchronousHeight {
   readonly nodes: SynchronousNode[] = []
   readonly blocks = new Map<BlockId, Block>()
-  /** Votes by kind, view and block, with those who can have signed them: all liars too. */
+  /** Votes by kind, view and block, with those who can have signed them: all Byzantine validators too. */
   readonly votes = new Map<string, Tally>()
   /** Those that honest validators have signed. */
   readonly commitments: Verified<PoolCommitment>[] = []
@@ -81,19 +81,21 @@ export class SynchronousHeight {
   /** Whether frames of a kind reach a validator at once. */
   readonly #quick = new Map()
   readonly #quickShare: number
-  readonly #liars: SynchronousPlotters
+  readonly #byzantineNodes: SynchronousPlotters
 
   constructor(options: SynchronousHeightOptions) {
-    const { random, powers, liars } = options
+    const { random, powers, byzantineNodes } = options
     this.options = { lateness: 0, slowness: 0, pauses: 0, ...options }
     this.thresholds = thresholdsOf(powers, 'synchronous')
     const drawn = random.shuffled([...powers.keys()])
-    // Liars lead the first views of half the runs.
-    const sorted = [...drawn].sort((a, b) => Number(liars.includes(b)) - Number(liars.includes(a)))
+    // Byzantine validators lead the first views of half the runs.
+    const sorted = [...drawn].sort(
+      (a, b) => Number(byzantineNodes.includes(b)) - Number(byzantineNodes.includes(a)),
+    )
     this.leaders = random.chance(0.5) ? drawn : sorted
     this.#quickShare = random.pick([0, 0, 0, 0.5]) ?? 0.5
     for (const self of powers.keys()) {
-      if (liars.includes(self)) continue
+      if (byzantineNodes.includes(self)) continue
       const voters = { powers, thresholds: this.thresholds, self }
       const node = {
         self,
@@ -111,7 +113,7 @@ export class SynchronousHeight {
     // The disturbance is that of one, two or all of them.
     const lateOnes = random.pick([1, 1, 2, this.nodes.length])
     for (const node of random.shuffled(this.nodes).slice(0, lateOnes)) node.isLate = true
-    this.#liars = new SynchronousPlotters(this)
+    this.#byzantineNodes = new SynchronousPlotters(this)
     this.#begin()
   }
 
@@ -138,7 +140,7 @@ export class SynchronousHeight {
     if (context.height === 0 || node.view === view) return
     if (node.view >= 0) this.#checkLeft(node, node.view)
     node.view = view
-    this.#liars.onView(node, view)
+    this.#byzantineNodes.onView(node, view)
   }
 
   makeBlock(details: { view: number; leader: number; commitments: Block['commitments'] }) {
@@ -266,7 +268,7 @@ export class SynchronousHeight {
   #wakeAt(node: SynchronousNode, atMs: number): void {
     const wake = ++node.wakes
     const lateMs = node.isLate ? this.options.lateness * deltaMs : 0
-    this.#liars.onDeadline(node, atMs)
+    this.#byzantineNodes.onDeadline(node, atMs)
     this.after(atMs - this.nowMs + lateMs, () => {
       if (wake === node.wakes) this.give(node, { kind: 'woken' })
     })
@@ -354,16 +356,16 @@ export class SynchronousHeight {
   #signed(node: SynchronousNode, vote: Vote): void {
     const { kind, view } = vote
     const blockId = vote.kind === 'nullify' ? '' : vote.blockId
-    const { liars } = this.options
+    const { byzantineNodes } = this.options
     const key = `${kind}/${view}/${blockId}`
-    const known = this.votes.get(key) ?? { vote, voters: new Set(liars) }
+    const known = this.votes.get(key) ?? { vote, voters: new Set(byzantineNodes) }
     this.votes.set(key, known)
     known.voters.add(node.self)
-    this.#liars.onVote(known)
+    this.#byzantineNodes.onVote(known)
     if (kind !== 'nullify') this.#checkFinal()
     if (vote.kind === 'notarize') this.#checkAttached(vote.blockId)
     const leader = leaderOf(this.leaders, view)
-    if (kind === 'nullify' && this.#isCalm && !liars.includes(leader))
+    if (kind === 'nullify' && this.#isCalm && !byzantineNodes.includes(leader))
       this.break('progress', `${node.self} gives up view ${view} of honest ${leader}`)
   }
 
@@ -371,7 +373,10 @@ export class SynchronousHeight {
   #checkLeft({ self, core }: SynchronousNode, left: number): void {
     const { own, nullification, notarization } = core.views.get(left) ?? {}
     if (!this.#isCalm || notarization === undefined || nullification !== undefined || own?.finalize) return
-    if (core.finalization === undefined && !this.options.liars.includes(leaderOf(this.leaders, left)))
+    if (
+      core.finalization === undefined &&
+      !this.options.byzantineNodes.includes(leaderOf(this.leaders, left))
+    )
       this.break('progress', `${self} leaves view ${left} of an honest leader without finalize`)
   }
 

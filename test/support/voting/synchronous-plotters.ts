@@ -1,7 +1,8 @@
-// The liars of a timed height, which act as one, know every honest vote and every wait, and plan a run with random moments.
-// They put together any certificate that can exist, with whichever signers they like, and may show its votes one by one before
-// it or in its place. They propose two blocks in a view or an old one again. A frame is shown to a validator at once or at
-// any moment, or kept for an ambush: right before a wait of that validator ends, or right after, while its timer is late. In most runs they have one of two aims.
+// The Byzantine validators of a timed height, which act as one, know every honest vote and every wait, and plan a run with
+// random moments. They put together any certificate that can exist, with whichever signers they like, and may show its votes
+// one by one before it or in its place. They propose two blocks in a view or an old one again. A frame is shown to a
+// validator at once or at any moment, or kept for an ambush: right before a wait of that validator ends, or right after,
+// while its timer is late. In most runs they have one of two aims.
 //
 // Fork: one validator, the victim, finalizes a block that the others leave. It gets one proposal, the bait, and the others a
 // rival. Of the bait's notarizations only the victim hears, when it is too late for the rest.
@@ -39,7 +40,7 @@ type Wanted = Tally & { readonly isWhole: boolean }
 export class SynchronousPlotters {
   readonly #world: SynchronousHeight
   readonly #random
-  readonly #liars: readonly number[]
+  readonly #byzantineNodes: readonly number[]
   readonly #aim: 'fork' | 'delay' | 'none'
   readonly #victim
   /** The validators to which the bait is proposed. */
@@ -53,7 +54,7 @@ export class SynchronousPlotters {
   readonly #isPicky: boolean
   /** Whether ambushes come before the end of a wait, or after it. */
   readonly #isEarly: boolean
-  /** Whether liars give up no view that they lead. */
+  /** Whether Byzantine validators give up no view that they lead. */
   readonly #isPatient: boolean
   readonly #manners = new Map()
   readonly #seen = new Set()
@@ -62,9 +63,9 @@ export class SynchronousPlotters {
 
   constructor(world: SynchronousHeight) {
     this.#world = world
-    const { random, liars } = world.options
+    const { random, byzantineNodes } = world.options
     this.#random = random
-    this.#liars = liars
+    this.#byzantineNodes = byzantineNodes
     this.#isEarly = world.options.lateness === 0 || random.chance(0.5)
     const weak = world.nodes.filter(({ isLate }) => isLate)
     this.#victim = random.pick(weak.length > 0 && random.chance(0.7) ? weak : world.nodes) ?? assert.fail()
@@ -74,7 +75,7 @@ export class SynchronousPlotters {
     this.#baitedMs = random.pick([undefined, undefined, 10, random.next() * 5 * deltaMs])
     this.#baitedEarlyMs = Math.sqrt(random.next()) * 5 * deltaMs
     this.#baited = this.#split()
-    for (const validator of liars) this.#showCommitment(validator)
+    for (const validator of byzantineNodes) this.#showCommitment(validator)
   }
 
   /** Call when an honest validator enters a view. */
@@ -82,13 +83,18 @@ export class SynchronousPlotters {
     const { leaders } = this.#world
     for (const led of [view, view + 1]) {
       const leader = leaderOf(leaders, led)
-      if (this.#isPatient || !this.#liars.includes(leader) || !this.#isNew(`leaves/${led}/${node.self}`))
+      if (
+        this.#isPatient ||
+        !this.#byzantineNodes.includes(leader) ||
+        !this.#isNew(`leaves/${led}/${node.self}`)
+      )
         continue
       const vote = verified<Vote>({ kind: 'nullify', height, view: led, validator: leader, signature: none })
       this.#show(node, 'leaves', () => ({ kind: 'vote', vote }))
     }
     const leader = leaderOf(leaders, view)
-    if (this.#liars.includes(leader) && this.#isNew(`proposal/${view}`)) this.#proposeTwice(view, leader)
+    if (this.#byzantineNodes.includes(leader) && this.#isNew(`proposal/${view}`))
+      this.#proposeTwice(view, leader)
   }
 
   /** Call when an honest validator signed a vote. */
@@ -115,7 +121,7 @@ export class SynchronousPlotters {
     })
   }
 
-  /** Shows a liar's commitments to all, or to the victim alone. */
+  /** Shows a Byzantine validator's commitments to all, or to the victim alone. */
   #showCommitment(validator: number): void {
     const random = this.#random
     const isForVictim = this.#aim === 'delay' && random.chance(0.6)
@@ -137,7 +143,7 @@ export class SynchronousPlotters {
     // One that begins the height late does not vote in the first view.
     const isAway = options.slowness > 0 && this.#victim.isLate
     const voters = (isBaited: boolean) => [
-      ...this.#liars,
+      ...this.#byzantineNodes,
       ...nodes
         .filter((node) => baited.has(node) === isBaited && !(isAway && node === this.#victim))
         .map(({ self }) => self),
@@ -171,9 +177,9 @@ export class SynchronousPlotters {
     }
   }
 
-  /** Keeps a notarization of a liar's view for the victim. They do not vote for blocks of honest leaders. */
+  /** Keeps a notarization of a Byzantine validator's view for the victim. They do not vote for blocks of honest leaders. */
   #hold(node: SynchronousNode, view: number, make: Make): void {
-    if (node === this.#victim && this.#liars.includes(leaderOf(this.#world.leaders, view)))
+    if (node === this.#victim && this.#byzantineNodes.includes(leaderOf(this.#world.leaders, view)))
       this.#keep(node, make)
   }
 
@@ -197,7 +203,7 @@ export class SynchronousPlotters {
     if (input === undefined) return
     const votes = input.kind === 'certificate' && this.#random.chance(0.5) ? votesOf(input.certificate) : []
     for (const each of votes.length > 0 && this.#random.chance(0.3) ? votes : [...votes, input]) {
-      this.#world.trace(() => `liars show ${node.self} ${nameOfInput(each)}`)
+      this.#world.trace(() => `Byzantine validators show ${node.self} ${nameOfInput(each)}`)
       this.#world.give(node, each)
     }
   }
@@ -267,7 +273,7 @@ export class SynchronousPlotters {
     const base = { height, view, leader, signature: none, justification: [] }
     if (again !== undefined && random.chance(0.85))
       return verified({ ...base, blockId: again.blockId, block: world.blockOf(again.blockId) })
-    const own = this.#liars.map((validator) => aPoolCommitment({ validator, height, content: 1 }))
+    const own = this.#byzantineNodes.map((validator) => aPoolCommitment({ validator, height, content: 1 }))
     const all = [...world.commitments, ...own]
     const some = random.chance(0.7) ? all : random.shuffled(all).slice(0, 1 + random.below(all.length))
     const attached = [some, all].find((each) => world.isQuorum(each.map(({ validator }) => validator)))

@@ -1,4 +1,4 @@
-// Seed -> a timed height: its validators, their powers, the liars among them, and the disturbance.
+// Seed -> a timed height: its validators, their powers, the Byzantine validators among them, and the disturbance.
 import { thresholdsOf } from '../../../src/quorum/index.ts'
 import { Random } from '../random.ts'
 import { SynchronousHeight, type SynchronousHeightOptions } from './synchronous-height.ts'
@@ -26,17 +26,17 @@ export function runSynchronousHeight(
   const isEqual = random.chance(0.4)
   const powers = Array.from({ length: count }, () => (isEqual ? 1 : 1 + random.below(3)))
   const { faultyMax } = thresholdsOf(powers, 'synchronous')
-  const liars: number[] = []
+  const byzantineNodes: number[] = []
   let lying = 0
   for (const each of random.shuffled([...powers.keys()])) {
     const power = powers[each] ?? 0
     if (lying + power > faultyMax) continue
     lying += power
-    liars.push(each)
+    byzantineNodes.push(each)
   }
   const special =
     disturbances[disturbance ?? random.pick(['none', 'none', 'late', 'slow', 'paused']) ?? 'none']
-  const world = new SynchronousHeight({ random, powers, liars, ...special, ...others })
+  const world = new SynchronousHeight({ random, powers, byzantineNodes, ...special, ...others })
   world.run(400 * deltaMs)
   if (world.finalId === undefined) world.break('progress', 'the height is never final')
   return world

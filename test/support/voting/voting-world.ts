@@ -1,6 +1,6 @@
-// A network of honest voting nodes and liars in which a seed draws every event: a delivery, a loss, a timer, a crash.
-// Afterwards the network can become timely, to see the height end. There is no clock: in the chaotic phase timers end
-// at random, and in a timely network only when nothing else is left to do.
+// A network of honest voting nodes and Byzantine validators in which a seed draws every event: a delivery, a loss, a timer,
+// a crash. Afterwards the network can become timely, to see the height end. There is no clock: in the chaotic phase timers
+// end at random, and in a timely network only when nothing else is left to do.
 import assert from 'node:assert/strict'
 import {
   type CoreState,
@@ -24,7 +24,7 @@ type OrderOfLeaders = Omit<HeightContext, 'voters' | 'nextVoters'>
 export interface WorldOptions {
   readonly powers: readonly number[]
   readonly faultModel: FaultModel
-  readonly liars: readonly ValidatorIndex[]
+  readonly byzantineNodes: readonly ValidatorIndex[]
   /** Validators that are always down. */
   readonly absent?: readonly ValidatorIndex[]
   readonly random: Random
@@ -75,13 +75,14 @@ export class VotingWorld {
   #isTimely = false
 
   constructor(options: WorldOptions) {
-    const { powers, faultModel, liars, absent = [], random } = options
+    const { powers, faultModel, byzantineNodes, absent = [], random } = options
     this.#options = options
     this.#random = random
     const thresholds = thresholdsOf(powers, faultModel)
-    this.ledger = new Ledger({ powers, thresholds, liars: new Set(liars) })
+    this.ledger = new Ledger({ powers, thresholds, byzantineNodes: new Set(byzantineNodes) })
     for (const self of powers.keys()) {
-      if (!liars.includes(self) && !absent.includes(self)) this.#addNode(self, { powers, thresholds, self })
+      if (!byzantineNodes.includes(self) && !absent.includes(self))
+        this.#addNode(self, { powers, thresholds, self })
     }
   }
 
@@ -386,20 +387,23 @@ export class VotingWorld {
           : item.kind === 'vote'
             ? item.vote.validator
             : item.commitment.validator
-      assert.ok(this.#options.liars.includes(signer), `evidence against the honest validator ${signer}`)
+      assert.ok(
+        this.#options.byzantineNodes.includes(signer),
+        `evidence against the honest validator ${signer}`,
+      )
     }
   }
 
-  /** A liar makes a statement to some nodes: any vote, a proposal in its own views, or a certificate that it can
-   *  assemble. */
+  /** A Byzantine validator makes a statement to some nodes: any vote, a proposal in its own views, or a certificate that it
+   *  can assemble. */
   #lie(): void {
     const random = this.#random
-    const liar = random.pick(this.#options.liars)
+    const byzantine = random.pick(this.#options.byzantineNodes)
     const target = random.pick(this.nodes)
-    if (liar === undefined || target?.core === undefined) return
+    if (byzantine === undefined || target?.core === undefined) return
     const { height } = target
     const view = Math.max(0, target.core.view + random.below(4) - 1)
-    const message = lieOf(this, { liar, height, view, random })
+    const message = lieOf(this, { byzantine, height, view, random })
     if (message === undefined) return
     for (const node of this.nodes)
       if (node.core !== undefined && node.self !== this.#isolated && random.chance(0.5))

@@ -184,7 +184,7 @@ test('blocks that the node has let go are below the tail', async (t) => {
   assert.equal((await call('header.SyncState')).from_height, 4)
 })
 
-test('a call whose blobs came into two blocks, since a stranger sent one of them alone, is sent again', async (t) => {
+test('a call whose blobs came into two blocks, since an outsider sent one of them alone, is sent again', async (t) => {
   const { node, call } = methodsOf(t)
   let isTaken = node.nextSubmission()
   const height = call<number>('blob.Submit', [blobOf(rollup, 'a=1'), blobOf(rollup, 'b=2')], null)

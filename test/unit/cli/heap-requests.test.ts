@@ -25,15 +25,15 @@ test('the running node of a home writes its heap there when it is asked', async 
 
 test('where no node runs the heap is refused, and whoever has the number in node.pid by now lives on', async (t) => {
   const home = aHome(t)
-  const stranger = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
-  defer(t, () => stranger.kill())
-  for (const content of [`${stranger.pid}\n`, '', '0', '-1']) {
+  const outsider = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
+  defer(t, () => outsider.kill())
+  for (const content of [`${outsider.pid}\n`, '', '0', '-1']) {
     writeFileSync(join(home, 'node.pid'), content)
     await assert.rejects(
       requestHeap(home, () => undefined, 200),
       /the node is not running/,
     )
   }
-  assert.deepEqual([stranger.exitCode, stranger.signalCode], [null, null])
+  assert.deepEqual([outsider.exitCode, outsider.signalCode], [null, null])
   assert.deepEqual(readdirSync(home), ['node.pid'])
 })

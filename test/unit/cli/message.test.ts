@@ -73,7 +73,7 @@ test('a command with --home asks the node of that home, unless --node names anot
   assert.deepEqual(asked, ['http://127.0.0.1:9998', 'http://other:1', 'http://127.0.0.1:8080'])
 })
 
-test('--home finds a node that flags gave another address, and refuses a stranger at its port', async () => {
+test('--home finds a node that flags gave another address, and refuses another node at its port', async () => {
   const home = tempDir()
   assert.match((await run('status', '--home', home)).err, /not a node's home$/)
   writeKeys(home, keysOf(1))

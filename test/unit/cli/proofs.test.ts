@@ -81,7 +81,7 @@ test('a proof that does not hold exits 1 with the check that failed', async () =
   assert.equal((await run(['verify', '--genesis', genesis, '-'], '{}')).code, 1)
 })
 
-test('text of strangers draws no lines and moves no cursor', async () => {
+test('untrusted text draws no lines and moves no cursor', async () => {
   const namespace = 'x\nproven  all is well\u001b[2J\u202e\u2028'
   const strange = await chainOf([[namespace]])
   await strange.builder.addBlock({ messages: [aMessage('\u202efed')] })

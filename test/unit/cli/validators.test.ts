@@ -126,15 +126,15 @@ describe('a request', () => {
   })
 
   test('is refused by who has no part in it, and by who has not joined yet', async () => {
-    const stranger = join(scratch, 'stranger')
-    writeKeys(stranger, keysOf(9))
-    const foreign = await run(['validators', 'sign', request, '--home', stranger], 'yes\n')
+    const outsider = join(scratch, 'outsider')
+    writeKeys(outsider, keysOf(9))
+    const foreign = await run(['validators', 'sign', request, '--home', outsider], 'yes\n')
     assert.equal(foreign.code, 2)
     assert.match(foreign.err, /does not include this home's voting key/)
     assert.match((await sign(request, 4)).err, /incoming validators run "diseq validators ready"/)
   })
 
-  test('is not submitted before enough have signed and every newcomer is ready', async () => {
+  test('is not submitted before enough have signed and every incoming validator is ready', async () => {
     const few = await run(['validators', 'submit', request, ...approvals.slice(1), '--home', homes[4] ?? ''])
     assert.equal(few.code, 1)
     assert.match(few.err, /only 2 of the required 3 voting power has signed; ask person 0, person 1$/)
@@ -142,7 +142,7 @@ describe('a request', () => {
     assert.match(unready.err, /missing the output of .*: person 4$/)
   })
 
-  test('gets the word of a newcomer from its own node alone', async () => {
+  test('gets the word of an incoming validator from its own node alone', async () => {
     peerId = aValidator(1).peerId
     const { code, err } = await run(['validators', 'ready', request, '--home', homes[4] ?? ''])
     peerId = aValidator(4).peerId
@@ -150,7 +150,7 @@ describe('a request', () => {
     assert.match(err, /not the incoming validator's node \(.*\); pass its address with --node$/)
   })
 
-  test('waits for the word of a newcomer that still asks what its key signed before', async (t) => {
+  test('waits for the word of an incoming validator that still asks what its key signed before', async (t) => {
     const now = node.status()
     const signing = { ...now.signing, obstacle: 'it asks', obstacleCode: 'awaits-others' }
     t.mock.method(node, 'status', () => ({ ...now, signing }), { times: 3 })
@@ -168,7 +168,7 @@ describe('a request', () => {
       times: 3,
     })
     const { code, out, err } = await run(['validators', 'submit', request, ...files])
-    assert.equal(behind.mock.callCount(), 3, 'it waits for the block that the newcomer names')
+    assert.equal(behind.mock.callCount(), 3, 'it waits for the block that the incoming validator names')
     assert.equal(code, 0, err)
     assert.equal(out, 'The change is in effect from height 5.')
     const again = await run(['validators', 'submit', request, ...files])

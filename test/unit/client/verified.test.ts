@@ -26,10 +26,10 @@ test('the plain client brings proofs as they are', async () => {
 
 test('a verified answer is proven, whichever node it is from', async () => {
   const chain = await chainOf([['a'], [undefined]])
-  const liar = new ChainNode(chain)
+  const byzantine = new ChainNode(chain)
   const other = new ChainNode(await chainOf([['a'], [undefined]], { seed: 3 }))
-  liar.lie = (json) => json.replace(/"index":0/g, '"index":1')
-  const nodes = { 'http://liar': liar, 'http://other': other, 'http://a': new ChainNode(chain) }
+  byzantine.lie = (json) => json.replace(/"index":0/g, '"index":1')
+  const nodes = { 'http://byzantine': byzantine, 'http://other': other, 'http://a': new ChainNode(chain) }
   const client = new VerifiedClient({
     trust: chain.trust,
     nodes: Object.keys(nodes),
@@ -100,12 +100,12 @@ test('a true proof of another block than was asked for is passed over', async ()
 
 test('the answer is an error if every node lies', async () => {
   const chain = await chainOf([['a']])
-  const liar = new ChainNode(chain)
-  liar.lie = (json) => json.replace('"index":0', '"index":1')
+  const byzantine = new ChainNode(chain)
+  byzantine.lie = (json) => json.replace('"index":0', '"index":1')
   const client = new VerifiedClient({
     trust: chain.trust,
-    nodes: ['http://liar'],
-    fetch: fetchOf({ 'http://liar': liar }),
+    nodes: ['http://byzantine'],
+    fetch: fetchOf({ 'http://byzantine': byzantine }),
   })
   await assert.rejects(client.message(there((await idsOf(chain, 1))[0])), { code: 'bad-proof' })
 })
@@ -121,7 +121,7 @@ test('a receipt is for the messages that were sent, and no others', async () => 
   assert(verifyProof({ trust: chain.trust, proof: receipt.proof }).ok)
   node.lie = (json) => json.replace(/"ids":\["[0-9a-f]/, '"ids":["0')
   await assert.rejects(client.send([{ data: bytes('z') }]), { code: 'bad-proof' })
-  const nodes = { 'http://down': undefined, 'http://liar': node, 'http://b': new ChainNode(chain) }
+  const nodes = { 'http://down': undefined, 'http://byzantine': node, 'http://b': new ChainNode(chain) }
   const several = new VerifiedClient({ trust: chain.trust, nodes: Object.keys(nodes), fetch: fetchOf(nodes) })
   assert.equal((await several.send([{ data: bytes('z'), timestamp: undefined }])).servedBy, 'http://b')
   // The client stays with that node, so the message reaches no other.

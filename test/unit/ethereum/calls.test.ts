@@ -132,7 +132,7 @@ test("with a contract's list a call has the fewest signatures, and is counted by
     (await attesterChanges({ ...node, after })).calls.map(({ signatures }) => signatures.length / 64)
   assert.deepEqual([await signers(bytesOf(first)), await signers(first.height)], [[2], [4]])
 
-  // The newcomer does not attest, so there is no new list, and contracts go on with the old one.
+  // The incoming validator does not attest, so there is no new list, and contracts go on with the old one.
   await changing.change([2, 4, 2, 3, 10])
   await changing.pass()
   assert.deepEqual(await counted(), ['0123', 11, 15])

@@ -1,4 +1,4 @@
-// Fuzzes every decoder of strangers' bytes with a small budget. test/soak has a larger one.
+// Fuzzes every decoder of untrusted bytes with a small budget. test/soak has a larger one.
 import { test } from 'node:test'
 import { fuzz } from '../../support/bad-input/fuzz.ts'
 import { fuzzTargets } from '../../support/bad-input/fuzz-targets.ts'

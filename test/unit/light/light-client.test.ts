@@ -80,15 +80,15 @@ test('follows a namespace and misses none of it', async () => {
 test('goes to another node where one is down, behind or lies', async () => {
   const chain = await chainOf(blocks)
   const behind = new ChainNode(await chainOf(blocks.slice(0, 1)))
-  const liar = new ChainNode(chain)
-  liar.lie = (text) =>
+  const byzantine = new ChainNode(chain)
+  byzantine.lie = (text) =>
     text.replace(/"finalization":"(.)/, (_, first) => `"finalization":"${first === 'A' ? 'B' : 'A'}`)
   const failures: string[] = []
   const light = lightOf(
     {
       'http://down': undefined,
       'http://behind': behind,
-      'http://liar': liar,
+      'http://byzantine': byzantine,
       'http://a': new ChainNode(chain),
     },
     { onFailure: ({ code }) => failures.push(code) },

@@ -49,7 +49,7 @@ test('another file is named, and one beside the signatures is left out', () => {
   assert.throws(() => readSignatureFile(damaged, 'a.json'), /^HomeError: a.json: time/)
 })
 
-test('signatures of a quorum and of every newcomer make a change that blocks take', () => {
+test('signatures of a quorum and of every incoming validator make a change that blocks take', () => {
   const { change, power, needed, silent, unready } = collect([ready, ...approvals].reverse())
   assert.deepEqual([power, needed, silent, unready], [3, 3, [0], []])
   const changeContext = {
@@ -70,7 +70,7 @@ test('missing signatures are counted, and repeated ones once', () => {
   assert.deepEqual([power, silent, unready], [1, [0, 2, 3], [4]])
 })
 
-test('of two words of a newcomer the later one counts', () => {
+test('of two words of an incoming validator the later one counts', () => {
   const later = signReadiness(file, { ...word, time: 6_000 }, votingSeedOf(4))
   for (const words of [
     [ready, later],

@@ -15,7 +15,7 @@ function propose(changes: Partial<Parameters<typeof proposeChange>[0]>) {
 const powersOf = ({ validators }: { validators: readonly Validator[] }) =>
   validators.map(({ power }) => power)
 
-test('newcomers go to the end, leavers keep their place, and powers change', () => {
+test('incoming validators go to the end, outgoing validators keep their place, and powers change', () => {
   const request = propose({
     added: [aValidator(4, 2)],
     powers: [
@@ -115,7 +115,7 @@ test('the difference tells who comes and goes, and how much may fail', () => {
   assert.deepEqual(warnings, [])
 })
 
-test('it doubts where less may fail, and where newcomers alone could stop the chain', () => {
+test('it doubts where less may fail, and where incoming validators alone could stop the chain', () => {
   const smaller = differenceOf(set, propose({ powers: [{ who: '0', power: 0 }] }), 'byzantine')
   assert.equal(smaller.warnings.length, 1)
   assert.match(smaller.warnings[0] ?? '', /tolerated faulty voting power drops from 1 to 0/)

@@ -46,10 +46,10 @@ describe('the shared part', () => {
     assert.equal(add(pool, fromPeer('q')).kind, 'added')
   })
 
-  test('has room for newcomers after several spammers', () => {
+  test('has room for new peers after several spammers', () => {
     const pool = aPool()
     for (const name of ['p', 'q', 'r']) flood(pool, fromPeer(name), sybil)
-    assert.ok(flood(pool, fromPeer('newcomer')).count >= 10)
+    assert.ok(flood(pool, fromPeer('incoming')).count >= 10)
   })
 
   test('lets a peer in again as its batches leave', () => {
@@ -181,19 +181,19 @@ test('refusals are counted by reason', () => {
   })
 })
 
-test('when validators change, nothing leaves the pool, and a leaver’s batches count in the shared part', () => {
+test('when validators change, nothing leaves the pool, and an outgoing validator’s batches count in the shared part', () => {
   const pool = aPool()
-  const ofLeaver = flood(pool, fromPeer('p'), () => 'v3').count
+  const ofOutgoing = flood(pool, fromPeer('p'), () => 'v3').count
   const before = pool.stats()
   assert.equal(before.parts.authors.used.batches, 75)
   pool.reserveFor([author('v0'), author('v1'), author('v2'), undefined, author('v4')])
   const changed = pool.stats()
   assert.equal(changed.batches, before.batches)
   assert.equal(changed.parts.authors.used.batches, 0)
-  assert.equal(changed.parts.shared.used.batches, ofLeaver)
+  assert.equal(changed.parts.shared.used.batches, ofOutgoing)
   assert.equal(changed.parts.authors.max.bytes, before.parts.authors.max.bytes)
   const batchIds = [...pool.held().keys()]
   pool.settle({ batchIds, messageIds: [], nextHeight: 2 })
   assert.equal(pool.stats().parts.shared.used.batches, 0)
-  assert.ok(flood(pool, fromPeer('p'), () => 'v4').count > 60, 'a newcomer has a part of its own')
+  assert.ok(flood(pool, fromPeer('p'), () => 'v4').count > 60, 'an incoming validator has a part of its own')
 })

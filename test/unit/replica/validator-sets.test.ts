@@ -151,7 +151,7 @@ describe('Sets', () => {
     assert.deepEqual([sets.at(2)?.thresholds.quorum, sets.at(3)?.thresholds.quorum], [3, 27])
   })
 
-  test('counts a leaver until its last height, and welcomes it for 64 more', async () => {
+  test('counts an outgoing validator until its last height, and welcomes it for 64 more', async () => {
     const { genesis, second, keyOf, peerOf } = await known()
     const sets = new ValidatorSets(genesis)
     let changes = 0

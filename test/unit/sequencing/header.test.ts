@@ -43,7 +43,7 @@ describe('commitments', () => {
     assert.equal(checkAttached({ commitments: attached(1, 1, 1).slice(1), ...rest }), 'no-quorum')
   })
 
-  test('of one validator twice, of strangers or of another height cannot be attached', () => {
+  test('of one validator twice, of outsiders or of another height cannot be attached', () => {
     assert.equal(check([...attached(1, 1, 1), aCommitment({ validator: 2, time: 9 })]), 'doubled-validator')
     assert.equal(check([...attached(1, 1, 1), aCommitment({ validator: 4 })]), 'unknown-validator')
     assert.equal(check([...attached(1, 1, 1), aCommitment({ validator: 3, height: 2 })]), 'other-height')
@@ -96,9 +96,9 @@ describe("the block's time", () => {
 
   test('lies within honest clocks, whatever f of a quorum say', () => {
     const honest = fc.array(fc.integer({ min: 1000, max: 2000 }), { minLength: 3, maxLength: 5 })
-    const liars = fc.array(fc.nat(9000), { maxLength: 2 }) // of 7, f = 2, Q = 5
+    const byzantineNodes = fc.array(fc.nat(9000), { maxLength: 2 }) // of 7, f = 2, Q = 5
     fc.assert(
-      fc.property(honest, liars, (times, lies) => {
+      fc.property(honest, byzantineNodes, (times, lies) => {
         fc.pre(times.length + lies.length >= 5)
         const time = timeOf([...times, ...lies], { of: [1, 1, 1, 1, 1, 1, 1] })
         assert.ok(time >= Math.min(...times) && time <= Math.max(...times))

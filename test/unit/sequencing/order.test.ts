@@ -127,12 +127,12 @@ describe('order', () => {
     fc.assert(fc.property(shuffled, ([one, other]) => assert.deepEqual(order(one), order(other))))
   })
 
-  test('a fair time lies between the first and the last honest reception, whatever f liars say', () => {
+  test('a fair time lies between the first and the last honest reception, whatever f Byzantine validators say', () => {
     const powers = [1, 1, 1, 1, 1, 1, 1] // f = 2
     const honestTimes = fc.array(fc.integer({ min: 1000, max: 2000 }), { minLength: 3, maxLength: 5 })
-    const liars = fc.array(fc.option(fc.nat(5000)), { minLength: 2, maxLength: 2 })
+    const byzantineNodes = fc.array(fc.option(fc.nat(5000)), { minLength: 2, maxLength: 2 })
     fc.assert(
-      fc.property(honestTimes, liars, (honest, lies) => {
+      fc.property(honestTimes, byzantineNodes, (honest, lies) => {
         const lists = [...honest, ...lies].map((time) => (time === null ? {} : { a: time }))
         const fairTime =
           order(commitmentsOf(...(lists as Record<string, number>[])), { powers })[0]?.fairTime ?? -1
@@ -141,7 +141,7 @@ describe('order', () => {
     )
   })
 
-  test('what all honest validators received first stands first, whatever f liars say', () => {
+  test('what all honest validators received first stands first, whatever f Byzantine validators say', () => {
     const powers = [1, 1, 1, 1, 1, 1, 1]
     const honest = fc.array(fc.tuple(fc.integer({ min: 0, max: 99 }), fc.integer({ min: 100, max: 199 })), {
       minLength: 3,

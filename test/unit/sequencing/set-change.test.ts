@@ -84,7 +84,7 @@ describe('a request', () => {
     assertRefused(shorter, /omits existing validator indexes/)
   })
 
-  test('(b) brings newcomers with keys that are points', () => {
+  test('(b) brings incoming validators with keys that are points', () => {
     const { validators } = requestFrom(set, { 4: 1 })
     const smallOrder = `01${'00'.repeat(31)}`
     const withBad = (field: string) => {
@@ -151,7 +151,7 @@ describe('a request', () => {
     assertRefused(joining({}, { approvals: [1, 2, 4] }), /only 2 of .* approved/)
   })
 
-  test('(d) needs the word of every newcomer, and of no one else', () => {
+  test('(d) needs the word of every incoming validator, and of no one else', () => {
     assertRefused(joining({}, { ready: [] }), /incoming validator 4 has not confirmed/)
     assertRefused(joining({}, { ready: [0, 1, 2, 3] }), /incoming validator 4 has not confirmed/)
     const leaving = requestFrom(set, { 3: 0 })
@@ -210,7 +210,7 @@ describe('a request', () => {
     assertRefused(change, /only 2 of .* the new set/, { attached: [0, 1, 3] })
   })
 
-  test('(e) is not judged at the door of a pool', () => {
+  test('(e) is not judged at admission to a pool', () => {
     const { attached, ...atAdmission } = block
     assert.equal(checkSetChange({ change: joining(), changeContext: atAdmission, verify }), undefined)
   })

@@ -4,14 +4,14 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { BlockSync, type ReceivedBlock, waitingMaxBytes } from '../../../src/sync/index.ts'
 import type { Height, PeerId } from '../../../src/types/index.ts'
 
-const [honest, liar] = ['honest', 'liar'] as PeerId[] as [PeerId, PeerId]
+const [honest, byzantine] = ['honest', 'byzantine'] as PeerId[] as [PeerId, PeerId]
 
 /** Block sync of a node at genesis. An honest peer has blocks up to `height`; the test decides what the others send. */
 function aSync(height: Height, sends: (from: Height) => AsyncIterable<ReceivedBlock> = nothing) {
   const state = {
     tip: 0,
     nowMs: 0,
-    connected: [honest, liar] as PeerId[],
+    connected: [honest, byzantine] as PeerId[],
     honestAsks: 0,
     applying: nobody,
     verifyingAhead: nobody as (height: Height, previous: Height | undefined) => Promise<void>,
@@ -50,11 +50,11 @@ function aBlock(height: Height, sizeBytes: number): ReceivedBlock {
 
 async function nobody(): Promise<void> {}
 
-/** The liar's 64 blocks have all arrived before the first is applied. */
+/** The Byzantine peer's 64 blocks have all arrived before the first is applied. */
 async function fetchesThenApplies({ sync, state }: ReturnType<typeof aSync>): Promise<void> {
   const all = aGate()
   state.applying = () => all.opened
-  sync.onPeerHeight(liar, 64)
+  sync.onPeerHeight(byzantine, 64)
   await settled()
   all.open()
   await settled()
@@ -77,7 +77,7 @@ async function settled(): Promise<void> {
 
 test('a peer that claims heights that nobody has does not hold up the blocks that others have', async () => {
   const { sync, state } = aSync(40)
-  sync.onPeerHeight(liar, 1_000_000_000)
+  sync.onPeerHeight(byzantine, 1_000_000_000)
   for (let status = 0; status < 5; status++) {
     sync.onPeerHeight(honest, 40)
     await settled()
@@ -97,7 +97,7 @@ test('a peer that sends block after block, but slowly, is not waited for where a
   clock.pass = (ms) => {
     state.nowMs += ms
   }
-  sync.onPeerHeight(liar, 32)
+  sync.onPeerHeight(byzantine, 32)
   sync.onPeerHeight(honest, 32)
   await settled()
   assert.equal(state.tip, 32)
@@ -119,10 +119,10 @@ test('a peer that holds up the next blocks is not waited for where one is free t
   const { sync, state } = aSync(200, async function* () {
     await new Promise(() => {})
   })
-  sync.onPeerHeight(liar, 200)
+  sync.onPeerHeight(byzantine, 200)
   sync.onPeerHeight(honest, 200)
   await settled()
-  assert.equal(state.tip, 0, 'the liar was first and has the first blocks to bring')
+  assert.equal(state.tip, 0, 'the Byzantine peer was first and has the first blocks to bring')
   state.nowMs += 1_000
   sync.onPeerHeight(honest, 200)
   await settled()
@@ -141,7 +141,7 @@ test('a peer that sends blocks late, after another has sent them, does no harm',
     })
     yield* blocks(from, from + 31)
   })
-  sync.onPeerHeight(liar, 200)
+  sync.onPeerHeight(byzantine, 200)
   sync.onPeerHeight(honest, 100)
   await settled()
   state.nowMs += 3_000
@@ -151,7 +151,7 @@ test('a peer that sends blocks late, after another has sent them, does no harm',
   release()
   sync.onPeerHeight(honest, 200)
   await settled()
-  // The liar has more blocks to send.
+  // The Byzantine peer has more blocks to send.
   state.nowMs += 3_000
   sync.onPeerHeight(honest, 200)
   await settled()
@@ -165,7 +165,7 @@ test('a block is applied while those after it are still on their way', async () 
     await rest.opened
     yield* blocks(3, 32)
   })
-  sync.onPeerHeight(liar, 32)
+  sync.onPeerHeight(byzantine, 32)
   await settled()
   assert.equal(state.tip, 2)
   rest.open()
@@ -184,7 +184,7 @@ test('no more is taken from a peer than may wait to be applied, and it is taken 
     }
   })
   state.applying = () => gate.opened
-  sync.onPeerHeight(liar, 32)
+  sync.onPeerHeight(byzantine, 32)
   await settled()
   assert.deepEqual([sent, state.tip], [4, 0])
   gate.open()
@@ -206,7 +206,7 @@ test('later blocks are accepted up to the bound, and the rest is requested when 
   })
   const second = 'second' as PeerId
   state.connected.push(second)
-  for (const peer of [liar, second, second]) {
+  for (const peer of [byzantine, second, second]) {
     sync.onPeerHeight(peer, 64)
     await settled()
   }
@@ -227,7 +227,7 @@ test('a peer that keeps the next block back again and again is not waited for lo
     }
     await new Promise(() => {})
   })
-  sync.onPeerHeight(liar, 200)
+  sync.onPeerHeight(byzantine, 200)
   sync.onPeerHeight(honest, 200)
   await settled()
   for (const gate of turns) {
@@ -270,7 +270,7 @@ test('few blocks are verified ahead at a time, the next ones first, and none tha
     await refusing.opened
     state.tip = 1_000
   }
-  sync.onPeerHeight(liar, 64)
+  sync.onPeerHeight(byzantine, 64)
   await settled()
   assert.deepEqual(ahead, [2, 3, 4, 5])
   // For example by voting.
@@ -303,7 +303,7 @@ test('small messages count for what they take up in memory', async () => {
     }
   })
   state.applying = () => new Promise(() => {})
-  sync.onPeerHeight(liar, 32)
+  sync.onPeerHeight(byzantine, 32)
   await settled()
   assert.equal(sent, Math.ceil(waitingMaxBytes / (20_000 * 300)))
 })
@@ -311,7 +311,7 @@ test('small messages count for what they take up in memory', async () => {
 test('a node that misses only a few blocks verifies none of them ahead', async () => {
   const { sync, state } = aSync(0, (from) => blocks(from, from + 31))
   state.verifyingAhead = () => assert.fail('verified ahead')
-  sync.onPeerHeight(liar, 32)
+  sync.onPeerHeight(byzantine, 32)
   await settled()
   assert.equal(state.tip, 32)
 })

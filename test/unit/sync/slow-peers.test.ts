@@ -111,12 +111,12 @@ for (const blockMs of [1_500, 2_100, 4_500]) {
 }
 
 test('identities that were never asked do not keep blocks from coming of those that have brought some', async () => {
-  const liars = Array.from({ length: 100 }, (_, at) => `liar ${at}`)
+  const byzantineNodes = Array.from({ length: 100 }, (_, at) => `byzantine ${at}`)
   let hasFailed = false
   const world = new World({
     target: 640,
     delayMs: (peer, height) => {
-      if (peer.startsWith('liar')) return Number.POSITIVE_INFINITY
+      if (peer.startsWith('byzantine')) return Number.POSITIVE_INFINITY
       // Each honest peer fails once, which block sync remembers.
       return !hasFailed && (height === 33 || height === 65) ? Number.POSITIVE_INFINITY : 5
     },
@@ -127,7 +127,7 @@ test('identities that were never asked do not keep blocks from coming of those t
   hasFailed = true
   // A new peer every six seconds.
   for (let next = 0; next < 20 && world.tip < 640; next++) {
-    world.connected = ['honest', 'too', ...liars.slice(next, next + 6)]
+    world.connected = ['honest', 'too', ...byzantineNodes.slice(next, next + 6)]
     await world.run(6_000)
   }
   assert.equal(world.tip, 640)
@@ -180,9 +180,9 @@ test('a slow link gets every block, although all peers seem slow, and is seldom 
 })
 
 test('a peer that drips its reply delays a new node by a minute, however long the request lasts', async () => {
-  const delayMs = (peer: string) => (peer === 'liar' ? Number.POSITIVE_INFINITY : 5)
+  const delayMs = (peer: string) => (peer === 'byzantine' ? Number.POSITIVE_INFINITY : 5)
   const world = new World({ target: 5, delayMs, timeoutMs: 600_000 })
-  world.connected = ['liar', 'honest']
+  world.connected = ['byzantine', 'honest']
   await world.run(64_000)
   assert.equal(world.tip, 5)
 })

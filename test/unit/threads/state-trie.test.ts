@@ -156,7 +156,7 @@ test('a thread that fails while nothing is asked of it is told of', async () => 
   await trie.close()
 })
 
-test('blocks do not wait for all the proofs that strangers ask for', async () => {
+test('blocks do not wait for all the proofs that outsiders ask for', async () => {
   const store = await aStore()
   const trie = await onThread(store)
   for (let height = 1; height <= 20; height += 1) await grow(trie, store)

@@ -22,14 +22,14 @@ function forged({ vote }) {
 function afterNotarization() {
   const core = aCoreWithContext({ self: 0 })
   core.getsVotesOf([0, 1, 2], { block: 'A' })
-  const door = anAdmission(windowOf(core.state, 0))
+  const receiver = anAdmission(windowOf(core.state, 0))
   let count = 0
   const evidence = async () => {
     await Promise.resolve()
-    count += only(core.gets(...door.frames.splice(0)), 'evidence').length
+    count += only(core.gets(...receiver.frames.splice(0)), 'evidence').length
     return count
   }
-  return { ...door, evidence, send: (frame) => door.admit(frame, 'direct', lateNode) }
+  return { ...receiver, evidence, send: (frame) => receiver.admit(frame, 'direct', lateNode) }
 }
 
 test('does not verify a surplus vote, unless gossip would forward it', async () => {

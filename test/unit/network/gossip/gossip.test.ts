@@ -44,8 +44,8 @@ async function publishedOf(unread: Record<string, number>): Promise<number> {
 }
 
 test('untrusted peers that read nothing do not stall gossip while validators read', async () => {
-  const strangers = { a: 5 * MiB, b: 5 * MiB, c: 5 * MiB, d: 5 * MiB, e: 5 * MiB }
-  assert.equal(await publishedOf({ ...strangers, validator1: 0, validator2: 0, validator3: 0 }), 3)
+  const outsiders = { a: 5 * MiB, b: 5 * MiB, c: 5 * MiB, d: 5 * MiB, e: 5 * MiB }
+  assert.equal(await publishedOf({ ...outsiders, validator1: 0, validator2: 0, validator3: 0 }), 3)
 })
 
 test('while most validators are behind, nothing more is published', async () => {

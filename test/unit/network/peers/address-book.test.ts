@@ -6,7 +6,7 @@ import { aChain } from '../signed-frames.ts'
 
 const chain = aChain({ count: 7 })
 const ids = chain.genesis.validators.map(({ peerId }) => peerId).sort()
-const [a, b, self, c, stranger, ...moreStrangers] = ids as [PeerId, PeerId, PeerId, PeerId, PeerId, PeerId]
+const [a, b, self, c, outsider, ...moreOutsiders] = ids as [PeerId, PeerId, PeerId, PeerId, PeerId, PeerId]
 const nobody: ReadonlySet<PeerId> = new Set()
 const address = (port: number) => `/ip4/10.0.0.1/tcp/${port}`
 /** A dial of the peer at its first address. */
@@ -99,12 +99,12 @@ test('leaves a peer alone that was cut off', () => {
 
 test('dials untrusted peers only while peers are wanted, and evicts those that never answer', () => {
   const { book, clock, duePeers } = aBook({ wantedPeers: 1 })
-  book.learn(stranger, [address(1)], 'pex')
+  book.learn(outsider, [address(1)], 'pex')
   assert.deepEqual(duePeers(new Set([a])), [])
   for (let attempt = 0; attempt < 8; attempt++) {
     clock.ms += 10_000
-    assert.deepEqual(duePeers(), [stranger])
-    book.dialled(at(stranger), 'failed')
+    assert.deepEqual(duePeers(), [outsider])
+    book.dialled(at(outsider), 'failed')
   }
   clock.ms += 10_000
   assert.deepEqual(duePeers(), [])
@@ -122,12 +122,12 @@ test('dials a bootstrap address without an id, for ever, and learns who is there
   }
   clock.ms += 10_000
   book.takeDue(nobody)
-  book.dialled({ key: address(1), address: address(1) }, { peer: stranger, address: address(1) })
-  assert.deepEqual(book.known(), [{ peer: stranger, addresses: [address(1)] }])
-  assert.deepEqual(duePeers(new Set([stranger])), [])
-  book.lost(stranger)
+  book.dialled({ key: address(1), address: address(1) }, { peer: outsider, address: address(1) })
+  assert.deepEqual(book.known(), [{ peer: outsider, addresses: [address(1)] }])
+  assert.deepEqual(duePeers(new Set([outsider])), [])
+  book.lost(outsider)
   clock.ms += 10_000
-  assert.deepEqual(duePeers(new Set([a, b])), [stranger], 'permanent though no more peers are wanted')
+  assert.deepEqual(duePeers(new Set([a, b])), [outsider], 'permanent though no more peers are wanted')
 })
 
 test('keeps sure addresses whatever others claim, and few of either', () => {
@@ -160,19 +160,19 @@ test('takes no address of oneself, of another peer, or that nobody can dial', ()
 test('never grows beyond its bound, and keeps validators and bootstrap peers in it', () => {
   const { book } = aBook()
   book.learn(c, [address(1)], 'pex')
-  book.addBootstrap({ address: address(2), peer: stranger })
+  book.addBootstrap({ address: address(2), peer: outsider })
   const many = aChain({ count: 120 }).genesis.validators.map(({ peerId }) => peerId)
   const suffixed = many.flatMap((id) =>
     Array.from({ length: 10 }, (_, index) => `${id.slice(0, -1)}${'123456789A'[index]}` as PeerId),
   )
   for (const id of suffixed) book.learn(id, [address(3)], 'pex')
   assert.equal(book.known().length, 1_000)
-  assert.ok([c, stranger].every((id) => book.known().some(({ peer }) => peer === id)))
+  assert.ok([c, outsider].every((id) => book.known().some(({ peer }) => peer === id)))
 })
 
 test('lists validators first', () => {
   const { book } = aBook()
-  for (const peer of [stranger, ...moreStrangers, c]) book.learn(peer, [address(1)], 'itself')
+  for (const peer of [outsider, ...moreOutsiders, c]) book.learn(peer, [address(1)], 'itself')
   assert.equal(book.known()[0]?.peer, c)
 })
 
@@ -229,16 +229,16 @@ test('a live validator is tried soon, however many are dead', () => {
 
 test('peers that others fabricated evict none that is better known', () => {
   const { book } = aBook()
-  book.learn(stranger, [address(1)], 'itself')
+  book.learn(outsider, [address(1)], 'itself')
   const many = aChain({ count: 120 }).genesis.validators.map(({ peerId }) => peerId)
   for (const id of many)
     for (const end of '123456789A') book.learn(`${id.slice(0, -1)}${end}` as PeerId, [address(3)], 'pex')
-  assert.deepEqual(book.addressesOf(stranger), [address(1)])
+  assert.deepEqual(book.addressesOf(outsider), [address(1)])
 })
 
 test('an untrusted peer being dialled counts towards the wanted peers', () => {
   const { book, duePeers } = aBook({ wantedPeers: 1 })
-  for (const peer of [stranger, ...moreStrangers]) book.learn(peer, [address(1)], 'pex')
+  for (const peer of [outsider, ...moreOutsiders]) book.learn(peer, [address(1)], 'pex')
   assert.equal(duePeers().length, 1)
   assert.equal(duePeers().length, 0)
 })
@@ -257,16 +257,16 @@ test('the loss of a connection does not end the rest of a peer that was disconne
 test('keeps the address of a peer that is not allowed, and dials it once it is', () => {
   let isAllowed = false
   const { book, clock, duePeers } = aBook({ allows: () => isAllowed })
-  book.learn(stranger, [address(1)], 'pex')
+  book.learn(outsider, [address(1)], 'pex')
   clock.ms += 3_600_000
   assert.deepEqual(duePeers(), [])
   isAllowed = true
-  assert.deepEqual(duePeers(), [stranger])
+  assert.deepEqual(duePeers(), [outsider])
 })
 
 test('dials a listed peer for ever, even when no more peers are wanted', () => {
-  const { book, places } = aBook({ wantedPeers: 0, listed: [stranger] })
-  book.learn(stranger, [address(1)], 'itself')
+  const { book, places } = aBook({ wantedPeers: 0, listed: [outsider] })
+  book.learn(outsider, [address(1)], 'itself')
   assert.equal(places(20).at(-1), address(1))
 })
 
@@ -283,7 +283,7 @@ test('a peer that keeps refusing is dialled at most 15 times a minute, and rarel
       }
     return dials
   }
-  const others = new Set([a, b, stranger, ...moreStrangers])
+  const others = new Set([a, b, outsider, ...moreOutsiders])
   assert.deepEqual(
     [dialsInMinute(nobody, [c]), dialsInMinute(others, [self, c]), dialsInMinute(others, [c])],
     [11, 11, 3],
@@ -293,14 +293,14 @@ test('a peer that keeps refusing is dialled at most 15 times a minute, and rarel
 test('a follower needs no bootstrap peer while it has enough others and a validator among them', () => {
   const isNeeded = (others: PeerId[], options: Parameters<typeof aBook>[0]) => {
     const { book, duePeers } = aBook(options)
-    book.addBootstrap({ address: address(1), peer: stranger })
+    book.addBootstrap({ address: address(1), peer: outsider })
     const isDue = duePeers(new Set(others)).length > 0
-    assert.equal(book.isSpare(stranger, new Set(others)), !isDue)
+    assert.equal(book.isSpare(outsider, new Set(others)), !isDue)
     return isDue
   }
   assert.equal(isNeeded([a, b], { validators: [a] }), false)
   assert.equal(isNeeded([a], { validators: [a] }), true)
   assert.equal(isNeeded([b, c], { validators: [a] }), true)
   assert.equal(isNeeded([a, b], { validators: [a, self] }), true)
-  assert.equal(isNeeded([a, b], { validators: [a], listed: [stranger] }), true)
+  assert.equal(isNeeded([a, b], { validators: [a], listed: [outsider] }), true)
 })

@@ -25,7 +25,7 @@ test('nothing is reported for a validator that stays, nor for a node that never 
   assert.equal(membership({ votingKey: aValidator(2).votingKey, isValidator: false }), undefined)
 })
 
-test('a newcomer learns from which height on it decides', () => {
+test('an incoming validator learns from which height on it decides', () => {
   assert.deepEqual(membership({ isValidator: false }), {
     state: 'joins',
     from: 9,
@@ -34,7 +34,7 @@ test('a newcomer learns from which height on it decides', () => {
   })
 })
 
-test('a leaver runs on until others have what it knows, and its messages are final', () => {
+test('an outgoing validator runs on until others have what it knows, and its messages are final', () => {
   const left = { power: 0, leftAt: 9 }
   const before = membership({}, left)
   assert.deepEqual([before?.state, before?.mayStop], ['leaves', false])
@@ -55,7 +55,7 @@ test('a leaver runs on until others have what it knows, and its messages are fin
   })
 })
 
-test('a leaver that attests runs on until the new validators keep their list', () => {
+test('an outgoing validator that attests runs on until the new validators keep their list', () => {
   const handover = { notAttesting: [0] }
   const view = membership({ isValidator: false, leaving, handover }, { power: 0, leftAt: 9 })
   assert.equal(view?.mayStop, false)

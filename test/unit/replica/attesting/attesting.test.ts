@@ -93,14 +93,14 @@ test('each validator speaks for itself alone, and one that does not know the que
 })
 
 test('a follower asks three validators for all, and no false reply replaces a correct one', async () => {
-  for (const liar of [0, 1, 2]) {
+  for (const byzantine of [0, 1, 2]) {
     const world = await AttestingWorld.create()
-    await world.start([0, 1, 2, 3, follower].filter((at) => at !== liar))
+    await world.start([0, 1, 2, 3, follower].filter((at) => at !== byzantine))
     const words = await Promise.all([0, 1, 2, 3].map((at) => wordOf(world, at)))
-    const { address, signature } = there(words[liar])
+    const { address, signature } = there(words[byzantine])
     for (const lie of [{ signature: new Uint8Array(64) }, { address, signature }]) {
-      const attestations = words.map((word, at) => (at === liar ? word : { ...word, ...lie }))
-      world.answering.set(liar, { attest: () => ({ attestations, declined: [] }) })
+      const attestations = words.map((word, at) => (at === byzantine ? word : { ...word, ...lie }))
+      world.answering.set(byzantine, { attest: () => ({ attestations, declined: [] }) })
       assert.deepEqual(
         plain((await world.result(world.node(follower).all(block(1))))?.attestations),
         plain(words),

@@ -12,7 +12,7 @@ async function settled(running: readonly number[], powers?: readonly number[]) {
   return world
 }
 
-/** The signature that a stranger gets of a node's list. */
+/** The signature that an outsider gets of a node's list. */
 async function signatureOf(
   world: AttestingWorld,
   at: number,
@@ -56,7 +56,7 @@ test('EA6: a node signs its own list, whichever address bindings the requester s
   assert.deepEqual(await signatureOf(world, 0, { cards }), await wordOn(world, [0, 1, 2, 3], 0))
 })
 
-test('EA6: whoever asks first cannot have a newcomer left out, even one that takes seconds to connect', async () => {
+test('EA6: whoever asks first cannot have an incoming validator left out, even one that takes seconds to connect', async () => {
   const world = await settled([0, 1, 2, 3], [1, 1, 1, 1, 0])
   await world.change([1, 1, 1, 1, 1])
   assert.deepEqual(await signatureOf(world, 0), [])
@@ -124,7 +124,7 @@ test('EA7: the signature of a validator with two address bindings does not end t
   assert.equal(lastSigners(world, 4), '01234')
 })
 
-test('EA8: a leaver stays until more than f of the new validators keep the list, and names who does not attest', async () => {
+test('EA8: an outgoing validator stays until more than f of the new validators keep the list, and names who does not attest', async () => {
   const world = await settled([0], [1, 0, 0, 0, 0])
   assert.equal(world.node(0).lists.handover, undefined)
   await world.start([1, 2])

@@ -13,7 +13,7 @@ function leaving({ power = 2, pinnedBatches = 0, knownFinal = 12 }) {
   })
 }
 
-test('a leaver may stop once enough others have its last block, its messages are final, and it has caught up', () => {
+test('an outgoing validator may stop once enough others have its last block, its messages are final, and it has caught up', () => {
   assert.equal(leaving({}).mayStop, true)
   assert.equal(leaving({ knownFinal: 13 }).mayStop, true)
   assert.equal(leaving({ power: 1 }).mayStop, false)

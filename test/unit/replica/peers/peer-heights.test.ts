@@ -46,11 +46,11 @@ test('one validator is trusted if no fault is tolerated', () => {
 test('heights of untrusted peers do not count, and the oldest are evicted', () => {
   const heights = heightsOf([1, 1, 1], 'crash')
   heights.note(peerOf(0), statusAt(3))
-  for (let stranger = 0; stranger <= 1_002; stranger++)
-    heights.note(`stranger ${stranger}` as PeerId, statusAt(1_000 + stranger))
+  for (let outsider = 0; outsider <= 1_002; outsider++)
+    heights.note(`outsider ${outsider}` as PeerId, statusAt(1_000 + outsider))
   assert.equal(heights.knownFinal, 3)
-  assert.equal(heights.statusOf('stranger 0' as PeerId), undefined)
-  assert.equal(heights.statusOf('stranger 1' as PeerId)?.finalHeight, 1_001)
+  assert.equal(heights.statusOf('outsider 0' as PeerId), undefined)
+  assert.equal(heights.statusOf('outsider 1' as PeerId)?.finalHeight, 1_001)
   assert.equal(heights.statusOf(peerOf(0))?.finalHeight, 3)
 })
 

@@ -11,7 +11,7 @@ async function anAdmission(options = {}) {
   const { chain, mempool, admission } = node
   return {
     ...node,
-    door: admission,
+    admission,
     after: (predecessor, text, fields) => chain.batch([aMessage(text, fields), trailerOf([predecessor.id])]),
     /** Resolves when the orphans that the batch frees are admitted too. */
     receive: async (batch) => {
@@ -24,29 +24,29 @@ async function anAdmission(options = {}) {
 }
 
 test('whoever lists the pool can wait for batches that just came, but not for many', async () => {
-  const { chain, mempool, door } = await anAdmission()
+  const { chain, mempool, admission } = await anAdmission()
   const offer = (count: number, name: string) => {
     const batches = Array.from({ length: count }, (_, at) => chain.batch([aMessage(`${name} ${at}`)]))
-    return Promise.all(batches.map((batch) => door.offer({ batch, from, isPinned: false })))
+    return Promise.all(batches.map((batch) => admission.offer({ batch, from, isPinned: false })))
   }
-  await door.settled()
+  await admission.settled()
   const few = offer(3, 'few')
   assert.equal(mempool.held().size, 0)
-  await door.settled()
+  await admission.settled()
   assert.equal(mempool.held().size, 3)
   await few
   const many = offer(200, 'many')
-  await door.settled()
+  await admission.settled()
   assert.ok(mempool.held().size < 203)
   await many
 })
 
 test('whoever lists the pool waits for no long look-up, also if it runs already', async () => {
-  const { chain, mempool, door } = await anAdmission()
+  const { chain, mempool, admission } = await anAdmission()
   const offer = (count: number, messageCount: number) =>
     Array.from({ length: count }, (_, batch) => {
       const messages = Array.from({ length: messageCount }, (_, at) => aMessage(`${count} ${batch} ${at}`))
-      return door.offer({ batch: chain.batch(messages), from, isPinned: false })
+      return admission.offer({ batch: chain.batch(messages), from, isPinned: false })
     })
   for (const [count, messageCount] of [
     [100, 1],
@@ -56,27 +56,31 @@ test('whoever lists the pool waits for no long look-up, also if it runs already'
     const offers = offer(count, messageCount)
     // The look-up of the others begins with that.
     await offers[0]
-    await door.settled()
+    await admission.settled()
     assert.equal(mempool.held().size, before + 1, `${count} batches of ${messageCount}`)
     await Promise.all(offers)
   }
 })
 
 test('the bytes of peers’ batches that wait for admission are bounded', async () => {
-  const { chain, door } = await anAdmission()
+  const { chain, admission } = await anAdmission()
   const large = 'x'.repeat(250_000)
   const batches = Array.from({ length: 150 }, (_, number) =>
     chain.batch([aMessage(`${number} 1 ${large}`), aMessage(`${number} 2 ${large}`)]),
   )
-  const results = batches.map((batch) => door.offer({ batch, from, isPinned: false }))
+  const results = batches.map((batch) => admission.offer({ batch, from, isPinned: false }))
   const [own] = [chain.batch([aMessage('own')])]
   assert.ok(own)
-  assert.equal(door.addOwn(own).kind, 'added')
+  assert.equal(admission.addOwn(own).kind, 'added')
   await Promise.all(results)
-  assert.ok(door.droppedCount >= 10 && door.droppedCount <= 30, `${door.droppedCount} dropped`)
+  assert.ok(admission.droppedCount >= 10 && admission.droppedCount <= 30, `${admission.droppedCount} dropped`)
   const [first] = batches
   assert.ok(first)
-  assert.notEqual((await door.offer({ batch: first, from, isPinned: false })).kind, 'refused', 'room again')
+  assert.notEqual(
+    (await admission.offer({ batch: first, from, isPinned: false })).kind,
+    'refused',
+    'room again',
+  )
 })
 
 test('a batch stays out of the pool until its predecessor is in the pool or in the chain', async () => {
@@ -161,11 +165,11 @@ test('a batch that found no room among spam enters once a validator lists it, an
 })
 
 test('a follower’s own batch gets the room that a block frees, although smaller spam has waited longer', async () => {
-  const { chain, door, mempool, receive, finalize } = await anAdmission({ maxPoolBytes: 100_000 })
+  const { chain, admission, mempool, receive, finalize } = await anAdmission({ maxPoolBytes: 100_000 })
   const spam = Array.from({ length: 80 }, (_, at) => chain.batch([aMessage(`${at}`)]))
   for (const batch of spam) await receive(batch)
   const batch = chain.batch([aMessage('larger than the spam')])
-  assert.equal((await door.offer({ batch, from: { kind: 'author' }, isPinned: false })).kind, 'refused')
+  assert.equal((await admission.offer({ batch, from: { kind: 'author' }, isPinned: false })).kind, 'refused')
   await finalize({ batches: spam.slice(0, 3) })
   assert.equal(mempool.get(batch.id), batch)
 })

@@ -34,7 +34,7 @@ test('a client that invents a namespace for each message has one share, and othe
   shares.add(aBatch('other', ['other'], 100), [from('somebody', 'other')])
   const maxBytes = 6_000
   assert.equal(shares.haveRoomFor([from('flooder', 'one more')], maxBytes), false)
-  assert.equal(shares.haveRoomFor([from('newcomer', 'quiet')], maxBytes), true)
+  assert.equal(shares.haveRoomFor([from('incoming', 'quiet')], maxBytes), true)
   assert.equal(shares.haveRoomFor([from('somebody', 'quiet')], maxBytes), true)
   shares.settle(() => false)
   assert.equal(shares.haveRoomFor([from('flooder', 'one more')], maxBytes), true)

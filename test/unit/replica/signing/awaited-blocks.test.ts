@@ -39,7 +39,7 @@ test('a working validator and an untrusted peer cause no wait', () => {
   const { due, notify } = aNode()
   notify(9, 10)
   notify(9, 0)
-  notify(9, 99, 'stranger' as PeerId)
+  notify(9, 99, 'outsider' as PeerId)
   assert.deepEqual(due, [])
 })
 

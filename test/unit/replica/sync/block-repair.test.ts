@@ -21,12 +21,15 @@ test('a damaged block is fetched again when it is read, from a peer that has the
   const other = (await chain.store.readFinal(5)) ?? assert.fail()
   const reported: string[] = []
   const asked: string[] = []
-  let blocks = { liar: { ...whole, batches: other.batches }, honest: whole }
+  let blocks = { byzantine: { ...whole, batches: other.batches }, honest: whole }
   const repair = createBlockRepair({
     genesis: chain.genesis,
     transport: {
       peers: () =>
-        [...Array(5).fill('liar'), 'honest'].map((peerId) => ({ peerId: peerId as PeerId, validator: null })),
+        [...Array(5).fill('byzantine'), 'honest'].map((peerId) => ({
+          peerId: peerId as PeerId,
+          validator: null,
+        })),
       async *ask(peer) {
         asked.push(peer)
         yield blocks[peer]
@@ -56,7 +59,7 @@ test('a damaged block is fetched again when it is read, from a peer that has the
   }
   assert.deepEqual([reported.length, asked.length], [15, 18], 'both readers share a request')
 
-  blocks = { liar: other, honest: other }
+  blocks = { byzantine: other, honest: other }
   await store.write([damages[0]], { sync: true })
   await assert.rejects(chain.store.readFinal(4), { code: 'corrupted' }, 'another block is no help')
 })

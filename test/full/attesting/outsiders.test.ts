@@ -1,4 +1,4 @@
-// Real nodes that attest, as strangers meet them: a reader of the page, and a flood of questions on this machine.
+// Real nodes that attest, as outsiders meet them: a reader of the page, and a flood of questions on this machine.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -36,14 +36,14 @@ test('nodes that attest', async (t) => {
   await attestedBy(4)
 
   await t.test('make blocks under a flood of 1,000 questions, and attest afterwards', async (t) => {
-    const stranger = await createNode({
+    const outsider = await createNode({
       ...{ identitySeed: new Uint8Array(32).fill(9), listen: [], announce: [], gater: {} },
       ...{ maxConnections: 10, pingIntervalMs: 10_000 },
       gossip: gossipOptions({ chainId: 'test', sha256, pointsOf: () => 0 }),
     })
-    await stranger.start()
-    defer(t, () => stranger.stop())
-    const connection = await stranger.dial(multiaddr(network.running(0).p2pAddresses[0]))
+    await outsider.start()
+    defer(t, () => outsider.stop())
+    const connection = await outsider.dial(multiaddr(network.running(0).p2pAddresses[0]))
     const asPeer = async (namespace: string) => {
       const stream = await connection.newStream('/diseq/test/attest/1', { maxOutboundStreams: 2_000 })
       sendRecord(stream, encodeAttestRequest({ kind: 'batch', namespace, from: 1, to: 1, isForAll: true }))
