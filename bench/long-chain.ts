@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Usage, usageOf } from '../src/bench/processes.ts'
-import { protocolNumber } from '../src/codec/index.ts'
+import { defaultProtocol } from '../src/codec/index.ts'
 import { applyHeapSettings } from '../src/cli/heap-settings.ts'
 import { LevelStore } from '../src/storage/index.ts'
 import { defaultCheckpointRule } from '../src/trie/index.ts'
@@ -38,7 +38,7 @@ try {
       store,
       checkpointRule: defaultCheckpointRule,
       chainId: 'bench',
-      rules: { protocol: protocolNumber },
+      rules: { protocol: defaultProtocol },
     }),
   )
   await store.close()

@@ -10,3 +10,4 @@ export {
   restoreWindowBlocks,
   trieRulesAt,
 } from './state.ts'
+export * from './summaries.ts'

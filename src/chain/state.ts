@@ -17,6 +17,7 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
+import { noSummaries, type Summaries } from './summaries.ts'
 
 /** Number of final blocks from which `restoreState` computes the state. */
 export const restoreWindowBlocks = absenceWindowBlocks
@@ -45,6 +46,8 @@ export interface ChainState {
   readonly set: ValidatorSet
   /** The set for the height after that. Later sets are not yet determined. */
   readonly nextSet: ValidatorSet
+  /** The namespace summaries before the next block, shared by all of its views (protocol NS5). */
+  readonly summaries: Summaries
 }
 
 /** A final block and its results. */
@@ -59,6 +62,8 @@ export interface ChainStep {
   readonly convicted: readonly ValidatorIndex[]
   /** The validator set that applies two heights after the block (`nextSet` in sequencing). */
   readonly nextSet: ValidatorSet
+  /** Result of `summariesAfter`; none by default. */
+  readonly summaries?: Summaries
 }
 
 /** The state before the first block (protocol §3): the block id is the genesis hash, and the beacon is the SHA-256 of a
@@ -78,13 +83,14 @@ export function genesisState(genesis: Genesis, sha256: Hasher): ChainState {
     convicted: new Set(),
     set,
     nextSet: set,
+    summaries: noSummaries,
   }
 }
 
 /** Returns the state after the next block.
  *  @throws RangeError unless the block follows `state` and `trie` matches its header. */
 export function advance(state: ChainState, step: ChainStep): ChainState {
-  const { block, beacon, batchIds, trie } = step
+  const { block, beacon, batchIds, trie, summaries = noSummaries } = step
   const { height, time, previousBlockId } = block.header
   if (height !== state.height + 1 || previousBlockId !== state.blockId) {
     throw new RangeError(`block ${height} does not follow block ${state.height}`)
@@ -107,6 +113,7 @@ export function advance(state: ChainState, step: ChainStep): ChainState {
     lastBlock: { commitments: block.commitments, batchIds },
     convicted,
     ...sets,
+    summaries,
   }
 }
 
@@ -143,6 +150,7 @@ export function restoreState({
   trie,
   convicted,
   sets,
+  summaries = noSummaries,
 }: {
   readonly genesis: Genesis
   readonly sha256: Hasher
@@ -151,6 +159,7 @@ export function restoreState({
   readonly trie: TrieTop
   readonly convicted: Iterable<ValidatorIndex>
   readonly sets: Pick<ChainState, 'set' | 'nextSet'>
+  readonly summaries?: Summaries
 }): ChainState {
   const newest = recent.at(-1)
   if (newest === undefined) return genesisState(genesis, sha256)
@@ -167,7 +176,7 @@ export function restoreState({
   const lastBlock = { commitments: last.commitments, batchIds: newest.batchIds }
   const recentAttached = recent.slice(-absenceWindowBlocks).map(({ block }) => attachedTo(block))
   const { set, nextSet } = sets
-  const ids = { height, blockId: last.id, beacon, time }
+  const ids = { height, blockId: last.id, beacon, time, summaries }
   return { ...ids, trie, stateRoot, recentAttached, lastBlock, convicted: new Set(convicted), set, nextSet }
 }
 

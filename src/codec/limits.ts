@@ -60,7 +60,9 @@ export function commitmentBytesMax(entriesMax: number): number {
 }
 
 /** The newest protocol version that this release supports (protocol §3.8, U2). */
-export const protocolNumber = 3
+export const protocolNumber = 4
+/** The version of a new network, unless its operators choose another. Programs of release 0.2.0 refuse later ones. */
+export const defaultProtocol = 3
 /** The version that introduced the forest of tries (protocol §5), and the lowest that a genesis file can specify. */
 export const protocolOfForest = 3
 /** Minimum and maximum era length in blocks (protocol E2). */

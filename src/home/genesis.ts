@@ -6,7 +6,7 @@ import {
   defaultLimits,
   genesisToJson,
   parseGenesis,
-  protocolNumber,
+  defaultProtocol,
   rulesOf,
 } from '../codec/index.ts'
 import { isValidPublicKey, isValidVrfKey, sha256 } from '../crypto/native/index.ts'
@@ -36,7 +36,7 @@ export function makeGenesis({
   deltaMs,
   time,
   limits = defaultLimits,
-  protocol = protocolNumber,
+  protocol = defaultProtocol,
   eraBlocks = 0,
 }: {
   chainId: string
@@ -46,7 +46,7 @@ export function makeGenesis({
   deltaMs?: number
   time: TimeMs
   limits?: ProtocolLimits
-  /** Defaults to the latest version. */
+  /** Defaults to `defaultProtocol`. */
   protocol?: number
   /** Defaults to 0: no eras. */
   eraBlocks?: number

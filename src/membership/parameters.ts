@@ -1,5 +1,11 @@
 // Chain parameters that an operator sets by name, in a change request or a genesis file.
-import { defaultLimits, limitNames, protocolNumber, protocolOfForest } from '../codec/index.ts'
+import {
+  defaultLimits,
+  defaultProtocol,
+  limitNames,
+  protocolNumber,
+  protocolOfForest,
+} from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { suggestion } from '../home/spelling.ts'
 import { checkParameters, protocolOfEras } from '../sequencing/index.ts'
@@ -46,10 +52,10 @@ export function parametersFrom(set: ValidatorSet, wanted: readonly WantedParamet
 /** The parameters of a new network: the defaults with these changes. Genesis checks the bounds of limits.
  *  @throws HomeError 'contradiction' */
 export function genesisParameters(wanted: readonly WantedParameter[]): Parameters {
-  const { protocol = protocolNumber, eraBlocks = 0, ...limits } = resolveNames(wanted)
+  const { protocol = defaultProtocol, eraBlocks = 0, ...limits } = resolveNames(wanted)
   if (protocol > protocolNumber || (protocol < protocolOfForest && protocol !== 1))
     throw contradiction(
-      `protocol: a network starts with version ${protocolNumber}, or with 1 if it has nodes of release 0.1.0`,
+      `protocol: a network starts with version ${protocolOfForest} to ${protocolNumber}, or with 1 if it has nodes of release 0.1.0`,
     )
   if (protocol === 1 && eraBlocks > 0)
     throw contradiction('eraBlocks: a network of protocol 1 can enable eras only later, by a change request')

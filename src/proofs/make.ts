@@ -5,22 +5,35 @@ import {
   compareNamespaces,
   encodeNamespaceLeaf,
   type NamespaceLeaf,
-  type NamespaceTree,
+  namespaceRoot,
   namespaceTree,
   sequencePath,
 } from '../sequencing/roots.ts'
+import { blockDigest, foldDigest, spanLengths, spanNamespace } from '../sequencing/spans.ts'
 import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
-import type { Finalization, Hash, Header, SequencedMessage, SetLink } from '../types/index.ts'
+import type {
+  Finalization,
+  Hash,
+  Header,
+  Height,
+  Message,
+  SequencedMessage,
+  SetLink,
+  TimeMs,
+} from '../types/index.ts'
 import {
   type FinalHeaderJson,
   type FinalityProofJson,
   type HeaderChainJson,
+  type JumpJson,
   type NamespaceAbsentJson,
+  type NamespaceMessageJson,
   type NamespacePresentJson,
   type NamespaceProofJson,
   proofTypes,
   type ReceiptJson,
   type SetChainJson,
+  type SpanEntriesJson,
   type TrieProofJson,
   type TrieRangeProofJson,
 } from './formats.ts'
@@ -85,29 +98,88 @@ export function makeTrieRangeProof(...parts: Parameters<typeof makeTrieProof>): 
 /** One block of a namespace proof. */
 export type NamespaceBlockJson = NamespacePresentJson | NamespaceAbsentJson
 
-/** Builds one block's part of a namespace proof from the block's messages (none are needed if `namespaceCount` is
- *  0). */
+/** Builds one block's part of a namespace proof from the block's messages, which may be omitted if none has a
+ *  namespace, and the leaves of the spans that it closes. */
 export function namespaceBlock({
   namespace,
   messages,
+  spanLeaves,
   sha256,
 }: {
   readonly namespace: string
   readonly messages: readonly SequencedMessage[]
+  readonly spanLeaves?: readonly NamespaceLeaf[]
   readonly sha256: Sha256
 }): NamespaceBlockJson {
-  const tree = namespaceTree(messages, sha256)
-  const position = tree.leaves.findIndex((leaf) => compareNamespaces(leaf.namespace, namespace) >= 0)
-  const leaf = tree.leaves[position]
-  if (leaf?.namespace !== namespace)
-    return absentFrom(tree, position === -1 ? tree.leaves.length : position, sha256)
-  const path = merklePath(tree.leaves.map(leafBytes), position, sha256).map(bytesToHex)
+  const { leaves } = namespaceTree(messages, sha256, spanLeaves)
+  const position = positionOf(leaves, namespace)
+  const leaf = leaves[position]
+  if (leaf?.namespace !== namespace) return absentFrom(leaves, position, sha256)
   const shown = leaf.pairs.map(({ index }) => {
     const sequenced = messages[index]
     if (sequenced === undefined) throw new RangeError(`no message ${index}`)
-    return { index, message: toBase64(encodeMessage(sequenced.message)) }
+    return messageJson({ index, message: sequenced.message })
   })
-  return { position, messages: shown, path }
+  return { position, messages: shown, path: pathTo(leaves, position, sha256) }
+}
+
+/** All messages of a namespace in one block. */
+export interface SpanEntry {
+  readonly height: Height
+  readonly time: TimeMs
+  readonly messages: readonly (SequencedMessage & { readonly index: number })[]
+}
+
+/** Builds a jump over a span; undefined if `entries` are not exactly the namespace's messages in it.
+ *  @param leaves those of the block that closes the span. */
+export function makeJump({
+  namespace,
+  level,
+  table: { rows, root },
+  leaves,
+  entries,
+  sha256,
+}: {
+  readonly namespace: string
+  readonly level: number
+  readonly table: { readonly rows: readonly NamespaceLeaf[]; readonly root: Hash }
+  readonly leaves: readonly NamespaceLeaf[]
+  readonly entries: readonly SpanEntry[]
+  readonly sha256: Sha256
+}): JumpJson | undefined {
+  const at = positionOf(leaves, spanNamespace(level))
+  const summary = { level, size: rows.length, root, position: at, path: pathTo(leaves, at, sha256) }
+  const position = positionOf(rows, namespace)
+  const row = rows[position]
+  if (row?.namespace !== namespace) return { summary, ...absentFrom(rows, position, sha256) }
+  const nested = entries.length === 0 ? undefined : nest(entries, level, sha256)
+  if (nested?.digest !== row.root) return undefined
+  return { summary, position, path: pathTo(rows, position, sha256), entries: nested.json }
+}
+
+/** Groups entries by the parts of a span, and computes their digest. */
+function nest(
+  entries: readonly SpanEntry[],
+  level: number,
+  sha256: Sha256,
+): { readonly json: SpanEntriesJson; readonly digest: Hash } {
+  const [only] = entries
+  if (entries.length === 1 && only !== undefined) {
+    const { height, time, messages } = only
+    const leaf = { count: messages.length, root: namespaceRoot(messages, sha256) }
+    const json = { height, time, messages: messages.map(messageJson) }
+    return { json, digest: blockDigest({ height, time, ...leaf }, sha256) }
+  }
+  const partLength = spanLengths[level - 2] ?? 1
+  const groups = new Map<number, SpanEntry[]>()
+  for (const entry of entries) {
+    const part = Math.floor(entry.height / partLength)
+    if (groups.get(part)?.push(entry) === undefined) groups.set(part, [entry])
+  }
+  if (groups.size === 1) return nest(entries, level - 1, sha256)
+  const parts = [...groups.values()].map((group) => nest(group, level - 1, sha256))
+  const digest = parts.map((part) => part.digest).reduce((folded, part) => foldDigest(folded, part, sha256))
+  return { json: parts.map(({ json }) => json), digest }
 }
 
 /** Proves a range of consecutive blocks. `blocks` is in the same order as `headers`. */
@@ -143,7 +215,21 @@ export function receiptJson(body: ReceiptBody, node: string, signature: Uint8Arr
   return { type: proofTypes.receipt, node, time, finalHeight, ids, signature: bytesToHex(signature) }
 }
 
-function absentFrom({ leaves }: NamespaceTree, position: number, sha256: Sha256): NamespaceAbsentJson {
+/** The index that a namespace's leaf has or would have. */
+function positionOf(leaves: readonly NamespaceLeaf[], namespace: string): number {
+  const position = leaves.findIndex((leaf) => compareNamespaces(leaf.namespace, namespace) >= 0)
+  return position === -1 ? leaves.length : position
+}
+
+function pathTo(leaves: readonly NamespaceLeaf[], position: number, sha256: Sha256): string[] {
+  return merklePath(leaves.map(leafBytes), position, sha256).map(bytesToHex)
+}
+
+function messageJson({ index, message }: { index: number; message: Message }): NamespaceMessageJson {
+  return { index, message: toBase64(encodeMessage(message)) }
+}
+
+function absentFrom(leaves: readonly NamespaceLeaf[], position: number, sha256: Sha256): NamespaceAbsentJson {
   const first = Math.max(0, position - 1)
   const neighbours = leaves.slice(first, position + 1)
   const range = { index: first, count: neighbours.length }

@@ -2,6 +2,7 @@
 export { ChainHead, type FinalEvent } from './blocks/chain-head.ts'
 export { BlockExecution, type Executed } from './blocks/execution.ts'
 export { openStateTrie, openTrie, prepareTrie } from './blocks/open-trie.ts'
+export { StoredSummaries, type SummaryStore } from './blocks/stored-summaries.ts'
 export { isUnsigned } from './blocks/unsigned.ts'
 export { OtherHistory } from './peers/asking.ts'
 export { StateSync, type StateSyncOptions } from './history/state-sync.ts'

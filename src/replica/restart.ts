@@ -32,6 +32,7 @@ import type {
   Vote,
 } from '../types/index.ts'
 import type { HeldBatches } from './blocks/held-batches.ts'
+import { StoredSummaries } from './blocks/stored-summaries.ts'
 import type { PoolAdmission } from './pool/pool-admission.ts'
 import type { Renewal } from './pool/renewal.ts'
 import { type Keys, trusted, type Verifier } from './ports.ts'
@@ -76,6 +77,7 @@ export async function loadChain(options: {
     trie: trie.top,
     convicted: convictions.map(({ validator }) => validator),
     sets: { set, nextSet },
+    summaries: await new StoredSummaries(store).ofNextBlock(),
   })
 }
 

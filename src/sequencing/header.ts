@@ -23,7 +23,7 @@ import type {
   ValidatorIndex,
   View,
 } from '../types/index.ts'
-import { namespaceTree, sequenceRoot } from './roots.ts'
+import { type NamespaceLeaf, namespaceTree, sequenceRoot } from './roots.ts'
 
 type AttachedFault = 'unknown-validator' | 'doubled-validator' | 'other-height' | 'no-quorum'
 
@@ -98,6 +98,8 @@ export interface HeaderParts {
   readonly commitments: readonly PoolCommitment[]
   readonly powers: readonly number[]
   readonly content: Pick<BlockContent, 'batchIds' | 'messages'>
+  /** The leaves of the spans that the block closes (NS4). */
+  readonly spanLeaves?: readonly NamespaceLeaf[]
   readonly stateHeight: Height
   readonly stateRoot: Hash
   readonly validatorsHash: Hash
@@ -107,12 +109,17 @@ export interface HeaderParts {
   readonly sequenceRootOf?: (messageIds: readonly MessageId[]) => Hash
 }
 
-/** Builds a block's header, its canonical encoding and the block id.
+/** Builds a block's header, its canonical encoding and the block id. `leaves` are those of its messages' namespaces.
  *  @throws RangeError if a field cannot be encoded. */
-export function makeHeader(parts: HeaderParts): { header: Header; headerBytes: Uint8Array; id: BlockId } {
+export function makeHeader(parts: HeaderParts): {
+  header: Header
+  headerBytes: Uint8Array
+  id: BlockId
+  leaves: readonly NamespaceLeaf[]
+} {
   const { commitments, powers, content, previous, sha256 } = parts
   const messageIds = content.messages.map((message) => message.id)
-  const namespaces = namespaceTree(content.messages, sha256)
+  const namespaces = namespaceTree(content.messages, sha256, parts.spanLeaves)
   const header: Header = {
     version: headerVersion,
     chainId: parts.chainId,
@@ -134,7 +141,8 @@ export function makeHeader(parts: HeaderParts): { header: Header; headerBytes: U
     nextValidatorsHash: parts.nextValidatorsHash,
   }
   const headerBytes = encodeHeader(header)
-  return { header, headerBytes, id: bytesToHex(sha256(headerBytes)) as BlockId }
+  const leaves = namespaces.leaves.filter(({ pairs }) => pairs.length > 0)
+  return { header, headerBytes, id: bytesToHex(sha256(headerBytes)) as BlockId, leaves }
 }
 
 /** Fields in encoding order. */

@@ -6,11 +6,10 @@
 //   namespace's UTF-8 bytes (unsigned, a prefix first): u8 length ‖ namespace ‖ u32 count ‖ root, where root (32
 //   bytes) is over the namespace's `count` pairs: leaf bytes u32 index ‖ message id, in ascending order of index, the
 //   message's place in the block from 0 on. Messages without a namespace are in no leaf. Integers are big-endian.
-import { ByteWriter, bytesToHex, compareBytes, hexToBytes, isHexOf, type Sha256 } from '../codec/index.ts'
+//   From protocol 4 on, some blocks have further leaves with count 0 (spans.ts).
+import { ByteWriter, bytesToHex, hexToBytes, isHexOf, type Sha256 } from '../codec/index.ts'
 import type { Hash, MessageId, SequencedMessage } from '../types/index.ts'
 import { merklePath, merkleRoot, verifyMerklePath } from './merkle.ts'
-
-const utf8 = new TextEncoder()
 
 /** Root over the block's message ids in order. */
 export function sequenceRoot(messageIds: readonly MessageId[], sha256: Sha256): Hash {
@@ -70,8 +69,13 @@ export interface NamespaceTree {
   readonly leaves: readonly NamespaceLeaf[]
 }
 
-/** Builds the namespaces tree from a block's messages, given in block order. */
-export function namespaceTree(messages: readonly SequencedMessage[], sha256: Sha256): NamespaceTree {
+/** Builds the namespaces tree from a block's messages, given in block order, and the leaves of the spans that it
+ *  closes. */
+export function namespaceTree(
+  messages: readonly SequencedMessage[],
+  sha256: Sha256,
+  spanLeaves: readonly NamespaceLeaf[] = [],
+): NamespaceTree {
   const pairsOf = new Map<string, NamespacePair[]>()
   let next = 0
   for (const { id, message } of messages) {
@@ -82,7 +86,8 @@ export function namespaceTree(messages: readonly SequencedMessage[], sha256: Sha
     else pairs.push({ index, id })
   }
   const leaves = [...pairsOf]
-    .map(([namespace, pairs]) => ({ namespace, pairs, root: namespaceRoot(pairs, sha256) }))
+    .map(([namespace, pairs]): NamespaceLeaf => ({ namespace, pairs, root: namespaceRoot(pairs, sha256) }))
+    .concat(spanLeaves)
     .sort((a, b) => compareNamespaces(a.namespace, b.namespace))
   const encoded = leaves.map((leaf) => encodeNamespaceLeaf({ ...leaf, count: leaf.pairs.length }))
   return { root: bytesToHex(merkleRoot(encoded, sha256)) as Hash, leaves }
@@ -103,7 +108,9 @@ export function encodeNamespaceLeaf(leaf: {
   return new ByteWriter(128).text(leaf.namespace).u32(leaf.count).hex(leaf.root, 32).finish()
 }
 
-/** Orders leaves by UTF-8 bytes, which differs from the order of JavaScript strings. */
+/** Orders well-formed names by UTF-8 bytes. That is the order of their code points, not that of JavaScript strings. */
 export function compareNamespaces(a: string, b: string): number {
-  return compareBytes(utf8.encode(a), utf8.encode(b))
+  let at = 0
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at += 1
+  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1)
 }

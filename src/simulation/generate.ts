@@ -1,6 +1,6 @@
 // Generates a scenario from a seed: the network's size and settings, its Byzantine validators, and the submitted
 // messages. fault-schedule.ts chooses the faults, and fault-budget.ts the nodes that may be faulty.
-import { defaultLimits } from '../codec/index.ts'
+import { defaultLimits, defaultProtocol, protocolNumber } from '../codec/index.ts'
 import { takesRequests } from '../replica/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
 import {
@@ -13,7 +13,6 @@ import {
 } from './byzantine/index.ts'
 import { type FaultGroup, faultGroups, drawFaults } from './fault-schedule.ts'
 import { FaultBudget } from './fault-budget.ts'
-import { newestProtocol } from './node.ts'
 import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
 import { withCombinedScenarios } from './combined-scenarios/index.ts'
 import { drawPlannedChanges } from './planned-changes.ts'
@@ -46,16 +45,36 @@ const longRangeVictims = 6
 const requestLimits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
 /** The fraction of runs with validator set changes. */
 const changesShare = 0.5
+/** Tests name lower seeds for what happens in their runs, which another protocol version would change. */
+const newestProtocolFromSeed = 1_000
+const newestProtocolShare = 0.8
 
 export function generateScenario(options: GenerateOptions): Scenario {
   const { seed, faults, lies } = options
   const plain = plainScenarioOf(options)
   const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
-  const scenario = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
+  const scenario = withNewestProtocol(hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain)
   const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
   const canChange =
     takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
   return isAttacked && canChange ? { ...scenario, longRangeVictims } : scenario
+}
+
+/** Replaces the default protocol with the newest. A chain that starts with the default and has change requests mostly
+ *  switches with one of them. */
+function withNewestProtocol(scenario: Scenario): Scenario {
+  const { seed, genesisRules, plannedChanges = [] } = scenario
+  const random = Random.stream(seed, 'newest protocol')
+  if (seed < newestProtocolFromSeed || !random.chance(newestProtocolShare)) return scenario
+  const newest = { protocol: protocolNumber }
+  const switches = plannedChanges.some(({ protocol }) => protocol !== undefined) && random.chance(0.8)
+  return {
+    ...scenario,
+    genesisRules: genesisRules === undefined || switches ? genesisRules : { ...genesisRules, ...newest },
+    plannedChanges: plannedChanges.map((plan) =>
+      plan.protocol === undefined ? plan : { ...plan, ...newest },
+    ),
+  }
 }
 
 function plainScenarioOf(options: GenerateOptions): Scenario {
@@ -109,7 +128,7 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
         budget: budget.chosen,
         limits: { first: firstLimits, random: rising },
         protocol: {
-          newest: newestProtocol,
+          version: defaultProtocol,
           atMs: upgrade.between(0, Math.ceil(healMs / 2)),
           eraBlocks: genesisRules?.eraBlocks ?? (upgrade.chance(0.7) ? upgrade.pick(eraLengths) : undefined),
         },
@@ -183,11 +202,11 @@ function drawSettings(random: Random, seed: number): Scenario['settings'] {
 
 const eraLengths = [4, 7, 12]
 
-/** Half of the chains start with the newest protocol, some of them with eras. */
+/** Half of the chains start with the default protocol, some of them with eras. */
 function genesisRulesOf(random: Random, mayHaveEras: boolean): Scenario['genesisRules'] {
   if (random.chance(0.5)) return undefined
   const eras = mayHaveEras && random.chance(0.25) ? { eraBlocks: random.pick(eraLengths) } : {}
-  return { protocol: newestProtocol, ...eras }
+  return { protocol: defaultProtocol, ...eras }
 }
 
 function lateUpgradesOf(

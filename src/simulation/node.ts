@@ -40,9 +40,6 @@ interface NodeOptions {
   readonly events: NodeEvents
 }
 
-/** The protocol version that all nodes in a run support, except those that upgrade late. */
-export const newestProtocol = protocolNumber
-
 export class SimulatedNode implements Machine {
   readonly number: number
   /** The index that its keys have, or would have, in the validator registry. */
@@ -57,7 +54,7 @@ export class SimulatedNode implements Machine {
   /** Clock skew: wall-clock time minus true time. */
   clockOffsetMs = 0
   /** The latest protocol version that its release supports. Takes effect at the next start. */
-  knownProtocol = newestProtocol
+  knownProtocol = protocolNumber
   /** Extra delay added to everything that the node waits for. */
   lagMs = 0
   /** A crash armed for one of the next writes. */

@@ -15,15 +15,15 @@ export function drawPlannedChanges({
   faultModel,
   budget,
   limits: { first, random: forLimits },
-  protocol: { newest, atMs: upgradeMs, eraBlocks },
+  protocol: { version, atMs: upgradeMs, eraBlocks },
 }: {
   readonly random: Random
   readonly nodes: number
   readonly healMs: number
   readonly faultModel: FaultModel
-  /** The first change from this time on requests the latest protocol version. */
+  /** The first change from this time on requests this protocol version. */
   readonly protocol: {
-    readonly newest: number
+    readonly version: number
     readonly atMs: number
     /** Undefined for a chain that never enables eras. */
     readonly eraBlocks?: number | undefined
@@ -41,7 +41,7 @@ export function drawPlannedChanges({
     if (sumOf(budget.byzantine) > byzantineMax || sumOf(budget.all) > faulty) continue
     if (forLimits.chance(0.3)) limits = changedLimits(forLimits, limits)
     const eras = eraBlocks === undefined ? {} : { eraBlocks }
-    const protocol = atMs < upgradeMs ? {} : { protocol: newest, ...eras }
+    const protocol = atMs < upgradeMs ? {} : { protocol: version, ...eras }
     plans.push({ atMs, powers, ...protocol, ...(limits === first ? {} : { limits }) })
     atMs += Math.ceil(random.exponential(random.pick([200, 3_000]))) + 1
   }

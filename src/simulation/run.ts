@@ -1,5 +1,6 @@
 // Runs a scenario: wires up nodes, network, faults and checks, and drives them from the first event to the last. Runs
 // are deterministic: the same scenario gives the same run, bit for bit.
+import { defaultProtocol } from '../codec/index.ts'
 import { goodSignatures } from '../network/frames/verify.ts'
 import { errorStack } from '../util/errors.ts'
 import { listenToMarks, type Mark } from '../util/marks.ts'
@@ -238,7 +239,8 @@ class Run {
   #upgradeLate(node: SimulatedNode | undefined, atMs: number): void {
     if (node === undefined) return
     const { knownProtocol } = node
-    node.knownProtocol = knownProtocol - 1
+    const requested = this.#scenario.plannedChanges?.findLast(({ protocol }) => protocol !== undefined)
+    node.knownProtocol = (requested?.protocol ?? defaultProtocol) - 1
     this.#scheduler.after(atMs, () => {
       node.knownProtocol = knownProtocol
       if (!node.isUp) return

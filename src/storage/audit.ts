@@ -149,6 +149,9 @@ class Audit {
       case 'batchPosition':
       case 'blockHeight':
         return heightIn(stored ?? rebuilt ?? key) >= kept.ids
+      case 'summary':
+        // Those of the blocks before the first era are never read.
+        return rebuilt !== undefined
       case 'conviction':
         // The rebuilt database records height 0, meaning unknown, for a conviction that predates its first block.
         return rebuilt === undefined || stored === undefined || heightIn(rebuilt) > 0
@@ -168,6 +171,7 @@ class Audit {
       case 'spans':
       case 'skipped':
       case 'blockIds':
+      case 'summary':
         return heightIn(key.subarray(1)) < haltedAt
       case 'validatorSet':
       case 'setLink':

@@ -18,9 +18,17 @@ import {
 } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { Batch, BlockId, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
+import { putChecksummed } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { batchPositionKey, blockBatchKey, blockHeightKey, convictionKey, heightKey } from './keys.ts'
+import {
+  batchPositionKey,
+  blockBatchKey,
+  blockHeightKey,
+  convictionKey,
+  heightKey,
+  summaryKey,
+} from './keys.ts'
 import {
   encodeBatchPosition,
   encodeNumber,
@@ -129,6 +137,11 @@ export function putConvictions(height: number, validators: readonly number[]): W
     key: convictionKey(validator),
     value: encodeNumber(height),
   }))
+}
+
+/** Stores the records of the namespace summaries that a block closes, by level. */
+export function putSummaries(height: Height, records: readonly Uint8Array[]): WriteOperation[] {
+  return records.map((record, level) => putChecksummed(summaryKey(height, level), record))
 }
 
 /** Encodes a batch as in a final block: length, signed bytes, signature. */

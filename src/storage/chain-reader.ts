@@ -40,6 +40,7 @@ import {
 import { type CheckedStore, checked } from './checked-store.ts'
 import { stripChecksum } from './checksummed.ts'
 import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
+import { describeKey } from './key-names.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
   allOf,
@@ -49,6 +50,7 @@ import {
   heightKey,
   metaKeys,
   poolBatchKey,
+  summaryKey,
 } from './keys.ts'
 import { readFirstHeight } from './pruning.ts'
 import {
@@ -380,6 +382,14 @@ export class ChainReader {
     return checksummed === undefined
       ? undefined
       : stripChecksum('trie checkpoint', metaKeys.trieCheckpoint, checksummed)
+  }
+
+  /** A record of the namespace summaries that a block closes. @throws StorageError `corrupted`, also if it is missing. */
+  readSummary(height: Height, level: number): Uint8Array {
+    const key = summaryKey(height, level)
+    const checksummed = this.store.get(key)
+    if (checksummed === undefined) throw corrupted(describeKey(key), 'it is missing')
+    return stripChecksum(describeKey(key), key, checksummed)
   }
 
   /** Convicted validators, with the height of the block that contains the evidence. */

@@ -3,7 +3,7 @@
 import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BlockId, Genesis, Height, MessageId } from '../types/index.ts'
-import { type BlockWithIds, putBlock, putIds, readBlockIds } from './block-records.ts'
+import { type BlockWithIds, putBlock, putIds, putSummaries, readBlockIds } from './block-records.ts'
 import { ChainReader } from './chain-reader.ts'
 import { heightOfBlockKey } from './checked-store.ts'
 import { corrupted, isDamage, type StorageError, unlessDamaged } from './errors.ts'
@@ -135,6 +135,11 @@ export abstract class RepairingChain extends ChainReader {
   async restoreIds(block: BlockWithIds): Promise<boolean> {
     await this.#restore(block.height, putIds(block))
     return true
+  }
+
+  /** Rewrites the records of a block's namespace summaries. The caller has checked them against its header. */
+  restoreSummaries(height: Height, records: readonly Uint8Array[]): Promise<void> {
+    return this.store.write(putSummaries(height, records), { sync: true })
   }
 
   #restore(height: Height, operations: readonly WriteOperation[]): Promise<void> {

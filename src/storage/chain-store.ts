@@ -17,7 +17,13 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
-import { encodeStoredBatch, putBlock, putConvictions, type SequencedBlock } from './block-records.ts'
+import {
+  encodeStoredBatch,
+  putBlock,
+  putConvictions,
+  putSummaries,
+  type SequencedBlock,
+} from './block-records.ts'
 import { RepairingChain } from './chain-repair.ts'
 import { checked, putFormat } from './checked-store.ts'
 import { checksumFault, putChecksummed, stripChecksum } from './checksummed.ts'
@@ -75,6 +81,8 @@ export interface FinalStep extends SequencedBlock {
   /** Validators first convicted by evidence in this block. */
   readonly convicted?: readonly ValidatorIndex[]
   readonly refusals?: readonly Refusal[]
+  /** The records of the namespace summaries that the block closes, by level. */
+  readonly summaries?: readonly Uint8Array[]
   /** The validator set two heights after the block, if it differs from the set one height after. */
   readonly changedSet?: ValidatorSet
 }
@@ -207,6 +215,7 @@ export class ChainStore extends RepairingChain {
     const { pages, checkpoint } = step.trie
     const { operations: blockOperations, ids } = putBlock(step)
     const others: WriteOperation[] = [
+      ...putSummaries(height, step.summaries ?? []),
       ...putConvictions(height, step.convicted ?? []),
       ...(step.changedSet === undefined ? [] : putSet({ from: height + 2, set: step.changedSet })),
       ...checkpointOperations(checkpoint),

@@ -21,7 +21,14 @@ import type { PageLog } from './pages/page-log.ts'
 import { encodeVersion } from './records.ts'
 
 /** Key kinds whose writers add the checksum themselves. */
-type SealedKind = 'poolBatch' | 'frame' | 'evidence' | 'refusal' | 'refusalOrder' | 'messageFilter'
+type SealedKind =
+  | 'poolBatch'
+  | 'frame'
+  | 'evidence'
+  | 'refusal'
+  | 'refusalOrder'
+  | 'messageFilter'
+  | 'summary'
 /** Whether a value has the legacy form, without a checksum. */
 type IsOldForm = (value: Uint8Array) => boolean
 

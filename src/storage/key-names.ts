@@ -13,6 +13,10 @@ const fields: Record<Exclude<KeyKind, 'meta'>, readonly (readonly [name: string,
   spans: [['height', 8]],
   skipped: [['height', 8]],
   blockIds: [['height', 8]],
+  summary: [
+    ['height', 8],
+    ['level', 1],
+  ],
   batchPosition: [['batch', 32]],
   blockHeight: [['block', 32]],
   messagePosition: [

@@ -29,6 +29,9 @@ export const kinds = {
   /** height u64 → the block's batch and message ids (`encodeBlockIds`), in a chain with eras (epochs). Retained for a
    *  while after the block is pruned. */
   blockIds: 0x15,
+  /** height u64 · level u8 → a record of the namespace summaries that the block closes (src/chain/summaries.ts): its
+   *  extra leaves at level 0, and otherwise a table; checksummed. */
+  summary: 0x16,
   /** batch id → height u64 · position u16. */
   batchPosition: 0x18,
   /** block id → height u64. */
@@ -118,6 +121,13 @@ export function blockBatchKey(height: Height, position: number): Uint8Array {
   const key = newKey(kinds.blockBatch, 8 + 2)
   writeU64(key, 1, height)
   key.writeUInt16BE(position, 9)
+  return key
+}
+
+export function summaryKey(height: Height, level: number): Uint8Array {
+  const key = newKey(kinds.summary, 8 + 1)
+  writeU64(key, 1, height)
+  key.writeUInt8(level, 9)
   return key
 }
 

@@ -7,7 +7,7 @@ import type { BatchId, BlockId, Height, KeptFrom } from '../types/index.ts'
 import { batchCountOf, openStoredBatch, readBlockIds } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
 import { corrupted, unlessDamaged } from './errors.ts'
-import type { KeyValueStore, WriteOperation } from './key-value.ts'
+import type { KeyRange, KeyValueStore, WriteOperation } from './key-value.ts'
 import {
   allOf,
   batchPositionKey,
@@ -17,6 +17,7 @@ import {
   heightOfKey,
   kinds,
   metaKeys,
+  summaryKey,
 } from './keys.ts'
 import type { MessageIndex } from './message-index/message-index.ts'
 import { decodeBatchPosition, decodeNumber, encodeNumber } from './records.ts'
@@ -60,6 +61,9 @@ export async function* deleteOlder(
   // In ascending height order, deleting each block's entries together.
   yield* inPieces(store, operationsOfGone(checked(store), ids))
   yield* inPieces(store, operationsOfContent(checked(store), whole))
+  const summaries = { gte: allOf('summary').gte, lt: summaryKey(whole, 0) }
+  yield* inPieces(store, operationsToDelete(checked(store), summaries))
+  await store.compact?.(summaries)
   yield* messages.prune(ids)
   for (const range of [
     { gte: allOf('blockHead').gte, lt: heightKey('blockHead', whole) },
@@ -127,6 +131,13 @@ async function* operationsOfContent(
 ): AsyncGenerator<WriteOperation[], void> {
   for await (const key of store.keys({ ...allOf('blockHead'), lt: heightKey('blockHead', whole) }))
     yield (await contentKeys(store, heightOfKey(key))).map((gone) => ({ type: 'del', key: gone }))
+}
+
+async function* operationsToDelete(
+  store: CheckedStore,
+  range: KeyRange,
+): AsyncGenerator<WriteOperation[], void> {
+  for await (const key of store.keys(range)) yield [{ type: 'del', key }]
 }
 
 /** Reads a corrupt entry as absent, and does not have it repaired. */

@@ -4,7 +4,7 @@ import { BoundedMap } from '../util/bounded-map.ts'
 import { isDamage } from './errors.ts'
 
 /** The units of repair. `leveldb` is a file or record that is restored from its checksum or its copy. */
-const partKinds = ['block', 'message-index', 'namespace-index', 'trie', 'pool', 'leveldb'] as const
+const partKinds = ['block', 'summary', 'message-index', 'namespace-index', 'trie', 'pool', 'leveldb'] as const
 type PartKind = (typeof partKinds)[number]
 
 interface Damage {
@@ -23,7 +23,7 @@ const unrepairedMax = 1_000
 interface RepairOptions {
   /** Called after each repair, and after the first failure to repair a part. */
   readonly onOutcome?: (damage: Damage, isRepaired: boolean) => void
-  /** Awaited between the steps of a long repair, so that other work can run. */
+  /** Awaited between the steps of a long repair or computation, so that other work can run. */
   readonly pause?: () => Promise<unknown>
 }
 

@@ -90,7 +90,7 @@ include-path-regex = "^/v1/namespaces/.*/blocks"
 parameters = { "path.namespace" = "found", "path.height" = "${height}" }
 
 [[operations]]
-include-path-regex = "^/v1/namespace-proofs"
+include-path-regex = "^/v1/(namespace|span)-proofs"
 parameters = { "query.namespace" = "found", "path.height" = "${height}" }
 
 # No schema can say which dates exist.

@@ -127,6 +127,14 @@ export class FakeNode implements ApiPorts {
     return this.proofTexts.get(`namespace ${namespace} from ${range.from} count ${range.count}`)
   }
 
+  async spanProof(namespace: string, range: { from: number; to: number }): Promise<ProofText> {
+    return this.proofTexts.get(`spans ${namespace} from ${range.from} to ${range.to}`)
+  }
+
+  async firstNamespaceHeight(): Promise<number> {
+    return this.firstHeight()
+  }
+
   async trieProof(key: Uint8Array, height: number | undefined): ReturnType<ApiPorts['trieProof']> {
     return this.proofTexts.get(`key ${bytesToHex(key)} at ${height ?? 'latest'}`)
   }

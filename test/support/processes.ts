@@ -17,7 +17,7 @@ import { attachLog } from './wait.ts'
 export { NodeProcess, type Reply } from './node-process.ts'
 
 export interface NetworkShape {
-  /** By default the newest. */
+  /** By default that of a new network. */
   readonly protocol?: number
   /** Power of each validator; default four of power 1. */
   readonly powers?: readonly number[]

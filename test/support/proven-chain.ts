@@ -4,8 +4,10 @@ import { encodeHeader, genesisToJson } from '../../src/codec/index.ts'
 import { createSigner, sha256, signingInput, verifySignature } from '../../src/crypto/native/index.ts'
 import { ProofMaker } from '../../src/node/status/proof-maker.ts'
 import { type Trust, trustGenesis, type Verdict } from '../../src/proofs/index.ts'
+import { NamespaceIndex } from '../../src/storage/index.ts'
 import type { BlockId, Finalization, Hash, Header, Message, MessageId } from '../../src/types/index.ts'
 import { aMessage, type BlockOptions, ChainBuilder, type ChainBuilderOptions } from './chain-builder.ts'
+import { MemoryStore } from './memory-store.ts'
 
 export const receiptTimeMs = 1_700_000_500_000
 
@@ -89,6 +91,20 @@ export async function chainOf(
     await chain.builder.addBlock({ ...blockOptions, messages })
   }
   return chain
+}
+
+const indexes = new WeakMap<ChainBuilder, NamespaceIndex>()
+
+/** One page of a span proof, from a namespace index that has caught up. */
+export async function spanProofOf(
+  { builder, maker }: ProvenChain,
+  namespace: string,
+  range: { readonly from: number; readonly to: number },
+) {
+  const index = indexes.get(builder) ?? new NamespaceIndex(new MemoryStore(), builder.store)
+  indexes.set(builder, index)
+  while (await index.step());
+  return maker.spans(namespace, range, index)
 }
 
 /** Ids of a block's messages, in order. */

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { decodeMessage, hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
 import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.ts'
+import { protocolOfSpans, spanLengths, spanNamespace } from '../../sequencing/spans.ts'
 import type { MessageId, ProtocolLimits } from '../../types/index.ts'
 import { requireMessageRight } from '../access.ts'
 import type { ApiContext } from '../context.ts'
@@ -41,6 +42,7 @@ export function registerProofRoutes(scope: FastifyInstance, context: ApiContext)
   addFinality(scope, context)
   addNamespaceBlock(scope, context)
   addNamespaceRange(scope, context)
+  addSpans(scope, context)
   addTrie(scope, context)
   addTrieRange(scope, context)
   addHeaders(scope, context)
@@ -107,13 +109,29 @@ const namespaceRoutes = [
 
 interface NamespaceRoute {
   Params: { namespace?: string; height: string }
-  Querystring: { namespace?: string; from: string; limit?: string }
+  Querystring: { namespace?: string; from: string; to?: string; limit?: string }
 }
 
-function namespaceOf({ params, query }: FastifyRequest<NamespaceRoute>): string {
+const summaryNames = spanLengths.map((_, below) => spanNamespace(below + 1))
+
+/** The request's namespace. @throws ApiError if this node cannot prove it from that height on. */
+async function provableNamespace(
+  ports: ApiContext['ports'],
+  { params, query }: FastifyRequest<NamespaceRoute>,
+  from: number,
+): Promise<string> {
+  const firstHeight = await ports.firstNamespaceHeight()
+  requireKept({ firstHeight: () => firstHeight }, from)
   const namespace = params.namespace ?? query.namespace ?? ''
   requireNamespace(namespace)
+  if (summaryNames.includes(namespace) && (await hasSummaries(ports)))
+    throw new ApiError('invalid-namespace', `${namespace} names a summary of blocks, and never has messages.`)
   return namespace
+}
+
+async function hasSummaries(ports: ApiContext['ports']): Promise<boolean> {
+  const newest = await ports.validatorSet(ports.tipHeight() + 2)
+  return (newest?.set.protocol ?? 1) >= protocolOfSpans
 }
 
 function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void {
@@ -128,15 +146,15 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
       querystring: isInQuery
         ? objectOf({ namespace: namespaceParam, sets }, { optional: ['sets'] })
         : { type: 'object', properties: { sets } },
-      response: fixedProofReply('NamespaceProof', 'A proof for one block.'),
+      response: namespaceReply(fixedProofReply('NamespaceProof', 'A proof for one block.')),
     }
     scope.get<NamespaceRoute>(
       `${path}/:height`,
       { schema, config: { shows: 'namespaces' } },
       async (request, reply) => {
         const { height } = request.params
-        requireKept(ports, heightOf(height))
-        const text = await ports.namespaceProof(namespaceOf(request), { from: heightOf(height), count: 1 })
+        const namespace = await provableNamespace(ports, request, heightOf(height))
+        const text = await ports.namespaceProof(namespace, { from: heightOf(height), count: 1 })
         return sendFixedProof(
           request,
           reply,
@@ -168,16 +186,49 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
       querystring: objectOf(isInQuery ? { namespace: namespaceParam, ...range } : range, {
         optional: ['limit', 'sets'],
       }),
-      response: proofReply('NamespaceProof', 'A proof for the blocks.'),
+      response: namespaceReply(proofReply('NamespaceProof', 'A proof for the blocks.')),
     }
     scope.get<NamespaceRoute>(path, { schema, config: { shows: 'namespaces' } }, async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxNamespaceBlocks })
       const from = heightOf(request.query.from)
-      requireKept(ports, from)
-      const text = await ports.namespaceProof(namespaceOf(request), { from, count: Math.max(1, count) })
+      const namespace = await provableNamespace(ports, request, from)
+      const text = await ports.namespaceProof(namespace, { from, count: Math.max(1, count) })
       return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     })
   }
+}
+
+function addSpans(scope: FastifyInstance, { ports }: ApiContext): void {
+  const schema = {
+    operationId: 'getSpanProof',
+    summary: "Get a namespace's messages in a range of blocks, with a completeness proof that skips blocks",
+    description:
+      'From protocol 4 on, the proof jumps over spans of blocks, so its size follows the namespace, not the chain. ' +
+      'The range ends early at the latest block or when a read limit is reached; continue after the last proven height.',
+    tags,
+    querystring: objectOf(
+      {
+        namespace: namespaceParam,
+        from: { ...heightParam, description: 'The first height.' },
+        to: { ...heightParam, description: 'The last height. Default: the latest.' },
+        sets,
+      },
+      { optional: ['to', 'sets'] },
+    ),
+    response: namespaceReply(proofReply('SpanProof', 'A proof for the blocks.')),
+  }
+  scope.get<NamespaceRoute>(
+    '/v1/span-proofs',
+    { schema, config: { shows: 'namespaces' } },
+    async (request, reply) => {
+      const { query } = request
+      const from = heightOf(query.from)
+      const to = query.to === undefined ? Number.MAX_SAFE_INTEGER : heightOf(query.to)
+      if (to < from) throw new ApiError('invalid-parameter', 'to must not be less than from.')
+      const text = await ports.spanProof(await provableNamespace(ports, request, from), { from, to })
+      return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
+    },
+  )
 }
 
 const trieHeight = {
@@ -308,6 +359,10 @@ async function withSets(
 
 function proofReply(name: string, description: string): Record<number, Schema> {
   return { ...problems(['invalid-parameter', 'not-found', 'pruned']), 200: json(description, ref(name)) }
+}
+
+function namespaceReply(replies: Record<number, Schema>): Record<number, Schema> {
+  return { ...replies, ...problems(['invalid-namespace']) }
 }
 
 /** Response schemas for a route whose result may be immutable. */

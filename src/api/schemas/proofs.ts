@@ -54,15 +54,41 @@ const present = objectOf(
   },
   { description: "All of the namespace's messages in the block." },
 )
+const neighbours = listOf(objectOf({ namespace: { type: 'string' }, count: u32, root: hexHash }), {
+  maxItems: 2,
+})
 const absent = objectOf(
   {
     position: { ...u32, description: 'Index that its leaf would have.' },
-    neighbours: listOf(objectOf({ namespace: { type: 'string' }, count: u32, root: hexHash }), {
-      maxItems: 2,
-    }),
+    neighbours,
     path,
   },
   { description: 'The namespace is not in the block.' },
+)
+
+const summary = objectOf({
+  level: { type: 'integer', minimum: 1, maximum: 5 },
+  size: { ...u32, description: 'The number of rows in the table.' },
+  root: hexHash,
+  position: { ...u32, description: "Index of the summary's leaf in the next header." },
+  path,
+})
+const jump = objectOf(
+  {
+    summary,
+    position: { ...u32, description: "Index that the namespace's row has or would have." },
+    path,
+    entries: {
+      description:
+        'A block `{height, time, messages}`, or a list of 2 to 16 such values, nested at most five deep.',
+    },
+    neighbours,
+  },
+  {
+    optional: ['entries', 'neighbours'],
+    description:
+      'The blocks from this header up to, but excluding, the next. It has `entries` or `neighbours`.',
+  },
 )
 
 const links = listOf(
@@ -79,6 +105,20 @@ const links = listOf(
 const sets = {
   ...links,
   description: 'With sets=true: the validator set changes since genesis, if any.',
+}
+
+function namespaceProof(type: string, steps: readonly Schema[]): Schema {
+  return objectOf(
+    {
+      type: typeOf(type),
+      namespace: { type: 'string' },
+      headers: listOf(headerBytes, { minItems: 1 }),
+      finalization,
+      blocks: listOf({ anyOf: steps }),
+      sets,
+    },
+    { optional: ['sets'] },
+  )
 }
 
 function keyProof(type: string): Schema {
@@ -105,17 +145,8 @@ export const proofSchemas = {
     },
     { optional: ['trie', 'sets'] },
   ),
-  NamespaceProof: objectOf(
-    {
-      type: typeOf('namespace-proof'),
-      namespace: { type: 'string' },
-      headers: listOf(headerBytes, { minItems: 1 }),
-      finalization,
-      blocks: listOf({ anyOf: [present, absent] }),
-      sets,
-    },
-    { optional: ['sets'] },
-  ),
+  NamespaceProof: namespaceProof('namespace-proof', [present, absent]),
+  SpanProof: namespaceProof('span-proof', [jump, present, absent]),
   HeaderChain: objectOf(
     {
       type: typeOf('header-chain'),

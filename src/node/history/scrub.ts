@@ -2,6 +2,7 @@
 // that each read repairs what it finds. Also retries failed repairs, and deletes unused value files.
 import { randomInt } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
+import { StoredSummaries } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
   type ChainStore,
@@ -95,6 +96,7 @@ async function* steps({ level, store, namespaces, trie, onLost }: ScrubOptions):
   }
   // The start is random, so that a node that restarts often still reads everything.
   yield* store.scrub((count) => randomInt(count))
+  yield* new StoredSummaries(store).scrub()
   yield* trie.scrub()
 }
 

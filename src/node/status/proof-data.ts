@@ -7,6 +7,14 @@ import type { BlockId, Finalization, Header, Height } from '../../types/index.ts
 
 export type ProofStore = Pick<ChainReader, 'withRepair' | 'dataOf' | 'readHeaders' | 'readFinalization'>
 
+/** What a request may still read. A proof ends with the step that exceeds it. */
+export interface ReadBudget {
+  leftBytes: number
+}
+
+/** Fixed cost of reading a message or a row of a table, expressed in bytes of data. */
+export const messageBytes = 200
+
 /** Returns the data of the message that a trie leaf references, checked against the leaf's key.
  *  @throws StorageError `corrupted` if no peer has the block. */
 export function leafData(store: ProofStore, leaf: LeafNode, sha256: Sha256): Promise<Uint8Array> {

@@ -7,8 +7,9 @@ import type {
   NamespaceProofJson,
   ReceiptJson,
   SetChainJson,
+  SpanProofJson,
 } from '../../proofs/index.ts'
-import { encodeReceiptBody } from '../../proofs/index.ts'
+import { encodeReceiptBody, spanProofType } from '../../proofs/index.ts'
 import {
   type FinalHeader,
   makeFinalityProof,
@@ -19,8 +20,10 @@ import {
   namespaceBlock,
   receiptJson,
 } from '../../proofs/make.ts'
+import { StoredSummaries, type SummaryStore } from '../../replica/index.ts'
 import type { Clock } from '../../replica/ports.ts'
-import type { ChainStore } from '../../storage/index.ts'
+import { namespaceTree } from '../../sequencing/index.ts'
+import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import { keyOf, type StateTrie } from '../../trie/index.ts'
 import type {
   Finalization,
@@ -31,7 +34,8 @@ import type {
   SequencedMessage,
 } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { finalizationAt, headersAt, type ProofStore } from './proof-data.ts'
+import { finalizationAt, headersAt, messageBytes, type ProofStore, type ReadBudget } from './proof-data.ts'
+import { SpanJumps } from './span-jumps.ts'
 import { TrieProofs } from './trie-proofs.ts'
 
 export interface ReceiptSigner {
@@ -43,7 +47,8 @@ export interface ReceiptSigner {
 
 interface ProofMakerOptions {
   readonly store: ProofStore &
-    Pick<ChainStore, 'tip' | 'firstHeight' | 'messagePositions' | 'readMessages' | 'readSetLinks'>
+    SummaryStore &
+    Pick<ChainStore, 'messagePositions' | 'checkedMessagesAt' | 'readSetLinks'>
   readonly trie: Pick<StateTrie, 'search'>
   readonly sha256: Sha256
   readonly receiptSigner: ReceiptSigner
@@ -61,8 +66,6 @@ const maxHeadersPerReply = 1_000
 /** A namespace proof ends with the block that exceeds this read budget. Every block that has namespaces must be read in
  *  full and may be megabytes in size. */
 const maxReadBytes = 8 * 1024 * 1024
-/** Fixed cost of reading a message, expressed in bytes of data. */
-const messageBytes = 200
 /** Number of blocks whose messages are cached, because a proof request is often followed by others for the same
  *  block. */
 const keptBlocksMax = 4
@@ -70,10 +73,12 @@ const keptBlocksMax = 4
 export class ProofMaker {
   readonly trie: TrieProofs
   readonly #options: ProofMakerOptions
+  readonly #summaries: StoredSummaries
   readonly #kept = new BoundedMap<Height, readonly SequencedMessage[]>(keptBlocksMax)
 
   constructor(options: ProofMakerOptions) {
     this.#options = options
+    this.#summaries = new StoredSummaries(options.store)
     this.trie = new TrieProofs({ ...options, finalHeader: (height) => this.#header(height) })
   }
 
@@ -95,22 +100,65 @@ export class ProofMaker {
     return makeFinalityProof(trie === undefined ? proof : { ...proof, trie })
   }
 
+  /** The first block for which there are namespace and span proofs. */
+  firstNamespaceHeight(): Promise<Height> {
+    return this.#summaries.firstHeight()
+  }
+
   /** Returns undefined if block `from` is not final or is the genesis block. */
   async namespace(namespace: string, range: BlockRange): Promise<NamespaceProofJson | undefined> {
+    const { sha256 } = this.#options
     const headers: Header[] = []
     const blocks: NamespaceBlockJson[] = []
-    let readBytes = 0
+    const budget = { leftBytes: maxReadBytes }
     for (const header of await this.#headers(range)) {
-      if (readBytes > maxReadBytes) break
-      const messages = header.namespaceCount === 0 ? [] : await this.#messages(header.height)
-      if (messages === undefined) break
-      readBytes += messages.reduce((sum, { message }) => sum + messageBytes + message.data.length, 0)
+      const content = budget.leftBytes < 0 ? undefined : await this.#content(header, budget)
+      if (content === undefined) break
       headers.push(header)
-      blocks.push(namespaceBlock({ namespace, messages, sha256: this.#options.sha256 }))
+      blocks.push(namespaceBlock({ namespace, ...content, sha256 }))
     }
     const finalization = await this.#finalizationOf(headers)
     if (finalization === undefined) return undefined
     return makeNamespaceProof(namespace, headers, finalization, blocks)
+  }
+
+  /** Like `namespace`, but jumps over blocks wherever it can (protocol NS8). */
+  async spans(
+    namespace: string,
+    { from, to }: { readonly from: Height; readonly to: Height },
+    index: Pick<NamespaceIndex, 'query'>,
+  ): Promise<SpanProofJson | undefined> {
+    const { store, sha256 } = this.#options
+    const budget = { leftBytes: maxReadBytes }
+    const headerAt = async (height: Height) => (await this.#headers({ from: height, count: 1 }))[0]
+    const leavesOf = async (height: Height) => {
+      const header = await headerAt(height)
+      const content = header && (await this.#content(header, budget))
+      return content && namespaceTree(content.messages, sha256, content.spanLeaves).leaves
+    }
+    const sources = { store, index, summaries: this.#summaries, sha256, budget, leavesOf }
+    const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height))
+    const headers: Header[] = []
+    const blocks: SpanProofJson['blocks'][number][] = []
+    const isFull = () => budget.leftBytes < 0 || headers.length + 1 >= maxHeadersPerReply
+    for (let height = from; height <= jumps.to; ) {
+      const header = await headerAt(height)
+      if (header === undefined) return undefined
+      const found = isFull() ? undefined : await jumps.from(height)
+      headers.push(header)
+      height = found?.next ?? height + 1
+      if (found !== undefined) {
+        blocks.push(found.jump)
+        continue
+      }
+      const content = await this.#content(header, budget)
+      if (content === undefined) return undefined
+      blocks.push(namespaceBlock({ namespace, ...content, sha256 }))
+      if (isFull()) break
+    }
+    const finalization = await this.#finalizationOf(headers)
+    if (finalization === undefined) return undefined
+    return { ...makeNamespaceProof(namespace, headers, finalization, []), type: spanProofType, blocks }
   }
 
   /** Returns undefined if block `from` is not final or is the genesis block. */
@@ -148,6 +196,15 @@ export class ProofMaker {
   async #finalizationOf(headers: readonly Header[]): Promise<Finalization | undefined> {
     const last = headers.at(-1)
     return last === undefined ? undefined : finalizationAt(this.#options.store, last.height)
+  }
+
+  /** What a block's namespaces tree is made of; undefined if it was pruned. */
+  async #content({ height, namespaceCount }: Header, budget: ReadBudget) {
+    const spanLeaves = await this.#summaries.leavesAt(height)
+    const messages = namespaceCount === spanLeaves?.length ? [] : await this.#messages(height)
+    if (spanLeaves === undefined || messages === undefined) return undefined
+    for (const { message } of messages) budget.leftBytes -= messageBytes + message.data.length
+    return { messages, spanLeaves }
   }
 
   async #messages(height: Height): Promise<readonly SequencedMessage[] | undefined> {

@@ -1,12 +1,25 @@
 // The tip of the chain: the state on which the next block builds. Only this file appends blocks to the chain.
-import { advance, type ChainState, convictedBy, trieRulesAt } from '../../chain/index.ts'
+import {
+  advance,
+  type ChainState,
+  convictedBy,
+  noSummaries,
+  summariesAfter,
+  trieRulesAt,
+} from '../../chain/index.ts'
 import { type FinalBlock, rulesOf } from '../../codec/index.ts'
 import { type HeightContext, leaderOrder, type Voters } from '../../consensus/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
-import { absentValidators, type EraPlan, lastHeightOf, nextSet } from '../../sequencing/index.ts'
+import {
+  absentValidators,
+  type EraPlan,
+  lastHeightOf,
+  nextSet,
+  protocolOfSpans,
+} from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { StateTrie, TrieWrites } from '../../trie/index.ts'
 import type {
@@ -22,6 +35,7 @@ import type {
 import type { ValidatorSets } from '../validator-sets.ts'
 import type { HeldBatches } from './held-batches.ts'
 import type { Executed } from './execution.ts'
+import { spanToolsOf } from './stored-summaries.ts'
 import { refusedWith } from './useless-messages.ts'
 
 /** A final block and its effects, as delivered to the chain's subscribers. */
@@ -105,7 +119,6 @@ export class ChainHead {
   async append(final: FinalBlock, executed: Executed): Promise<FinalEvent> {
     const { height } = executed.header
     const { content, state } = executed
-    const trie = await this.#appendToTrie(executed)
     const messageIds = content.messages.map(({ id }) => id)
     const convicted = convictedBy(content.messages)
     if (convicted.length > 0) mark('a validator was convicted by a block')
@@ -117,6 +130,12 @@ export class ChainHead {
       convicted: new Set([...this.#state.convicted, ...convicted]),
       sha256,
     })
+    const sets = [this.#state.set, current, changed]
+    const summaries =
+      current.protocol < protocolOfSpans
+        ? noSummaries
+        : await summariesAfter(this.#state.summaries, executed, sets, spanToolsOf(this.#store))
+    const trie = await this.#appendToTrie(executed)
     const allConvicted = [...this.#state.convicted, ...convicted]
     const refused = refusedWith(
       executed,
@@ -137,6 +156,7 @@ export class ChainHead {
       final,
       skipped: content.skipped,
       keepsIds: this.#state.set.eraBlocks > 0,
+      summaries: this.#state.summaries.records,
       trie,
       removedPoolBatches: content.batchIds,
       convicted,
@@ -160,6 +180,7 @@ export class ChainHead {
       trie: state.top,
       convicted,
       nextSet: changed,
+      summaries,
     })
     this.#sets.advance(height, changed, this.#state.time)
     if (changed.eraBlocks !== current.eraBlocks) this.#mempool.redate()

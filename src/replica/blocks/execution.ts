@@ -10,6 +10,7 @@ import {
   checkHeader,
   checkReservedMessage,
   makeHeader,
+  type NamespaceLeaf,
   oldestThatCounts,
   orderBatches,
   type SelectedContent,
@@ -41,6 +42,8 @@ export interface Executed {
   readonly header: Header
   readonly headerBytes: Uint8Array
   readonly content: SelectedContent
+  /** The leaves of its messages' namespaces. */
+  readonly leaves: readonly NamespaceLeaf[]
   readonly beacon: Hash
   readonly state: ExecutedTrie
 }
@@ -217,6 +220,7 @@ export class BlockExecution {
       commitments,
       powers,
       content,
+      spanLeaves: chain.summaries.leaves,
       previous: { id: chain.blockId, time: chain.time },
       stateHeight: height,
       stateRoot: state.stateRoot,

@@ -14,6 +14,7 @@ import type { ClientRequest } from './requests.ts'
 import { RuleCheck } from './rules.ts'
 import { SetTracker } from './set-tracker.ts'
 import { SignatureCheck } from './signatures.ts'
+import { SummariesCheck } from './summaries.ts'
 import { ViewsCheck } from './views.ts'
 import { WaitCheck } from './waits.ts'
 
@@ -32,6 +33,7 @@ const optionalChecks: ReadonlySet<string> = new Set([
   'durability',
   'order',
   'waits',
+  'summaries',
 ])
 
 export class Checks {
@@ -42,6 +44,7 @@ export class Checks {
   readonly #waits: WaitCheck | undefined
   readonly #signatures: SignatureCheck
   readonly #content: ContentCheck
+  readonly #summaries: SummariesCheck
   readonly #justification: JustificationCheck
   readonly #durability: DurabilityCheck
   readonly #bounds: BoundsCheck
@@ -60,6 +63,7 @@ export class Checks {
     this.agreement = new AgreementCheck(context)
     this.#signatures = new SignatureCheck(context)
     this.#content = new ContentCheck(context)
+    this.#summaries = new SummariesCheck(context)
     this.#justification = new JustificationCheck(context)
     this.#durability = new DurabilityCheck(context)
     this.#bounds = new BoundsCheck(context)
@@ -95,6 +99,7 @@ export class Checks {
   onFinal(node: number, event: FinalEvent, moment: Moment): void {
     if (!this.agreement.onFinal(node, event, moment.atMs)) return
     this.#content.onBlock(event)
+    this.#summaries.onBlock(event)
     this.#sets.onBlock(event)
     this.promises.onBlock(event)
     this.#order.onBlock(event, moment)
@@ -188,6 +193,7 @@ export class Checks {
         rules: this.rules.checkedCount,
         content: blocks,
         inclusion: inclusions,
+        summaries: this.#summaries.checkedCount,
         justification: this.#justification.checkedCount,
         durability: this.#durability.checkedCount,
         promises: this.promises.acceptedCount,

@@ -6,6 +6,7 @@ import { type FinalEvent, type KnownPowers, type Report, thresholdsOfModel } fro
 interface Voters {
   readonly from: Height
   readonly number: number
+  readonly protocol: number
   readonly powers: readonly number[]
   readonly keys: readonly PublicKey[]
   readonly limits: ProtocolLimits
@@ -21,11 +22,12 @@ export class SetTracker implements KnownPowers {
   constructor(genesis: Genesis, report: Report) {
     this.#genesis = genesis
     this.#report = report
-    const { validators, limits, eraBlocks = 0 } = genesis
+    const { validators, limits, protocol = 1, eraBlocks = 0 } = genesis
     this.#sets = [
       {
         from: 1,
         number: 0,
+        protocol,
         powers: validators.map(({ power }) => power),
         keys: validators.map(({ votingKey }) => votingKey),
         limits,
@@ -61,13 +63,17 @@ export class SetTracker implements KnownPowers {
     return this.#at(height)
   }
 
+  rulesAt(height: Height): Pick<Voters, 'protocol' | 'eraBlocks' | 'firstEra'> {
+    return this.#at(height)
+  }
+
   /** Call with each final block, in order. Its change request takes effect two heights later. */
   onBlock({ height, messages }: Pick<FinalEvent, 'height' | 'messages'>): void {
     for (const { message } of messages) {
       if (message.namespace !== validatorsNamespace) continue
       const change = setChangeOfMessage(message)
       if (!change.ok) continue
-      const { number, validators, limits, eraBlocks } = change.value.request
+      const { number, protocol, validators, limits, eraBlocks } = change.value.request
       const last = this.#sets.at(-1) ?? this.#sets[0]
       const before = last.number
       if (number !== before + 1)
@@ -78,6 +84,7 @@ export class SetTracker implements KnownPowers {
       this.#sets.push({
         from: height + 2,
         number,
+        protocol,
         powers: validators.map(({ power }) => power),
         keys: validators.map(({ votingKey }) => votingKey),
         limits,

@@ -1,5 +1,5 @@
 // A combined scenario transforms an ordinary one to target a rare combination of features.
-import { newestProtocol } from '../node.ts'
+import { defaultProtocol } from '../../codec/index.ts'
 import type { Fault, Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 
@@ -22,6 +22,6 @@ export function enableEras(
   eraBlocks: number,
 ): Pick<Scenario, 'plannedChanges' | 'genesisRules'> {
   return genesisRules?.eraBlocks === undefined
-    ? { plannedChanges: [{ atMs: 100, powers: [...powers, 0], protocol: newestProtocol, eraBlocks }] }
+    ? { plannedChanges: [{ atMs: 100, powers: [...powers, 0], protocol: defaultProtocol, eraBlocks }] }
     : { plannedChanges: [], genesisRules: { ...genesisRules, eraBlocks } }
 }

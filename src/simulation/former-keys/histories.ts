@@ -1,9 +1,9 @@
 // The real history of a long-range attack, and the forgeries that the keys of its former validators allow.
-import { type FinalBlock, isListable } from '../../codec/index.ts'
+import { defaultProtocol, type FinalBlock, isListable } from '../../codec/index.ts'
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { Batch, Checkpoint, Height, SetPlan, ValidatorSet } from '../../types/index.ts'
 import { validatorsOf } from '../genesis.ts'
-import { newestProtocol, type SimulatedNode } from '../node.ts'
+import type { SimulatedNode } from '../node.ts'
 import { type DiskImage, emptyImage } from '../world/disk.ts'
 import type { Random } from '../world/random.ts'
 import { BlockWriter, type Holds, holdsQuorum, membersOf } from './block-writer.ts'
@@ -87,7 +87,8 @@ export async function realHistory(stage: Stage, first: readonly FinalBlock[]): P
 /** Often enables eras, short enough that a chain has several. */
 function planOf(set: ValidatorSet, powers: readonly number[], random: Random): SetPlan {
   const eras = set.eraBlocks === 0 && random.chance(0.3)
-  const rules = eras ? { protocol: newestProtocol, eraBlocks: random.pick([4, 7, 12]) } : {}
+  const protocol = Math.max(set.protocol, defaultProtocol)
+  const rules = eras ? { protocol, eraBlocks: random.pick([4, 7, 12]) } : {}
   return { ...set, ...rules, validators: validatorsOf(powers) }
 }
 

@@ -79,7 +79,7 @@ export function makeGenesisVectors(): readonly GenesisVector[] {
   add(false, 'a delay below the shortest', top({ ...synchronous, deltaMs: 249 }))
   add(false, 'a delay above the longest', top({ ...synchronous, deltaMs: 60_001 }))
   add(false, 'a commitment that the synchronous model does not hold', entries(1_601))
-  for (const protocol of [1, 2, 4, '3', true, null])
+  for (const protocol of [1, 2, 5, '3', true, null])
     add(false, `protocol ${JSON.stringify(protocol)}`, top({ protocol }))
   for (const eraBlocks of [0, 8_191, 2 ** 31, null])
     add(false, `eraBlocks ${eraBlocks}`, top({ protocol: 3, eraBlocks }))

@@ -237,7 +237,7 @@ test('wrong calls say what to do', async () => {
     [['propose', '--set', 'maxBlockBytes=4000000'], /maxBlockBytes: expected an integer from 128 to 3145728/],
     [['propose', '--set', 'maxBlockBytes=3000000', 'maxblockbytes=3000001'], /set more than once/],
     [['propose', '--set', 'maxBlockBytes=2097152'], /the request would change nothing/],
-    [['propose', '--set', 'protocol=4'], /this release supports only up to protocol 3/],
+    [['propose', '--set', 'protocol=5'], /this release supports only up to protocol 4/],
     [['propose', '--set', 'eraBlocks=8191'], /allowed range is 8192 to 2147483647/],
     [['propose', '--add', record(4)], /already a validator/],
     [['propose', '--add', `${record(4)}=0`], /a voting power from 1/],

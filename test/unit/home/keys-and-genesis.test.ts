@@ -214,7 +214,7 @@ test('a home whose keys are only some of a validator is refused', () => {
   })
 })
 
-test('a new genesis has the newest protocol, and can set eras and limits', () => {
+test('a new genesis has protocol 3, and can set eras and limits', () => {
   const options = { chainId: 'test', records: [recordFile(randomKeys(), 'a')], time }
   const withSet = (...wanted: [string, number][]) =>
     makeGenesis({ ...options, ...genesisParameters(wanted.map(([name, value]) => ({ name, value }))) })
@@ -235,12 +235,13 @@ test('a new genesis has the newest protocol, and can set eras and limits', () =>
     [3, 0, 1e6],
   ])
   assert.equal(new Set(all.map(({ hash }) => hash)).size, 4)
+  assert.equal(withSet(['protocol', 4]).protocol, 4)
   assert.doesNotMatch(genesisToJson(all[1]), /protocol/)
-  for (const protocol of [0, 2, 4]) assert.throws(() => withSet(['protocol', protocol]), /protocol: /)
+  for (const protocol of [0, 2, 5]) assert.throws(() => withSet(['protocol', protocol]), /protocol: /)
   assert.throws(() => withSet(['protocol', 1], ['eraBlocks', 8_192]), /eraBlocks: /)
   assert.throws(() => withSet(['eraBlocks', 8_191]), /eraBlocks: .*8192/)
   assert.throws(() => withSet(['maxBlockBytes', 1_000]), /maxBlockBytes: /)
   assert.throws(() => makeGenesis({ ...options, faultModel: 'synchronous', eraBlocks: 8_192 }), /has no eras/)
-  const newer = genesisToJson({ ...all[0], protocol: 4 })
-  assert.throws(() => readGenesisText(newer, 'g.json'), /protocol 4.*release/)
+  const newer = genesisToJson({ ...all[0], protocol: 5 })
+  assert.throws(() => readGenesisText(newer, 'g.json'), /protocol 5.*release/)
 })

@@ -24,7 +24,7 @@ const heights = Array.from({ length: heightMax - firstKept + 1 }, (_, at) => fir
 async function everyKind(disk: MemoryStore): Promise<ChainBuilder> {
   const chain = await ChainBuilder.create({ store: disk, partMessages })
   await chain.addBlock({ messages: [chain.evidenceMessage(3)] })
-  await chain.addBlock({ messages: [powerChange(chain, [2, 1, 1, 1], { protocol: 2, eraBlocks: 80 })] })
+  await chain.addBlock({ messages: [powerChange(chain, [2, 1, 1, 1], { protocol: 4, eraBlocks: 80 })] })
   await chain.addBlocksUpTo(firstKept + 1)
   const doubled = aMessage('doubled')
   const reserved = aMessage('reserved', { namespace: 'diseq/other' })
@@ -83,6 +83,7 @@ function questionsTo(store: ChainStore): Record<string, () => unknown> {
     'checked messages': () => Promise.all(places.map((place) => place && store.checkedMessageAt(place))),
     refusals: () => messageIds.map((id) => store.refusalOf(id)),
     convictions: () => store.readConvictions(),
+    summaries: () => [0, 1].map((level) => store.readSummary(16, level)),
     sets: () => store.readSets(),
     links: () => store.readSetLinks(0),
     pool: () => store.loadPool(),
@@ -155,7 +156,8 @@ async function afterChange(key: Uint8Array, value: Uint8Array | undefined, where
       await Array.fromAsync(store.scrub())
       if (placeOf(key) !== 'indexPage') assert.deepEqual(disk.get(key), wholeOf(key), `repair of ${where}`)
     }
-    const isSealed = /evidence|refusal/
+    // The replica repairs summaries: full/cpu/summaries.test.ts.
+    const isSealed = /evidence|refusal|summaries/
     for (const name of damaged) {
       if (lost.length > 0 || isSealed.test(name)) continue
       assert.deepEqual(
