@@ -168,7 +168,7 @@ export function restoreState({
     throw new RangeError(`${recent.length} blocks are too few to resume after block ${last.header.height}`)
   }
   const { height, time, stateRoot } = last.header
-  // At the boundary between two eras (epochs), the previous era's trie may no longer be available.
+  // At the boundary between two eras, the previous era's trie may no longer be available.
   const isBetween = trie.hash === null && beginsEra(sets.set, height + 1)
   if (stateRootOf(trie) !== stateRoot && !isBetween)
     throw new RangeError(`block ${height} has a different trie root`)

@@ -76,7 +76,7 @@ export type Input =
   | { readonly kind: 'timer'; readonly timer: Timer }
   /** Synchronous model: answers `wake`. */
   | { readonly kind: 'woken' }
-  /** Synchronous model, A1: the node considers itself away (offline). */
+  /** Synchronous model, A1: the node considers itself away. */
   | { readonly kind: 'away' }
   /** Synchronous model, A1: the node is back online and has requested its peers' state for the height. */
   | { readonly kind: 'back' }

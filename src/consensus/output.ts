@@ -58,7 +58,7 @@ export type Output =
   | { readonly kind: 'evidence'; readonly pair: readonly [Statement, Statement] }
   /** Schedules a `woken` input for this time on the monotonic clock. Replaces the previous request. */
   | { readonly kind: 'wake'; readonly atMs: number }
-  /** A1: the core considers itself away (offline) until it receives a `back` input. */
+  /** A1: the core considers itself away until it receives a `back` input. */
   | { readonly kind: 'away'; readonly reason: 'late-timer' | 'far-behind' | 'height-restarted' }
   /** X1: two blocks are final at one height, which violates the fault model. */
   | { readonly kind: 'fork'; readonly finalizations: readonly [Finalization, Finalization] }

@@ -1,6 +1,6 @@
 // Index of live messages: the messages in the mempool that the next block could include. A batch stays in the pool as
 // long as it has a live message. A message dies in all batches at once when it is in the chain or invalid. Expiry
-// applies to each batch's copy separately, because on a chain with eras (epochs) a renewed copy outlives the original.
+// applies to each batch's copy separately, because on a chain with eras a renewed copy outlives the original.
 // If the renewed copy kept the original's batch alive, blocks would fill up with expired batches, which are the oldest.
 // Memory is bounded because each index entry counts towards its batch's size in the pool's quotas (`Shares`).
 import { isTrailer } from '../codec/index.ts'

@@ -1,4 +1,4 @@
-// Peer-to-peer networking: exchanges frames (batches, votes, proposals and so on) by gossip, direct streams and
+// Peer-to-peer networking: exchanges frames by gossip, direct streams and
 // requests. Only verified frames reach the node.
 
 export { NetworkError, type NetworkErrorCode, type NetworkFailure, networkErrorCode } from './errors.ts'

@@ -1,4 +1,4 @@
-// Adapters between the network and the replica (the component that runs consensus and keeps the chain). Each adapter
+// Adapters between the network and the replica. Each adapter
 // implements the interface that one side needs from the other.
 import type { Network, NetworkHandler, VerifiedFrame } from '../network/index.ts'
 import type { Replica, ValidatorSets } from '../replica/index.ts'

@@ -127,7 +127,7 @@ class Node implements RunningNode {
     this.#parts.add(watch(addresses.httpAddress))
   }
 
-  /** Starts the replica (which runs consensus), the network, follower announcements and history maintenance. */
+  /** Starts the replica, the network, follower announcements and history maintenance. */
   async #startAll(home: OpenHome, { network, replica, trie, synchrony }: OpenChain): Promise<void> {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts

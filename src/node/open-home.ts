@@ -100,7 +100,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   }
 }
 
-/** Opens the keys and the signing record (double-sign protection), or connects to the remote signer that holds them. */
+/** Opens the keys and the signing record, or connects to the remote signer that holds them. */
 function openRole(
   { home, config, log, metrics, parts }: NodeContext,
   { path, ...known }: Pick<OpenHome, 'localIdentity' | 'store' | 'sets'> & { readonly path: string },

@@ -52,7 +52,7 @@ export interface ReplicaOptions {
   readonly oldBlocks?: OldBlocks | undefined
   /** Pre-verifies parts of a block during block sync. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead']
-  /** Minimum length of an era (an epoch), in blocks; defaults to the production minimum. */
+  /** Minimum length of an era, in blocks; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
   readonly clock: Clock
   readonly log: Log

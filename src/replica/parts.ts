@@ -196,7 +196,7 @@ function createBlockParts(
   return { fetcher, handover, missing, work }
 }
 
-/** Third stage: peers report their heights, and send the frames (protocol messages) and blocks that this node lacks. */
+/** Third stage: peers report their heights, and send the frames and blocks that this node lacks. */
 function createPeerParts(
   options: ReplicaOptions,
   parts: CommonParts & PoolParts & BlockParts,

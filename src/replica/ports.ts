@@ -41,7 +41,7 @@ export interface ConnectedPeer {
 
 /** The network. `Names` are the request kinds that the user of this interface sends. */
 export interface Transport<Names extends RequestName = RequestName> {
-  /** Broadcasts a frame (a protocol message), best effort: it may be delayed or lost.
+  /** Broadcasts a frame, best effort: it may be delayed or lost.
    *  @param withinMs how long the frame may wait to share a packet with the next frame. */
   publish(frame: Frame, withinMs?: number): void
   peers(): readonly ConnectedPeer[]

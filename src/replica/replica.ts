@@ -98,7 +98,7 @@ export class Replica {
   }
 
   /** This node's validator index at the next height; undefined if it is not a validator there. A validator may still be
-   *  barred from signing by its signing record (double-sign protection). */
+   *  barred from signing by its signing record. */
   get validator(): ValidatorIndex | undefined {
     return this.sets.voterAt(this.head.state.height + 1, this.#options.keys.votingKey)
   }
@@ -157,7 +157,7 @@ export class Replica {
     return this.#parts.recovery
   }
 
-  /** Whether this validator is withholding its pool commitment (its signed list of pending batches) because it has lost
+  /** Whether this validator is withholding its pool commitment because it has lost
    *  some of the listed batches (protocol D11). */
   get lacksOwnBatches(): boolean {
     return this.#parts.lost?.isHeldBack === true

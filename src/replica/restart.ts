@@ -116,7 +116,7 @@ interface SavedHeight {
 }
 
 /** Loads a height's saved frames and this validator's signatures at that height. The result also has this validator's
- *  pool commitments (signed lists of batches): one signed in advance for the next height, and those whose batches peers
+ *  pool commitments: one signed in advance for the next height, and those whose batches peers
  *  may still request. */
 export async function loadHeight(
   options: HeightSources & { readonly store: ChainStore },

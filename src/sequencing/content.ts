@@ -46,7 +46,7 @@ const minBatchBytes = batchOverheadBytes + minMessageBytes
 /** Returns the content of block `height`, or the batches needed to determine it.
  *  @param ordered result of `orderBatches`.
  *  @param batchOf returns the batch if this node has it and it is valid.
- *  @param eras the length and start of the chain's eras (epochs), as recorded in the block's validator set. */
+ *  @param eras the length and start of the chain's eras, as recorded in the block's validator set. */
 export function selectContent({
   ordered,
   batchOf,

@@ -1,4 +1,4 @@
-// Era (epoch) arithmetic and message expiry. Eras are consecutive block ranges of equal length. The validator set
+// Era arithmetic and message expiry. Eras are consecutive block ranges of equal length. The validator set
 // records the era plan: that length and the first era's start, which never change once chosen. Messages expire within
 // one era, so deduplication needs no older history.
 import { isReserved } from '../codec/index.ts'

@@ -2,7 +2,7 @@
 import { eraBlocksBounds, limitNames } from '../codec/index.ts'
 import type { SetPlan, ValidatorSet } from '../types/index.ts'
 
-/** The protocol version that introduces eras (epochs). */
+/** The protocol version that introduces eras. */
 export const protocolOfEras = 2
 const [shortestEra, longestEra] = eraBlocksBounds
 

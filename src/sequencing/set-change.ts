@@ -147,7 +147,7 @@ function checkReady(
   { request, ready }: SetChange,
   { set, height, time, blockIdAt }: ChangeContext,
 ): string | undefined {
-  // On a chain with eras (epochs), blocks older than one era may have been pruned.
+  // On a chain with eras, blocks older than one era may have been pruned.
   const window = set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)
   for (const word of ready) {
     const isRecent = word.height < height && word.height >= height - window && word.height >= 1

@@ -23,7 +23,7 @@ export function nextSet({
   readonly sha256: Sha256
 }): ValidatorSet {
   const request = requestIn(messages)
-  // Until the first change request, the genesis set stays as it is, except on a chain with eras (epochs). There every
+  // Until the first change request, the genesis set stays as it is, except on a chain with eras. There every
   // set lists the convicted validators, because a node that joins by state sync has no other source for them.
   if (request === undefined && current.number === 0 && current.eraBlocks === 0) return current
   const indexes = [...convicted].sort((a, b) => a - b)

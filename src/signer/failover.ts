@@ -1,4 +1,4 @@
-// Active/standby failover among a validator's nodes. The signing record (the signer's log of what it has signed)
+// Active/standby failover among a validator's nodes. The signing record
 // prevents double-signing without any help from this file. But if two nodes alternated at random, the validator's pool
 // commitments would switch between two different mempools. So one node is active, and a standby's requests wait
 // briefly. Usually the active node requests the same statement in the meantime, and both nodes get that signature. If

@@ -6,7 +6,7 @@ import { type Client, SignerService, type SignerServiceOptions } from './service
 import { readLines, readMethodCall, writeLine } from './wire.ts'
 
 export interface SignerServerOptions extends SignerServiceOptions {
-  /** Called when a write to the signing record (double-sign protection) fails. The process must stop. */
+  /** Called when a write to the signing record fails. The process must stop. */
   readonly onFatal: (error: unknown) => void
 }
 

@@ -45,7 +45,7 @@ export interface SequencedBlock {
   readonly final: FinalBlock
   /** Messages excluded from the sequence (duplicate, expired, invalid), sorted by batch, then message. */
   readonly skipped: readonly SkippedMessage[]
-  /** Whether to store the block's batch and message ids separately. A chain with eras (epochs) retains these ids after
+  /** Whether to store the block's batch and message ids separately. A chain with eras retains these ids after
    *  the block is pruned. */
   readonly keepsIds?: boolean
 }

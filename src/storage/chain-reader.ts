@@ -431,7 +431,7 @@ export class ChainReader {
 }
 
 /** Whether the batch index shows that a batch does not belong to the block at `height`. A `batchHeight` above `height`
- *  proves nothing: in a chain with eras (epochs), a later block may include the same batch again once the batch's
+ *  proves nothing: in a chain with eras, a later block may include the same batch again once the batch's
  *  messages have expired. */
 function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height

@@ -292,7 +292,7 @@ export class ChainStore extends RepairingChain {
     return pending.sort((a, b) => a.receivedAt - b.receivedAt || (a.batch.id < b.batch.id ? -1 : 1))
   }
 
-  /** Saved consensus frames (votes, proposals and so on) at or above `height`. */
+  /** Saved consensus frames at or above `height`. */
   async loadFrames(height: Height): Promise<HeightFrame[]> {
     const frames: HeightFrame[] = []
     for await (const [key, value] of this.store.iterate(allOf('frame'))) {

@@ -1,7 +1,7 @@
 // Storage errors. Callers branch on `code`; the message is for humans.
 
 export type StorageCode =
-  /** Another process has this home (the node's directory) open. */
+  /** Another process has this home open. */
   | 'home-locked'
   /** Stored data differs from what was written, is missing, or the disk cannot read it. */
   | 'corrupted'
@@ -17,7 +17,7 @@ export type StorageCode =
   | 'format-too-old'
   /** The home belongs to another network. */
   | 'other-genesis'
-  /** The signing record (the log of this validator's signatures) belongs to another network or another voting key. */
+  /** The signing record belongs to another network or another voting key. */
   | 'record-of-another'
   /** The signing record is corrupt in a way that a crash cannot explain. */
   | 'record-corrupted'

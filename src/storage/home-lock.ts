@@ -1,4 +1,4 @@
-// Restricts a home (a node's directory) to one process, because two processes would sign with the same key. The lock is
+// Restricts a home to one process, because two processes would sign with the same key. The lock is
 // LevelDB's own lock on the LOCK file in the database directory. It is an fcntl lock, so it is released when the
 // process exits and never goes stale. Programs that modify other parts of a home, such as the signing record, open the
 // database first to hold the lock.

@@ -26,7 +26,7 @@ export const kinds = {
   spans: 0x13,
   /** height u64 → each skipped message: batch u16 · message u32. */
   skipped: 0x14,
-  /** height u64 → the block's batch and message ids (`encodeBlockIds`), in a chain with eras (epochs). Retained for a
+  /** height u64 → the block's batch and message ids (`encodeBlockIds`), in a chain with eras. Retained for a
    *  while after the block is pruned. */
   blockIds: 0x15,
   /** height u64 · level u8 → a record of the namespace summaries that the block closes (src/chain/summaries.ts): its

@@ -87,7 +87,7 @@ export function decodeVersion(bytes: Uint8Array): number {
   return read('format version', bytes, (reader) => reader.u32())
 }
 
-/** A message's positions in database formats 5 to 7, newest first. In a chain with eras (epochs), a message can occur
+/** A message's positions in database formats 5 to 7, newest first. In a chain with eras, a message can occur
  *  more than once. */
 export function decodeMessagePositions(bytes: Uint8Array): MessagePosition[] {
   const length = Math.max(1, Math.floor(bytes.length / messagePositionBytes))

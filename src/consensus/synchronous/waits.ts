@@ -32,7 +32,7 @@ export function resetHeightTimes({ heardFrom, synchrony }: SynchronousCore): voi
   if (synchrony.begunMs.length > heightsBehind + 1) synchrony.begunMs.shift()
 }
 
-/** A1: the validator marks itself away (offline). */
+/** A1: the validator marks itself away. */
 export function goOffline(synchrony: Synchrony): void {
   synchrony.presentFromMs = Number.POSITIVE_INFINITY
 }

@@ -1,4 +1,4 @@
-// A frame (a batch, vote, proposal and so on) as it arrives from a peer, and what each channel may carry (protocol §4).
+// A frame as it arrives from a peer, and what each channel may carry (protocol §4).
 import type { Account } from '../../accounts/index.ts'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'

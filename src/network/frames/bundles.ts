@@ -1,4 +1,4 @@
-// Bundles several frames (batches, votes, proposals and so on) into one gossip message. A message of any size costs the
+// Bundles several frames into one gossip message. A message of any size costs the
 // sender, every receiver and every forwarder about 0.2 ms each (measured), so gossip buffers frames briefly. The delay
 // is cheap, because validators usually have the frames from direct streams already. Receivers validate each frame
 // separately.

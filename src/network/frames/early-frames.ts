@@ -1,4 +1,4 @@
-// Buffers validators' frames (votes, proposals and so on) that arrive just beyond the window of heights that the node
+// Buffers validators' frames that arrive just beyond the window of heights that the node
 // accepts. A distant node in block sync receives the votes on the next block before it has the previous block. Without
 // those votes, the node would have to fetch the next block too, and would never resume voting.
 import type { Height, PeerId } from '../../types/index.ts'

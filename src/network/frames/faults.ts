@@ -1,4 +1,4 @@
-// Reasons for rejecting a peer's frame (a batch, vote, proposal and so on), and helpers that build them for the
+// Reasons for rejecting a peer's frame, and helpers that build them for the
 // verifier.
 import type { Block, Height, Proposal, ValidatorIndex } from '../../types/index.ts'
 

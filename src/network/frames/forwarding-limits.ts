@@ -1,4 +1,4 @@
-// Limits how many versions of each statement (a vote, proposal, pool commitment or certificate) are forwarded at the
+// Limits how many versions of each statement are forwarded at the
 // current heights. A Byzantine validator can sign any number of versions. Anyone can also rebuild a certificate with
 // other signers, or a proposal with other certificates. Honest nodes would verify and forward every version. So only a
 // few versions of each statement are accepted, enough to prove equivocation. The node can still request a statement

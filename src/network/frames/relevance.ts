@@ -1,4 +1,4 @@
-// Step 5 of admission.ts: decides whether a peer's decoded frame (a batch, vote, proposal and so on) is worth
+// Step 5 of admission.ts: decides whether a peer's decoded frame is worth
 // verifying. This is the only step that depends on the state of consensus, which it reads from the `HeightWindow`: the
 // heights and views that the node accepts.
 import { type Frame, heightOf, heightsAhead } from '../../codec/index.ts'

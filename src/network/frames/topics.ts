@@ -1,5 +1,5 @@
 // The gossip topics (protocol §4). Each topic is one row of the table below, from which subscriptions, queues, size
-// limits and the routing of frames (batches, votes, proposals and so on) are derived.
+// limits and the routing of frames are derived.
 import {
   commitmentEntryBytes,
   decodingLimits,

@@ -1,4 +1,4 @@
-// Verification of frames (the batches, votes, proposals and so on that peers send). This is the only file that turns
+// Verification of frames. This is the only file that turns
 // bytes into `Verified<…>` (protocol §4). Given genesis and a height's validators, it checks that a frame is
 // well-formed and that all its signatures are valid. Checks that need the chain are left to consensus: the view's
 // leader, the block's content, and whether a proposal carries all the certificates that justify it.

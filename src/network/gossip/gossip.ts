@@ -1,4 +1,4 @@
-// Publishes and receives frames (batches, votes, proposals and so on) over gossipsub, best effort (protocol §4).
+// Publishes and receives frames over gossipsub, best effort (protocol §4).
 // admission.ts validates frames before gossipsub forwards them. Outgoing frames wait in a bounded queue with
 // backpressure, because gossipsub itself accepts everything and buffers without limit.
 import { type GossipSub, TopicValidatorResult } from '@libp2p/gossipsub'

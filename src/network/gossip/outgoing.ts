@@ -1,4 +1,4 @@
-// Routes outgoing frames (batches, votes, proposals and so on): decides which go directly to validators and which by
+// Routes outgoing frames: decides which go directly to validators and which by
 // gossip, and how long gossip may buffer them. Best effort: frames that do not fit in the queues are dropped and
 // counted.
 import { encodeFrame, type Frame } from '../../codec/index.ts'

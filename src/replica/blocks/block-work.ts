@@ -48,8 +48,8 @@ export interface BlockWorkOptions {
   readonly log: Log
   /** This node's validator index at a height; undefined if it does not sign there. */
   readonly selfAt: (height: Height) => ValidatorIndex | undefined
-  /** Provides the timeout of a height's first view (round). A leader waits half that time for missing batches, and then
-   *  omits a pool commitment (a validator's signed list of batches) that lists them. */
+  /** Provides the timeout of a height's first view. A leader waits half that time for missing batches, and then
+   *  omits a pool commitment that lists them. */
   readonly timers: { readonly firstViewMs: number }
   /** Called when the block is durable, before any other work of the next height. */
   readonly onFinal: (event: FinalEvent) => void

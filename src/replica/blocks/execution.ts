@@ -70,7 +70,7 @@ export interface ExecutionOptions {
   /** Returns true only for a message that is known not to be in the chain, such as a pending one. If omitted, every
    *  message is looked up. */
   readonly isPending?: (id: MessageId) => boolean
-  /** Minimum length of an era (an epoch), in blocks; defaults to the production minimum. */
+  /** Minimum length of an era, in blocks; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
 }
 

@@ -15,7 +15,7 @@ import type { Height } from '../../types/index.ts'
 
 /** Rolls a store's trie back to its last complete checkpoint, removing the pages of any unfinished checkpoint. If the
  *  complete checkpoint lacks pages, removes all pages. `loadChain` then rebuilds the trie from all blocks or, on a
- *  chain with eras (epochs), from the last era's blocks.
+ *  chain with eras, from the last era's blocks.
  *  @param onMissing called if pages are missing. */
 export async function prepareTrie(store: ChainStore, onMissing: () => void = () => undefined): Promise<void> {
   const checkpoint = store.readTrieCheckpoint()

@@ -1,5 +1,5 @@
 // Prunes old blocks in the background (protocol §3.9), resuming where the last run stopped. Used with the setting
-// `history: eras`, under which a node keeps only the most recent eras (epochs).
+// `history: eras`, under which a node keeps only the most recent eras.
 import { keptAt } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Clock, Log } from '../ports.ts'

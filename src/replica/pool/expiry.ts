@@ -1,4 +1,4 @@
-// Message expiry. On a chain with eras (epochs), every message has a last height, after which no block may include it.
+// Message expiry. On a chain with eras, every message has a last height, after which no block may include it.
 // The node that accepts the message from a client assigns that height (protocol §3.9, E6).
 import { type EraPlan, isReserved } from '../../sequencing/index.ts'
 import type { Height, Message } from '../../types/index.ts'

@@ -1,4 +1,4 @@
-// On a chain with eras (epochs), every message has a last height, after which it expires. The lease is the last height
+// On a chain with eras, every message has a last height, after which it expires. The lease is the last height
 // that this node assigns to its clients' messages (protocol E6). All of the node's pending messages share one lease, so
 // that no message can outlive an earlier message and overtake it.
 import type { Mempool } from '../../mempool/index.ts'

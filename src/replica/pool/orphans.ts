@@ -1,6 +1,6 @@
 // The orphan pool: batches that arrived before a predecessor (protocol O2) or while the mempool was full. A batch's
 // predecessors are the batches from the same author that must be ordered before it. Orphans wait outside the mempool,
-// so this validator does not list them in a pool commitment (its signed list of pending batches), and they trigger no
+// so this validator does not list them in a pool commitment, and they trigger no
 // block. A predecessor that never arrives costs only space in this bounded buffer, and a peer retransmits an evicted
 // orphan later (K4). This file decides when to retry an orphan; pool-admission.ts performs the retry.
 import { BoundedMap } from '../../util/bounded-map.ts'

@@ -1,4 +1,4 @@
-// Lease renewal (protocol E6). On a chain with eras (epochs), every message has a last height, after which it expires.
+// Lease renewal (protocol E6). On a chain with eras, every message has a last height, after which it expires.
 // This node assigns its clients' messages one shared last height, the lease, and extends it here before it passes.
 // Without renewal, a message could expire although its client set no expiry: a lagging or partitioned node assigns last
 // heights that the chain may already have passed.

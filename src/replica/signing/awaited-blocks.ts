@@ -1,4 +1,4 @@
-// A validator that lost its signing record (the file of its latest signatures) may have to wait for a later height
+// A validator that lost its signing record may have to wait for a later height
 // before it signs again (protocol D7). The other validators then produce the intervening blocks immediately, even if
 // empty, so that the wait does not depend on traffic.
 import type { PeerStatus } from '../../codec/index.ts'

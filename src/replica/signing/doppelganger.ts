@@ -1,5 +1,5 @@
 // Doppelganger detection, a part of double-sign protection: notices when another process signs with this validator's
-// key. It looks for the key's signatures in every frame (protocol message) and block that arrives, including those
+// key. It looks for the key's signatures in every frame and block that arrives, including those
 // inside certificates, a block's pool commitments, and evidence.
 import { encodeProposalBody, encodeVoteBody, type Frame } from '../../codec/index.ts'
 import { evidenceNamespace, evidenceOfMessage } from '../../sequencing/index.ts'

@@ -1,4 +1,4 @@
-// Converts this validator's statements (votes, proposals and pool commitments) between their unsigned, signed and
+// Converts this validator's statements between their unsigned, signed and
 // recorded forms.
 import {
   decodePoolCommitment,

@@ -1,4 +1,4 @@
-// Signs this validator's statements (votes, proposals and pool commitments) through the signing record, a file of its
+// Signs this validator's statements through the signing record, a file of its
 // latest signatures that enforces double-sign protection (protocol D3). A node that is not a validator, or whose record
 // cannot be trusted, signs nothing and only follows. Signing also halts if a signature by this key arrives that is not
 // in the record, because another process is then using the key (protocol D4).
@@ -130,7 +130,7 @@ export class Signing {
     return Math.max(this.#record.first, this.#sets.provenFrom)
   }
 
-  /** Examines a verified frame (a protocol message) from any channel. */
+  /** Examines a verified frame from any channel. */
   notice(frame: Frame): void {
     this.#watch.notice(frame)
   }

@@ -1,4 +1,4 @@
-// The state sync download: joins a chain at its newest era (epoch), without the history before it (protocol §3.9). It
+// The state sync download: joins a chain at its newest era, without the history before it (protocol §3.9). It
 // fetches three things from peers:
 // - the validator set changes, each proven by the previous set. They must agree with the node's anchor (anchor.ts);
 // - the last block before the era: an ancestor of the anchor, or else finalized by the validators of its height;

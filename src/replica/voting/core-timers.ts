@@ -1,6 +1,6 @@
 // Consensus timers for the current height (protocol V9): computes each timeout and cancels all timers when the height
 // ends. The consensus core decides which timers to start (consensus/timers.ts, proposing.ts) and what happens when they
-// fire. view-pace.ts computes the timeout of the height's first view (round).
+// fire. view-pace.ts computes the timeout of the height's first view.
 import type { Timer } from '../../consensus/index.ts'
 import type { Clock, Inputs } from '../ports.ts'
 import { ViewPace } from './view-pace.ts'

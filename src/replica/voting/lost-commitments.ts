@@ -1,4 +1,4 @@
-// Withholds this validator's pool commitment (its signed list of pending batches) if the listed batches were lost with
+// Withholds this validator's pool commitment if the listed batches were lost with
 // the database. No leader could build a block from such a commitment (protocol D11). If no peer turns out to have the
 // commitment or the batches, the validator discards the commitment from its signing record and signs a new one.
 import type { ChainState } from '../../chain/index.ts'

@@ -34,7 +34,7 @@ export interface OutputsOptions {
   readonly store: Pick<ChainStore, 'noteSigningNumber'>
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'execute' | 'batchesOf' | 'build' | 'appendFinal'>
-  /** Asks peers for the current height's blocks and frames (protocol messages) that this node lacks. */
+  /** Asks peers for the current height's blocks and frames that this node lacks. */
   readonly gossipRepair: {
     fetchBlock(blockId: BlockId, holders: readonly ValidatorIndex[]): void
     /** Schedules a request for the missing frames. The request also pushes this node's own frames. */

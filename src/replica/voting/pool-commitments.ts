@@ -4,7 +4,7 @@
 //
 // Commitments are deliberately not throttled. A 40 ms minimum interval would save a quarter of the CPU time at 1,000
 // messages/s, but add 6 to 9 ms of latency. Nor do commitments list fewer bytes as the chain grows. That would avoid
-// views (rounds) that time out, but the smaller blocks would cost as much as those views do.
+// views that time out, but the smaller blocks would cost as much as those views do.
 import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -69,7 +69,7 @@ export class PoolCommitments {
     const isEarly = assuming === undefined && height > head.state.height + 1
     const leaving = this.#leavingWith(assuming)
     if (leaving === undefined) return undefined
-    // Just before the chain raises its limits or enables eras (epochs), the pool may hold batches that are not valid
+    // Just before the chain raises its limits or enables eras, the pool may hold batches that are not valid
     // until that change.
     const pool = [...(isEarly ? [] : mempool.inOrder())].filter(
       ({ batch, isWithheld }) => !isWithheld && (rules === sets.newest || isListable(rules.set, batch)),

@@ -1,4 +1,4 @@
-// Creates and caches this validator's VRF proofs as leader (protocol §3.5). One proof serves every view (round) of a
+// Creates and caches this validator's VRF proofs as leader (protocol §3.5). One proof serves every view of a
 // height.
 import type { HeightContext } from '../../consensus/index.ts'
 import { vrfInput } from '../../crypto/native/index.ts'

@@ -1,4 +1,4 @@
-// Converts the header of a signing record (the log of a validator's signatures) from a version before 3. Such a record
+// Converts the header of a signing record from a version before 3. Such a record
 // kept one height's votes and two pool commitments. High-water marks stood in for the signatures that it had pruned.
 import type { Height } from '../../types/index.ts'
 import type { Gap, RecordedSignature, SigningHalt } from './double-sign-protection.ts'

@@ -1,4 +1,4 @@
-// Text format of the signing record (the log of a validator's signatures), for its file and for export. The file has a
+// Text format of the signing record, for its file and for export. The file has a
 // header line and one line per signature: a JSON object, a space, a checksum. The header's `kept` field says how many
 // signatures were written atomically with the header. The rest were appended, with consecutive numbers. So a crash can
 // only truncate the appended lines, possibly in mid-line.
