@@ -12,7 +12,7 @@ const compressions = /^\s*(x-)?(gzip|deflate|br|zstd|compress)\b/i
 /** Maximum length of a client's header value quoted in an error message. */
 const shownLength = 100
 
-/** Normalizes each request's Content-Type to one that its route declares, or rejects the request before reading the
+/** Normalizes each request's Content-Type to one that its route declares, or refuses the request before reading the
  *  body. */
 export function nameBodyTypes(scope: FastifyInstance): void {
   scope.addHook('onRequest', (request, _reply, done) => {

@@ -172,7 +172,7 @@ export async function* linesOf(chunks: AsyncIterable<Buffer>, maxLineBytes: numb
   if (last.length > 0) yield last
 }
 
-/** Parses JSON. Rejects invalid UTF-8, because substituting characters would change the client's data. */
+/** Parses JSON. Refuses invalid UTF-8, because substituting characters would change the client's data. */
 export function parseJson(bytes: Buffer, name: string): unknown {
   if (isBlank(bytes)) throw new ApiError('invalid-json', `${name} is empty.`)
   if (!isUtf8(bytes)) throw new ApiError('invalid-json', `${name} is not valid JSON: invalid UTF-8.`)

@@ -1,5 +1,5 @@
 // Handles `Expect: 100-continue`. The server sends 100 Continue only just before it reads the body, so a client that
-// is rejected for its path, content type or declared size never uploads it.
+// is refused for its path, content type or declared size never uploads it.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 
 const waiting = new WeakMap<IncomingMessage, ServerResponse>()

@@ -258,7 +258,7 @@ function nameClients(app: FastifyInstance, { trustProxy, onAdvice }: ApiOptions)
   })
 }
 
-/** Drains a rejected body, up to a timeout, so that the client can read the error. */
+/** Drains a refused body, up to a timeout, so that the client can read the error. */
 function dropRestOfBody(request: IncomingMessage, timeoutMs: number): void {
   if (request.complete) return
   request.resume()

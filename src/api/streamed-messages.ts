@@ -1,6 +1,6 @@
 // NDJSON submission (`application/x-ndjson`), one message per line. Lines are submitted in groups while the body is
-// still arriving, so only one group and the ids are in memory. If a line is rejected, earlier groups stay accepted and
-// the error lists their ids. A client that outpaces the chain gets backpressure instead of a rejection midway.
+// still arriving, so only one group and the ids are in memory. If a line is refused, earlier groups stay accepted and
+// the error lists their ids. A client that outpaces the chain gets backpressure instead of a refusal midway.
 import type { ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'

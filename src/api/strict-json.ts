@@ -1,5 +1,5 @@
 // A strict JSON parser for the original DISEQ's routes that matches serde: integers must be in plain form (120, not
-// 120.0 or 1.2e2), duplicate fields are rejected, unknown fields and trailing text are ignored, and a struct may be
+// 120.0 or 1.2e2), duplicate fields are refused, unknown fields and trailing text are ignored, and a struct may be
 // given as an array of its fields. `JSON.parse` cannot do this. It builds the value in one pass. Only unknown fields
 // can nest, and their depth is bounded.
 

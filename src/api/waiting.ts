@@ -35,7 +35,7 @@ export class Waits {
     }
   }
 
-  /** Aborts all waits and rejects new ones. */
+  /** Aborts all waits and refuses new ones. */
   close(): void {
     this.#isClosed = true
     for (const end of this.#open) end()

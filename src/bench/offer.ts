@@ -93,7 +93,7 @@ export class Offer {
       // At a fixed rate there is no backoff, because the point is then to measure overload.
       if (result.kind !== 'accepted' && rate === 'max') this.#pausedUntilMs = nowMs() + result.retryAfterMs
     } catch (error) {
-      // These messages were neither accepted nor rejected, so they do not count as missing.
+      // These messages were neither accepted nor refused, so they do not count as missing.
       onError(error)
       this.#pausedUntilMs = nowMs() + failurePauseMs
     } finally {

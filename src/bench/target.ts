@@ -9,7 +9,7 @@ export type SubmitResult =
   | { readonly kind: 'accepted' }
   /** No message was accepted. Retry after this delay. */
   | { readonly kind: 'refused'; readonly retryAfterMs: number }
-  /** Some messages were rejected; `refused` holds their indexes in the request. */
+  /** Some messages were refused; `refused` holds their indexes in the request. */
   | { readonly kind: 'partly'; readonly refused: ReadonlySet<number>; readonly retryAfterMs: number }
 
 export interface FinalMessages {

@@ -20,7 +20,7 @@ export interface BlobServerOptions {
   /** Maximum request size. */
   readonly maxBodyBytes: number
   readonly maxConnections: number
-  /** Allowed CORS origins; `*` for all. Others are rejected, since any web page could otherwise reach a node on its
+  /** Allowed CORS origins; `*` for all. Others are refused, since any web page could otherwise reach a node on its
    *  visitor's machine. */
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
@@ -192,7 +192,7 @@ export class BlobServer {
     }
   }
 
-  /** Reads the whole body even if it is rejected, because clients read the response only after sending it. */
+  /** Reads the whole body even if it is refused, because clients read the response only after sending it. */
   async #readBody(request: IncomingMessage): Promise<{ bytes: Buffer } | { refusal: RpcError; id: string }> {
     const { maxBodyBytes } = this.#options
     const refused = new LargeRequest()

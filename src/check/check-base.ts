@@ -8,7 +8,7 @@ import type { Network } from './check-chain.ts'
 
 /** Fills an empty store with the start of a stored chain.
  *  @returns the oldest retained heights of both; undefined if the chain starts at genesis, `halted` if its start is
- *  corrupt. */
+ *  damaged. */
 export async function rebuildBase({
   network,
   stored,

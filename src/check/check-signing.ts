@@ -17,7 +17,7 @@ interface SigningCheck {
   /** Path of the record's file. */
   readonly path: string
   readonly votingKey: PublicKey
-  /** The database's `readSigningNumber`; undefined if it is corrupt. */
+  /** The database's `readSigningNumber`; undefined if it is damaged. */
   readonly databaseNumber: number | undefined
 }
 

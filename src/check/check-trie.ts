@@ -4,7 +4,7 @@ import { ChainReader, type KeyValueStore, unlessDamaged } from '../storage/index
 import { auditTrie, extentOf, LocalStateTrie, TrieError, type TriePageSource } from '../trie/index.ts'
 import type { Genesis } from '../types/index.ts'
 
-/** A corrupt checkpoint is reported by the database audit, and treated as missing here. */
+/** A damaged checkpoint is reported by the database audit, and treated as missing here. */
 export async function checkTrie({
   stored,
   genesis,
@@ -34,7 +34,7 @@ export async function checkTrie({
     from: () => [],
   }
   const problems = compare(source, checkpoint, rebuilt)
-  // Suppress follow-on errors from a corrupt page.
+  // Suppress follow-on errors from a damaged page.
   if (!isDamaged) for (const problem of problems) onProblem(problem)
 }
 

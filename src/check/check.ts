@@ -52,13 +52,13 @@ interface CheckResult {
   readonly unreachedCheckpoint?: number
 }
 
-/** Enough to diagnose the corruption. A truncated database has a problem in every key. */
+/** Enough to diagnose the damage. A truncated database has a problem in every key. */
 const problemsMax = 100
 const progressEveryBlocks = 100
 
 /** Checks a home. Needs free disk space equal to the database's size, and memory for one block.
  *  @throws HomeError for a home without genesis or keys; StorageError if its node is running (`home-locked`), the disk
- *  fails, or the database has an older format or belongs to another network. Corruption is reported in the result, not
+ *  fails, or the database has an older format or belongs to another network. Damage is reported in the result, not
  *  thrown. */
 export async function checkHome({
   home,
@@ -154,7 +154,7 @@ class Problems {
     return rest === 0 ? this.#problems : [...this.#problems, `and ${rest} more problems`]
   }
 
-  /** Reports corruption that LevelDB itself detects as a problem. Nothing after it can be read. */
+  /** Reports damage that LevelDB itself detects as a problem. Nothing after it can be read. */
   async guard(action: () => Promise<void>): Promise<void> {
     try {
       await action()
@@ -228,7 +228,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
   }
 }
 
-/** Rejects another network's database. The stored genesis hash may merely be corrupt, so a mismatch counts only if
+/** Refuses another network's database. The stored genesis hash may merely be damaged, so a mismatch counts only if
  *  block 1 belongs to another network too, or if the stored chain starts after block 1.
  *  @throws StorageError `other-genesis`. */
 async function requireOwnChain(stored: KeyValueStore, { genesis, context }: Network): Promise<void> {
@@ -273,7 +273,7 @@ function firstFault<T>(items: readonly T[], faultOf: (item: T) => string | undef
   return undefined
 }
 
-/** Undefined if the number is corrupt, which the audit reports. */
+/** Undefined if the number is damaged, which the audit reports. */
 function signingNumberOf(stored: KeyValueStore): number | undefined {
   try {
     return readSigningNumber(stored)

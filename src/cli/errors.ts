@@ -18,7 +18,7 @@ interface Explanation {
   readonly line: string | undefined
 }
 
-/** Corruption of the database or its trie: missing data, or data that differs from what was written. */
+/** Damage of the database or its trie: missing data, or data that differs from what was written. */
 const damageCodes = ['corrupted', 'missing-page', 'bad-page', 'bad-checkpoint', 'missing-data']
 const damageHint =
   '; move the "database" directory (and nothing else) out of the home, then restart: the node will resync the chain'

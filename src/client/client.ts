@@ -93,7 +93,7 @@ export class Client {
   /** Yields every final block from `from` (default: the next one), exactly once and in order, until `signal` aborts.
    *  Fails over to another node if the connection ends or the node freezes. With `namespace`, yields only that
    *  namespace's messages and skips blocks without any.
-   *  @throws ClientError if a node rejects the request, none is reachable at the start, or their responses are
+   *  @throws ClientError if a node refuses the request, none is reachable at the start, or their responses are
    *  malformed; `other-chain` if a node is on a different chain. RangeError for an invalid option. */
   stream(options: FollowOptions = {}): AsyncGenerator<FollowedBlock> {
     return followBlocks(this.#http, options)

@@ -7,7 +7,7 @@ export type ClientErrorCode =
   | 'unreachable'
   /** No response within the timeout. */
   | 'timeout'
-  /** The node rejected the request, and retrying will not help (4xx). 401 and 403 concern the credentials. */
+  /** The node refused the request, and retrying will not help (4xx). 401 and 403 concern the credentials. */
   | 'refused'
   /** The node stayed full or not ready until the retries timed out (503, 429). */
   | 'busy'
@@ -53,7 +53,7 @@ export function isPruned(error: Pick<ClientError, 'status'>): boolean {
   return error.status === 410
 }
 
-/** Whether a node, or its proxy, rejected the client's credentials or rights. Another node may accept them. */
+/** Whether a node, or its proxy, refused the client's credentials or rights. Another node may accept them. */
 export function isDenied({ status }: ClientError): boolean {
   return status === 401 || status === 403
 }
@@ -68,7 +68,7 @@ export function isPermanent(error: ClientError): boolean {
   return error.code === 'other-chain' || isWithheld(error)
 }
 
-/** Whether every node would reject the request, so that failover does not help. */
+/** Whether every node would refuse the request, so that failover does not help. */
 export function isInvalid(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'refused' && !isWithheld(error)
 }

@@ -60,7 +60,7 @@ export class Outbox {
     this.#fanout = Math.min(fanout, this.#lanes.length)
   }
 
-  /** Resolves once a node has acknowledged the messages. @throws ClientError for a rejection, or the last node's
+  /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's
    *  error. */
   async send<T>(
     messages: readonly OutgoingMessage[],
@@ -179,7 +179,7 @@ export class Outbox {
       await resend(http, lane.node, { sent, before: evicted })
     } catch (error) {
       if (!(error instanceof ClientError) || !isInvalid(error)) throw error
-      // The rejection concerns earlier messages, so another node may still accept the new ones.
+      // The refusal concerns earlier messages, so another node may still accept the new ones.
       throw new ClientError('failed', error.message, { node: lane.node, cause: error })
     }
     for (const { at } of sent) if (at >= lane.next) lane.ahead.add(at)

@@ -66,7 +66,7 @@ function append(parts: Part[], message: string): void {
   } else parts.push({ messages: [message], isGroup: false, sizeBytes })
 }
 
-/** A node rejects a whole request if one message is no longer valid, so a rejected part is bisected until that message
+/** A node refuses a whole request if one message is no longer valid, so a refused part is bisected until that message
  *  is isolated and dropped. This also handles a node or proxy with a lower size limit. */
 async function submitPart(
   http: HttpOptions,

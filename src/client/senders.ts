@@ -1,5 +1,5 @@
 // A reader's list of senders: whose signed messages count, and at which heights (docs/signed-messages.md). The parser
-// tolerates what email and spreadsheets add, and rejects a line whenever ignoring a part of it could trust too much.
+// tolerates what email and spreadsheets add, and refuses a line whenever ignoring a part of it could trust too much.
 // python/diseq_verify.py has the same rules, and test/vectors/senders.json tests both.
 import { type Decoded, decodeText } from '../codec/index.ts'
 import { isValidPublicKey } from '../crypto/portable/index.ts'
@@ -103,7 +103,7 @@ export function parseSenders(file: string | Uint8Array): Decoded<Senders> {
   return sendersOf(entries)
 }
 
-/** An entry, or the reason why the line is rejected. */
+/** An entry, or the reason why the line is refused. */
 function entryOf(line: string, comment: string, hasHeights: boolean): Omit<Entry, 'line'> | string {
   const bounds = [...line.matchAll(bound)]
   const text = line.replace(bound, '')

@@ -101,7 +101,7 @@ export class NamespaceSequencer {
   }
 
   /** Verifies that a batch from any source is the next one after block `after`. This sequencer learns of validator set
-   *  changes only in `nextBatch`. A batch from after a change that it has not learned of is rejected as
+   *  changes only in `nextBatch`. A batch from after a change that it has not learned of is refused as
    *  `other-validators`, unless the sequencer that produced the batch had `withSets`. */
   verifyBatch(
     batch: Pick<SequencedBatch, 'proofs'>,

@@ -28,7 +28,7 @@ const retryDefaultMs = 1_000
 const retryMaxMs = 30_000
 
 /** Yields each block once, in height order, until `signal` aborts. Nodes that go down are retried indefinitely.
- *  @throws ClientError if a node rejects the request, none responds at the start (busy nodes get `busyTimeoutMs`), or
+ *  @throws ClientError if a node refuses the request, none responds at the start (busy nodes get `busyTimeoutMs`), or
  *  all responses are malformed; `other-chain` if a node is on a different chain. */
 export async function* followBlocks(
   http: HttpOptions,

@@ -52,7 +52,7 @@ export async function submitTo(
     try {
       return await requestJson({ ...http, nodes: [node] }, request)
     } catch (error) {
-      // A node may reject a group (409) while the group is pending in another node's batch, but accepts it once that
+      // A node may refuse a group (409) while the group is pending in another node's batch, but accepts it once that
       // batch is final.
       const mayPass = isRepeated && isGroup && error instanceof ClientError && error.status === 409
       if (!mayPass || http.now() >= deadline) throw error

@@ -182,7 +182,7 @@ export async function statesOf(
       return { node, states }
     throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
   } catch (error) {
-    // A node that is too old for this route matches the path to its GET route for a single message, and rejects the
+    // A node that is too old for this route matches the path to its GET route for a single message, and refuses the
     // POST.
     if (!(error instanceof ClientError) || (error.status !== 405 && error.status !== 404)) throw error
     return { node: error.node, states: await statesOneByOne(http, ids, startAt) }

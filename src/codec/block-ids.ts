@@ -1,5 +1,5 @@
 // Encodes a block's batch and message ids, and the bodies of the `ids` protocol, which fetches them during state sync.
-// For all but the latest blocks a new node needs only these ids, to reject duplicate messages.
+// For all but the latest blocks a new node needs only these ids, to refuse duplicate messages.
 import type { BatchId, Height, MessageId } from '../types/index.ts'
 import { batchOverheadBytes, hashBytes, maxConfigurableBytes, minMessageBytes } from './limits.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'

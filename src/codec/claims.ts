@@ -16,7 +16,7 @@ export interface Claim extends SignedPayload {
 const smallFrameBytes = 4 * 1024
 
 /** Undefined for small frames, frames that do not start with a single validator's signature, and malformed input, which
- *  decoding then rejects. */
+ *  decoding then refuses. */
 export function claimOf(frame: Uint8Array): Claim | undefined {
   const read = frame.length > smallFrameBytes ? readers[frameKindOf(frame) ?? 'vote'] : undefined
   if (read === undefined) return undefined

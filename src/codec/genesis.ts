@@ -70,7 +70,7 @@ export function peerIdOf(nodeKey: PublicKey): PeerId {
   return `1${text}` as PeerId
 }
 
-/** Parses a genesis file. Rejects unknown and duplicate fields, never coerces types, and names the invalid field. */
+/** Parses a genesis file. Refuses unknown and duplicate fields, never coerces types, and names the invalid field. */
 export function parseGenesis(
   text: string | Uint8Array,
   context: { sha256: Sha256; keys: KeyRules },

@@ -1,4 +1,4 @@
-// Strict JSON parsing that rejects ambiguous input. `JSON.parse` silently accepts duplicate fields and rounds
+// Strict JSON parsing that refuses ambiguous input. `JSON.parse` silently accepts duplicate fields and rounds
 // 1.00000000000000001 to 1, so two parsers could disagree about the same file.
 import type { Decoded } from './reader.ts'
 
@@ -6,7 +6,7 @@ import type { Decoded } from './reader.ts'
 const maxNumberLength = 100
 
 /** Parses JSON. Escapes, whitespace, field order, notation (1e3 for 1000) and a byte order mark do not affect the
- *  result. Rejects duplicate fields and numbers that a double cannot represent exactly. Runs in linear time and memory,
+ *  result. Refuses duplicate fields and numbers that a double cannot represent exactly. Runs in linear time and memory,
  *  and never throws. */
 export function parseStrictJson(text: string | Uint8Array): Decoded<unknown> {
   try {

@@ -19,7 +19,7 @@ export interface JsonWeight {
   readonly excess?: string
 }
 
-/** Counts a text's structural parts, stopping as soon as a limit is exceeded so that rejection is cheap. Does not
+/** Counts a text's structural parts, stopping as soon as a limit is exceeded so that refusal is cheap. Does not
  *  validate the JSON.
  *  @param maxParts maximum total of arrays, objects and commas. */
 export function weighJson(text: Uint8Array, maxParts: number): JsonWeight {

@@ -1,6 +1,6 @@
 // Character encoding detection and decoding for user input: files, standard input, request bodies. UTF-16 and UTF-8
 // with a byte order mark (BOM), as saved on Windows, decode to the same text as plain UTF-8. Legacy encodings are
-// ambiguous, so they are never guessed: the input is rejected with an error that names them.
+// ambiguous, so they are never guessed: the input is refused with an error that names them.
 import type { Decoded } from './reader.ts'
 
 export type TextEncoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' | 'UTF-32LE' | 'UTF-32BE'
@@ -65,7 +65,7 @@ export function decodeAs(bytes: Uint8Array, encoding: TextEncoding, firstLine = 
 }
 
 /** Converts text to UTF-8 without a BOM, for byte-oriented parsers. Returns the input unchanged if it is already in
- *  that form, or is not text, in which case the parser rejects it. */
+ *  that form, or is not text, in which case the parser refuses it. */
 export function toUtf8(bytes: Uint8Array): Uint8Array {
   const { encoding, markBytes } = encodingOf(bytes.subarray(0, sampleBytes))
   if (encoding === 'UTF-8') return markBytes === 0 ? bytes : bytes.subarray(markBytes)

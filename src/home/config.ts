@@ -18,7 +18,7 @@ import { suggestion } from './spelling.ts'
 import { isThere, plainValue, readTextFile } from './text.ts'
 
 /** Kubernetes and Docker links inject the addresses of any service named `diseq` or `diseq-*` as variables. These are
- *  their name suffixes and value formats. Both must match, so that a misspelled option is still rejected. */
+ *  their name suffixes and value formats. Both must match, so that a misspelled option is still refused. */
 const serviceForms: readonly (readonly [RegExp, RegExp])[] = [
   [/_SERVICE_HOST$/, /^[0-9a-fA-F.:]+$/],
   [/_SERVICE_PORT(_[A-Z0-9_]+)?$/, /^\d{1,5}$/],

@@ -28,7 +28,7 @@ export interface OpenedRecord {
 }
 
 /** Runs `action` on the signing record in a validator's home.
- *  @param options.replacesDamaged `action` writes a new record in recovery, so a corrupted one is treated as missing. A
+ *  @param options.replacesDamaged `action` writes a new record in recovery, so a damaged one is treated as missing. A
  *  home with only keys is assumed to be a validator's, since only the chain knows who joined after genesis.
  *  @throws HomeError if the node is not a validator; StorageError `home-locked` while it is running. */
 export async function withSigningRecord<T>(
@@ -63,7 +63,7 @@ export async function withSigningRecord<T>(
     }
     record = await SigningRecord.open({ ...owner, file, sign }).catch((error: unknown) => {
       if (!replacesDamaged || !isDamage(error)) throw error
-      // Keep the corrupted file until it is replaced: a node with no record at all might sign immediately.
+      // Keep the damaged file until it is replaced: a node with no record at all might sign immediately.
       const asMissing: RecordFile = {
         read: async () => undefined,
         append: (bytes) => file.append(bytes),

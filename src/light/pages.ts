@@ -148,7 +148,7 @@ async function* tiedPages(
   }
 }
 
-/** How long every node may reject the request or send invalid proofs. A node that restarts between two requests looks
+/** How long every node may refuse the request or send invalid proofs. A node that restarts between two requests looks
  *  like that for a moment. */
 const invalidMaxMs = 30_000
 

@@ -60,7 +60,7 @@ export function readRequestFile(text: string, source: string): RequestFile {
 }
 
 /** Parses a signature file; undefined for other kinds of file, which a `*.json` glob may also match.
- *  @throws HomeError 'wrong-file' if it is corrupted. */
+ *  @throws HomeError 'wrong-file' if it is damaged. */
 export function readSignatureFile(text: string, source: string): SignatureFile | undefined {
   const value = jsonOf(text)
   const type = typeOf(value)

@@ -81,7 +81,7 @@ interface MempoolStats {
   /** Total charge of all batches (`chargeOf`). */
   readonly bytes: number
   readonly parts: Readonly<Record<PartName, PartUse>>
-  /** Batches rejected since startup, by reason. */
+  /** Batches refused since startup, by reason. */
   readonly refused: Readonly<Record<RefusalReason, number>>
 }
 
@@ -167,7 +167,7 @@ export class Mempool {
     for (const entry of this.#entries.values()) this.#live.redate(entry)
   }
 
-  /** Adds a valid batch that is not in the chain, or returns why it is rejected. A known batch is left unchanged,
+  /** Adds a valid batch that is not in the chain, or returns why it is refused. A known batch is left unchanged,
    *  except that `isPinned` pins it.
    *  @param receivedAt when this node first received the batch. If necessary, the pool raises this time above the
    *  receive times of the batch's predecessors.

@@ -1,5 +1,5 @@
-// Mempool quotas, which bound memory and keep one spammer from starving others. Admission rejects and never evicts. A
-// rejected batch is not lost to the network, because its author, the node that signed it, keeps and retransmits it.
+// Mempool quotas, which bound memory and keep one spammer from starving others. Admission refuses and never evicts. A
+// refused batch is not lost to the network, because its author, the node that signed it, keeps and retransmits it.
 //
 // Anyone can create author keys, so a per-author quota alone limits no one. Peers are scarcer, since each takes one of
 // a few connections. But a per-peer quota is not enough either: an honest peer relays everyone's batches, including a
@@ -10,7 +10,7 @@
 // - author, per validator: batches signed by the validator's node, whichever peer relays them. No one else can create
 //   such batches, so spam through the same peers cannot keep them out.
 // - lister, per validator: batches fetched because the validator (their "lister") lists them in its pool commitment. If
-//   this node rejected an honest batch amid spam and an honest validator admitted it, the batch gets in this way. A
+//   this node refused an honest batch amid spam and an honest validator admitted it, the batch gets in this way. A
 //   Byzantine validator that lists a spammer's batches fills only its own partition.
 // - block: missing batches of a proposed block, without which this node could not vote for the block. The validators
 //   that list such a batch hold more power than may be faulty, so an honest one has admitted it.
@@ -36,7 +36,7 @@ export type Origin =
   | { readonly kind: 'lister'; readonly validator: ValidatorIndex }
   /** Fetched because a proposed block includes it. */
   | { readonly kind: 'block' }
-  /** Loaded from disk at startup. Never rejected, because it was admitted before it was stored. */
+  /** Loaded from disk at startup. Never refused, because it was admitted before it was stored. */
   | { readonly kind: 'restored' }
 
 export type RefusalReason = 'author-quota' | 'peer-quota' | 'full' | 'no-new-message'
@@ -173,7 +173,7 @@ export class Shares {
     }
   }
 
-  /** Admits a batch and counts it against its quotas, or returns why the batch is rejected. */
+  /** Admits a batch and counts it against its quotas, or returns why the batch is refused. */
   admit(arrival: Arrival): Admission {
     const { from, bytes } = arrival
     if (from.kind === 'restored') return charge(bytes, [arrival.isPinned ? this.#local : this.#shared])

@@ -150,7 +150,7 @@ export interface RefusedPeer {
 /** The state of a permissioned node, for operators. */
 export interface Permissions {
   readonly listed: ReadonlySet<PeerId>
-  /** The most recent rejections, newest first. */
+  /** The most recent refusals, newest first. */
   readonly refused: readonly RefusedPeer[]
   /** Connected peers that are not permissioned themselves. */
   readonly open: readonly PeerId[]

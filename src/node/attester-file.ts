@@ -1,6 +1,6 @@
 // Persists the data for attesting blocks to Ethereum (docs/attesting.md): the validators' bindings to their Ethereum
-// addresses, and the signed lists of attesters. The file is outside the database, because repairing corruption and
-// state sync both replace the database. Peers have the same data, so a missing or corrupted file is not fatal.
+// addresses, and the signed lists of attesters. The file is outside the database, because repairing damage and
+// state sync both replace the database. Peers have the same data, so a missing or damaged file is not fatal.
 import { readFile } from 'node:fs/promises'
 import { type BindingsAndLists, decodeBindingsAndLists, encodeBindingsAndLists } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'

@@ -51,7 +51,7 @@ export interface OpenHome extends NodeContext {
   /** The files that hold `store`. */
   readonly level: LevelStore
   readonly store: ChainStore
-  /** A corrupted database that was moved aside and is being salvaged, if any. */
+  /** A damaged database that was moved aside and is being salvaged, if any. */
   readonly old: OldDatabase | undefined
   readonly peerFile: PeerFile
   readonly namespaces: NamespaceIndex

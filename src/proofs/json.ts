@@ -7,7 +7,7 @@ import { ensure } from './refusals.ts'
 export const maxProofCharacters = 64 * 1024 * 1024
 
 /** Returns the value of a proof given as text, bytes or parsed JSON. Accepts any JSON formatting, but unlike
- *  `JSON.parse` rejects duplicate fields. */
+ *  `JSON.parse` refuses duplicate fields. */
 export function jsonOf(input: unknown): unknown {
   if (typeof input !== 'string' && !isBytes(input)) return input
   ensure(input.length <= maxProofCharacters, 'malformed', `more than ${maxProofCharacters} characters`)

@@ -1,6 +1,6 @@
 // Error codes for proof verification. Callers branch on the code; the detail is human-readable.
 
-/** Why a verifier rejected a proof. docs/proofs.md describes each code. */
+/** Why a verifier refused a proof. docs/proofs.md describes each code. */
 export type Refusal =
   /** The input is not structured as a proof. */
   | 'malformed'
@@ -93,7 +93,7 @@ export class ProofRefused extends Error {
   }
 }
 
-/** Returns the result of `check`, or the reason why it rejected the proof. Other errors are bugs in this library and
+/** Returns the result of `check`, or the reason why it refused the proof. Other errors are bugs in this library and
  *  are rethrown. */
 export function verdictOf<T extends object>(check: () => T): Verdict<T> {
   try {
@@ -104,7 +104,7 @@ export function verdictOf<T extends object>(check: () => T): Verdict<T> {
   }
 }
 
-/** Rejects the proof unless the condition holds. */
+/** Refuses the proof unless the condition holds. */
 export function ensure(condition: boolean, reason: Refusal, detail?: string): asserts condition {
   if (!condition) throw new ProofRefused(reason, detail)
 }

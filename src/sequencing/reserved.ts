@@ -1,5 +1,5 @@
 // System messages, in the reserved `diseq/` namespaces (protocol §3.7). A block skips an invalid system message just as
-// it skips a duplicate. The HTTP API rejects invalid ones.
+// it skips a duplicate. The HTTP API refuses invalid ones.
 import {
   type Decoded,
   decodeEvidence,

@@ -63,7 +63,7 @@ export class SignerServer {
     })
   }
 
-  /** Tells a node why it is rejected, and ends the stream. */
+  /** Tells a node why it is refused, and ends the stream. */
   refuse(stream: Duplex, reason: string): void {
     stream.on('error', () => undefined)
     writeLine(stream, { id: 0, error: reason })

@@ -272,7 +272,7 @@ export class FaultInjector {
     else this.#endAfter(forMs, () => node.start())
   }
 
-  /** Starts the node on a new database, rebuilt from the corrupted one as `diseq start` does. */
+  /** Starts the node on a new database, rebuilt from the damaged one as `diseq start` does. */
   #repair(node: SimulatedNode, lost: number): void {
     const { random } = this.#options
     if (this.#gone.has(node)) return

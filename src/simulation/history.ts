@@ -1,5 +1,5 @@
 // State sync, pruning and database repair for a simulated node, using the same components as a real one. With
-// `history: eras`, it joins at the latest era when far behind, and prunes older eras. A corrupted database is rebuilt
+// `history: eras`, it joins at the latest era when far behind, and prunes older eras. A damaged database is rebuilt
 // from its own blocks.
 import { StateSync, Pruning, type Replica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
@@ -21,7 +21,7 @@ export class SimulatedHistory {
   readonly #options: DiskOptions
   /** A database completed by state sync, which takes over at the next start. */
   #joined: SimulatedDisk | undefined
-  /** The corrupted database from which the current one is being rebuilt. */
+  /** The damaged database from which the current one is being rebuilt. */
   #damaged: SimulatedDisk | undefined
 
   constructor(disk: SimulatedDisk, options: DiskOptions) {

@@ -19,7 +19,7 @@ export type StorageCode =
   | 'other-genesis'
   /** The signing record belongs to another network or another voting key. */
   | 'record-of-another'
-  /** The signing record is corrupt in a way that a crash cannot explain. */
+  /** The signing record is damaged in a way that a crash cannot explain. */
   | 'record-corrupted'
   /** The text is not a valid exported signing record. */
   | 'record-unreadable'
@@ -58,12 +58,12 @@ export function isBadSector(error: unknown): boolean {
   return code === 'EIO' || errno === -74 || errno === -117
 }
 
-/** Whether a read failed because the stored data is corrupt. */
+/** Whether a read failed because the stored data is damaged. */
 export function isDamage(error: unknown): error is StorageError {
   return error instanceof StorageError && error.code === 'corrupted'
 }
 
-/** Returns the result of `read`, or of `otherwise` if the data is corrupt. Other errors propagate. */
+/** Returns the result of `read`, or of `otherwise` if the data is damaged. Other errors propagate. */
 export function unlessDamaged<T, Other = undefined>(read: () => T, otherwise?: () => Other): T | Other {
   try {
     return read()

@@ -1,5 +1,5 @@
 // Says which of a block's entries must exist. LevelDB reports a key that damage has hidden like one that was never
-// written, so the absence of these is corruption. Keys of other kinds have copies instead (leveldb/copies.ts).
+// written, so the absence of these is damage. Keys of other kinds have copies instead (leveldb/copies.ts).
 import { decodeHeader } from '../codec/index.ts'
 import type { Height } from '../types/index.ts'
 import type { CheckedStore } from './checked-store.ts'

@@ -36,11 +36,11 @@ export function checkGenesis(store: KeyValueStore, genesis: Genesis): void {
 }
 
 /** Upper bound for a plausible format version, far above any that a future release will use. A number above it is
- *  corruption, which `diseq check` reports. */
+ *  damage, which `diseq check` reports. */
 const laterFormatsMax = 100
 
 /** Throws `StorageError`: `format-too-old` for a version that is no longer supported, `format-too-new` for a newer one.
- *  @param newest the highest version that is not treated as corruption. */
+ *  @param newest the highest version that is not treated as damage. */
 export function checkFormat(store: KeyValueStore, newest = laterFormatsMax): void {
   const version = readFormat(store) ?? formatVersion
   if (version > formatVersion && version <= newest) {

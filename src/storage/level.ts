@@ -80,7 +80,7 @@ export class LevelStore implements KeyValueStore {
    *  Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
    *  `maxOpenFiles`: maximum open tables. `fileBytesMax`: size of a value file; only tests set it.
    *  `isSalvaged`: LevelDB's repair has run on the database.
-   *  @param onFailure called for the first failed write. The store rejects all later writes (write-guard.ts). */
+   *  @param onFailure called for the first failed write. The store refuses all later writes (write-guard.ts). */
   static async open(
     directory: string,
     onFailure?: (error: StorageError) => void,
@@ -103,7 +103,7 @@ export class LevelStore implements KeyValueStore {
     }
   }
 
-  /** Bytes of recent writes that recovery dropped at this start, because a power loss or a failing disk corrupted
+  /** Bytes of recent writes that recovery dropped at this start, because a power loss or a failing disk damaged
    *  them. */
   get droppedBytes(): number {
     return this.findings.reduce((sum, { droppedBytes = 0 }) => sum + droppedBytes, 0)

@@ -1,4 +1,4 @@
-// Salvages a corrupt database that has been moved aside. LevelDB's repair runs first and drops unreadable tables and
+// Salvages a damaged database that has been moved aside. LevelDB's repair runs first and drops unreadable tables and
 // entries. Blocks that are still readable are verified as in block sync, and need not be fetched from peers. Data that
 // no peer has, such as pending messages, is carried over.
 import { existsSync } from 'node:fs'
@@ -48,7 +48,7 @@ export class OldDatabase extends ChainReader {
   }
 
   /** Opens what is left of a database; undefined if it is beyond repair. @throws StorageError if opening fails for a
-   *  reason other than corruption, such as a full disk. The database must then not be deleted. */
+   *  reason other than damage, such as a full disk. The database must then not be deleted. */
   static async open(directory: string, genesis: Genesis): Promise<OldDatabase | undefined> {
     let store: LevelStore | undefined
     try {
@@ -82,7 +82,7 @@ export class OldDatabase extends ChainReader {
   }
 
   /** The signing number: the sequence number of this validator's last known signature. Every signature rewrites the
-   *  number, so a database with blocks but no number belongs to a node that never signed. Returns 1 if corruption may
+   *  number, so a database with blocks but no number belongs to a node that never signed. Returns 1 if damage may
    *  have destroyed the number. With 0, a node that also lacks its signing record would look new and sign
    *  immediately. */
   get signingNumber(): number {
@@ -93,7 +93,7 @@ export class OldDatabase extends ChainReader {
     }
   }
 
-  /** A stored block; undefined if it is incomplete, does not decode or has the wrong height. The indexes may be corrupt
+  /** A stored block; undefined if it is incomplete, does not decode or has the wrong height. The indexes may be damaged
    *  and are not consulted; the caller verifies the block. */
   async blockAt(height: Height): Promise<FinalBlock | undefined> {
     const bytes = await unlessUnreadable(() => this.readFinalBytes(height))
@@ -114,7 +114,7 @@ export class OldDatabase extends ChainReader {
   }
 
   /** Copies what no peer can supply: pending messages, evidence, and the blocks and certificates that the last votes
-   *  depend on (protocol D1). Skips corrupt entries.
+   *  depend on (protocol D1). Skips damaged entries.
    *  @returns the number of batches copied. */
   async carryOver(into: ChainStore): Promise<number> {
     const evidence = await unlessUnreadable(async () => (await EvidenceLog.open(this.store)).load())

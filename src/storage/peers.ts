@@ -62,7 +62,7 @@ export function peersInDatabase(store: KeyValueStore): KnownPeer[] | undefined {
   return peers
 }
 
-/** Reads the list from the file or the database. A corrupt list is ignored, since the bootstrap addresses remain. */
+/** Reads the list from the file or the database. A damaged list is ignored, since the bootstrap addresses remain. */
 export async function findPeers(store: KeyValueStore, file: PeerFile): Promise<KnownPeer[]> {
   const inFile = await file
     .load()

@@ -1,4 +1,4 @@
-// Reads a stored block entry by entry, for `diseq check`. A corrupt entry is reported and does not prevent reading the
+// Reads a stored block entry by entry, for `diseq check`. A damaged entry is reported and does not prevent reading the
 // others.
 import {
   type Decoded,

@@ -1,8 +1,8 @@
-// Errors for missing or corrupt trie data.
+// Errors for missing or damaged trie data.
 
 import type { LeafReference } from './ports.ts'
 
-/** Storage corruption detected by the trie. No input from peers or clients can cause it. */
+/** Storage damage detected by the trie. No input from peers or clients can cause it. */
 export type TrieFailure =
   | { readonly code: 'missing-page'; readonly id: number }
   | { readonly code: 'bad-page'; readonly id: number }
@@ -11,7 +11,7 @@ export type TrieFailure =
   | { readonly code: 'bad-checkpoint' }
   | { readonly code: 'missing-data'; readonly reference: LeafReference }
 
-/** Thrown when trie data in the store is missing or corrupt. */
+/** Thrown when trie data in the store is missing or damaged. */
 export class TrieError extends Error {
   override readonly name = 'TrieError'
   readonly code: TrieFailure['code']

@@ -72,7 +72,7 @@ export class TriePages {
     return this.#slabs.newRow()
   }
 
-  /** Returns the page of `ref`. Throws `TrieError` if it is missing from the source or corrupt, and `RangeError` if it
+  /** Returns the page of `ref`. Throws `TrieError` if it is missing from the source or damaged, and `RangeError` if it
    *  belonged to a discarded trie (`compact`). */
   load(ref: PageRef): Page {
     ref.recentlyUsed = true

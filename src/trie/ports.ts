@@ -59,7 +59,7 @@ export function nextPageId({ id, bytes }: StoredPage): number {
   return id + bytes.length + PAGE_CAPACITY_BYTES
 }
 
-/** Stored pages by their number. A corrupt one throws an error with the code `corrupted`. */
+/** Stored pages by their number. A damaged one throws an error with the code `corrupted`. */
 export interface TriePageSource {
   /** The bytes written under this number, or undefined if there are none. The next call may overwrite them. */
   get(id: number): Uint8Array | undefined
@@ -82,5 +82,5 @@ export function pagesOf({ firstId, bytes }: PagePiece): StoredPage[] {
   return pages
 }
 
-/** Returns the data of the message that a leaf refers to; undefined only if the store is corrupt. */
+/** Returns the data of the message that a leaf refers to; undefined only if the store is damaged. */
 export type LeafDataSource = (reference: LeafReference) => Uint8Array | undefined

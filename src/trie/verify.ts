@@ -35,7 +35,7 @@ export { keyFromBits, keyToBits } from './encoding.ts'
 export * from './proof.ts'
 export * from './proof-reader.ts'
 
-/** Reasons for rejecting a proof. `malformed`: the input is not structured as a proof (`readProofValue` gives
+/** Reasons for refusing a proof. `malformed`: the input is not structured as a proof (`readProofValue` gives
  *  details). */
 export type ProofRefusal =
   | 'malformed'
@@ -193,7 +193,7 @@ interface Walked {
   readonly bits: readonly number[]
 }
 
-/** Walks the nodes and rejects at the first invalid one. */
+/** Walks the nodes and refuses at the first invalid one. */
 function followPath(rootHash: Uint8Array, key: Uint8Array, nodes: readonly ProofStep[]): Path {
   const [first, ...others] = nodes
   if (first === undefined || nodes.length > PROOF_NODES_MAX) return refused('wrong-length')
@@ -306,7 +306,7 @@ function contentOf({ prefix, key: keyBits, data }: ProofLeaf) {
 }
 
 /** Checks that the node hashes to the expected value and that its `hash` field agrees. A null `hash`, which the
- *  original DISEQ ignored, is rejected so that each proof has a single form. */
+ *  original DISEQ ignored, is refused so that each proof has a single form. */
 function checkHash(node: ProofNode, encoded: Uint8Array, expected: Uint8Array | null): Refused | undefined {
   const hash = sha256(encoded)
   if (expected === null || !equalBytes(hash, expected)) return refused('hash-mismatch')

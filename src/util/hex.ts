@@ -1,4 +1,4 @@
-// Converts between bytes and lower-case hex. Rejects any other form, so that each id and key has a single text form
+// Converts between bytes and lower-case hex. Refuses any other form, so that each id and key has a single text form
 // (protocol §2). crypto/native/hex.ts does the same faster in Node.
 
 const digitCodes = Uint8Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0))

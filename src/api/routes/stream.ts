@@ -118,7 +118,7 @@ function namespacesOf({ namespace }: Query): readonly string[] | undefined {
   return namespaces
 }
 
-/** Rejects a position from another chain. A client that resumed from it would splice two chains together. */
+/** Refuses a position from another chain. A client that resumed from it would splice two chains together. */
 function requireChain(wanted: string | undefined, own: string): void {
   if (wanted === undefined || wanted === own) return
   throw new ApiError(

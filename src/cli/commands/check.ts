@@ -6,7 +6,7 @@ import { exitCodes } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 
-/** The same steps that a node takes when it detects corruption. If the database is a symlink, rename its target. */
+/** The same steps that a node takes when it detects damage. If the database is a symlink, rename its target. */
 function repairHint(home: string): string {
   const { database, damagedDatabase } = homePaths(home)
   return `; rename the directory ${shellWord(database)} to ${shellWord(damagedDatabase)} and start the node: it will rebuild the database from the readable blocks and fetch the rest from peers`

@@ -17,7 +17,7 @@ import { applyHeapSettings } from '../heap-settings.ts'
 import { requireHome } from '../home-folder.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Maximum database repairs per process. A disk that corrupts data more often is failing. */
+/** Maximum database repairs per process. A disk that damages data more often is failing. */
 const repairsMax = 3
 
 interface Options extends CommonOptions {

@@ -46,7 +46,7 @@ interface Entry {
   readonly peer?: PeerId
   isBootstrap: boolean
   readonly addresses: KnownAddresses
-  /** Rounds in which no address responded or the peer rejected this node, since the last stable connection. */
+  /** Rounds in which no address responded or the peer refused this node, since the last stable connection. */
   failures: number
   /** Consecutive connections that the peer accepted and closed early, because it is full or permissioned. */
   refusals: number
@@ -138,7 +138,7 @@ export class AddressBook {
       this.#backOff(entry)
       return
     }
-    // The peer may still reject this node, so keep its failure count until the connection proves stable.
+    // The peer may still refuse this node, so keep its failure count until the connection proves stable.
     entry.notBefore = Math.max(entry.notBefore, this.#options.now() + this.#options.redialMinMs)
     entry.addresses.newRound()
     if (entry.peer === undefined) this.#nameBootstrap(entry, result.peer)
@@ -156,7 +156,7 @@ export class AddressBook {
   }
 
   /** Call instead of `lost` when a dialled peer closed the connection early. It counts as a failed dial.
-   *  @returns the number of consecutive rejections. */
+   *  @returns the number of consecutive refusals. */
   refused(peer: PeerId): number {
     const entry = this.#entries.get(peer)
     if (entry === undefined) return 0
@@ -212,7 +212,7 @@ export class AddressBook {
     return !connected.has(peer) && this.#options.access.allows(peer) && !this.isSpare(peer, connected)
   }
 
-  /** The more peers a follower has, the longer it backs off from one that keeps rejecting it. Hundreds of followers
+  /** The more peers a follower has, the longer it backs off from one that keeps refusing it. Hundreds of followers
    *  would otherwise exhaust a full validator's handshake budget. */
   #dueAt({ peer, notBefore, restsUntil, refusals }: Entry, peerCount: number): number {
     const { self, isValidator, access, redialMaxMs } = this.#options

@@ -46,7 +46,7 @@ const resolveAloneEveryMs = 5_000
 const resolvedMax = 256
 /** DNS errors which say that a name has no records. After any other, its last records stay in use. */
 const noRecordCodes: readonly unknown[] = ['ENOTFOUND', 'ENODATA']
-/** A peer is reported after this many consecutive rejections. Fewer may just be restarts of the peer. */
+/** A peer is reported after this many consecutive refusals. Fewer may just be restarts of the peer. */
 const refusalsReported = 3
 /** After this long without a peer, the node reports the bootstrap peers that it does not allow. */
 const aloneReportedMs = 3_000
@@ -70,7 +70,7 @@ export class Dialler {
   #tickedAt = 0
   /** The last failed dial of each validator and bootstrap peer, by its key in the book. */
   readonly #failures = new Map<string, DialFailure>()
-  /** Peers that keep rejecting this node. */
+  /** Peers that keep refusing this node. */
   readonly #refusals = new Map<PeerId, DialFailure>()
   /** Configured addresses and those resolved from DNS, keyed by their text. */
   readonly #configured = new Map<string, PeerAddress>()
@@ -199,7 +199,7 @@ export class Dialler {
     })
   }
 
-  /** Whether a peer's rejection is worth reporting. A follower needs only one peer that accepts it. */
+  /** Whether a peer's refusal is worth reporting. A follower needs only one peer that accepts it. */
   #isRefusalRelevant(peer: PeerId): boolean {
     const { self, isValidator, access } = this.#options
     return isValidator(self) || access.listed.has(peer) || [...this.#connected].every((each) => each === peer)

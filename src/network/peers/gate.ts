@@ -1,4 +1,4 @@
-// libp2p connection gater. Rejects peers that are banned or not allowed, and untrusted peers when the node is full.
+// libp2p connection gater. Refuses peers that are banned or not allowed, and untrusted peers when the node is full.
 import type { Connection, ConnectionGater, MultiaddrConnection } from '@libp2p/interface'
 import type { PeerId } from '../../types/index.ts'
 import { setReading } from '../transport/metering.ts'

@@ -1,4 +1,4 @@
-// Records the peers that a permissioned node has rejected, so that its operator can see which to add to the allowlist.
+// Records the peers that a permissioned node has refused, so that its operator can see which to add to the allowlist.
 // Peer ids are free to create, so both the record and the logging are bounded.
 import type { PeerId, TimeMs } from '../../types/index.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'

@@ -68,7 +68,7 @@ export function indexNamespaces({
     unsubscribe()
     stopping.abort()
     await running
-    // After a failed write the database rejects further writes; the index catches up on the next start.
+    // After a failed write the database refuses further writes; the index catches up on the next start.
     await index.flush().catch(() => undefined)
   }
 }

@@ -38,7 +38,7 @@ interface OpenDatabaseOptions {
   readonly onOpen: (close: () => Promise<void>) => void
 }
 
-/** @returns `old`: the corrupted database under repair, if any. @throws StorageError. */
+/** @returns `old`: the damaged database under repair, if any. @throws StorageError. */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   readonly level: LevelStore
   readonly store: ChainStore
@@ -75,7 +75,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
     onMigration: (percent) => log.info({ percent }, 'migrating the database; it resumes if interrupted'),
   })
   if (level.droppedBytes > 0) requireNoGap(level, store)
-  // Corruption of no part that can be repaired alone stops the node. The next start rebuilds the database from its blocks.
+  // Damage of no part that can be repaired alone stops the node. The next start rebuilds the database from its blocks.
   store.onLost = onFailure
   const old = await openOldDatabase({ home, localIdentity, store, log })
   if (old !== undefined) onOpen(() => old.close())
@@ -87,7 +87,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   return { level, store, old, peerFile, namespaces: new NamespaceIndex(level, store) }
 }
 
-/** LevelDB skips a corrupted write in its log and applies the later ones. If that write was a block, its validator
+/** LevelDB skips a damaged write in its log and applies the later ones. If that write was a block, its validator
  *  changes and convictions are lost too. @throws StorageError `corrupted`. */
 function requireNoGap(level: LevelStore, { tip, firstHeight }: ChainStore): void {
   for (let height = Math.max(firstHeight, tip.height - loggedBlocksMax); height < tip.height; height += 1)
@@ -95,7 +95,7 @@ function requireNoGap(level: LevelStore, { tip, firstHeight }: ChainStore): void
       throw corrupted('write-ahead log', `it lacks block ${height}, but has later ones`)
 }
 
-/** Rejects a symlink to an unmounted disk, which would otherwise start a new chain on the underlying file system.
+/** Refuses a symlink to an unmounted disk, which would otherwise start a new chain on the underlying file system.
  *  @throws StorageError 'open-failed'. */
 function requireDisk(home: string, paths: HomePaths): void {
   const { database, damagedDatabase, joiningDatabase } = paths

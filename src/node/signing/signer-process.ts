@@ -36,7 +36,7 @@ import { exportedElsewhere } from './own-keys.ts'
 
 /** Lifetime of a delegation. Nodes renew it well before expiry (remote-signer.ts). */
 const delegationMs = 86_400_000
-/** Maximum number of rejected nodes to log. Each is logged once, because they retry four times per second. */
+/** Maximum number of refused nodes to log. Each is logged once, because they retry four times per second. */
 const untrustedMax = 100
 
 export interface SignerOptions {

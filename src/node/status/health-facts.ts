@@ -10,7 +10,7 @@ import type { Presence } from './presence.ts'
 
 export interface HealthSources {
   readonly replica: Replica
-  readonly presence: Pick<Presence, 'awayMs' | 'contactOf'>
+  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
@@ -35,10 +35,10 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     if (power === 0) return []
     const { isSigning, code } = findings.signingOf(index)
     const isOwn = index === replica.validator
-    const awayMs = isOwn ? undefined : presence.awayMs(index)
+    const offlineMs = isOwn ? undefined : presence.offlineMs(index)
     const contact = isOwn ? 'connected' : presence.contactOf(index).kind
     const isSilent = !isSigning && code !== 'unknown'
-    return { name: nameIn(replica, index), power, awayMs, isSilent, contact }
+    return { name: nameIn(replica, index), power, offlineMs, isSilent, contact }
   })
   const [oldest] = replica.mempool.oldest(1)
   const now = Date.now()

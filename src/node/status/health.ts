@@ -14,7 +14,7 @@ export interface HealthFacts {
     readonly name: string
     readonly power: number
     /** How long the validator has been offline; undefined if online. */
-    readonly awayMs?: number | undefined
+    readonly offlineMs?: number | undefined
     /** Whether it is online but not signing. */
     readonly isSilent?: boolean
     /** How this node is linked to the validator; irrelevant if it is offline. Defaults to `connected`. */
@@ -33,21 +33,21 @@ const standsStillAfterMs = 10_000
 
 export function healthOf(facts: HealthFacts): HealthView {
   const { readiness, validators, quorum, waitingMs } = facts
-  const away = validators.filter(({ awayMs }) => awayMs !== undefined)
-  const silent = validators.filter(({ awayMs, isSilent }) => awayMs === undefined && isSilent === true)
+  const offline = validators.filter(({ offlineMs }) => offlineMs !== undefined)
+  const silent = validators.filter(({ offlineMs, isSilent }) => offlineMs === undefined && isSilent === true)
   if (!readiness.isReady && readiness.code === 'forked')
     return { state: 'halted', sentence: `Halted: ${readiness.reason}.` }
-  const present = powerOf(validators) - powerOf(away)
+  const present = powerOf(validators) - powerOf(offline)
   if (present < quorum) {
     const needs = `a quorum needs ${quorum} of ${powerOf(validators)} voting power`
     return {
       state: 'halted',
-      sentence: `Halted: ${absenceOf(away)}; ${needs}.`,
+      sentence: `Halted: ${absenceOf(offline)}; ${needs}.`,
     }
   }
   if (!readiness.isReady) return { state: 'behind', sentence: `This node is not ready: ${readiness.reason}.` }
   const missing = [
-    ...(away.length === 0 ? [] : [`${absenceOf(away)}.`]),
+    ...(offline.length === 0 ? [] : [`${absenceOf(offline)}.`]),
     ...(silent.length === 0 ? [] : [silenceOf(silent)]),
   ]
   if (waitingMs > standsStillAfterMs) {
@@ -61,7 +61,8 @@ export function healthOf(facts: HealthFacts): HealthView {
     return { state: 'weak', sentence: `${pace} ${late}` }
   }
   const unseen = validators.filter(
-    ({ awayMs, isSilent, contact }) => awayMs === undefined && isSilent !== true && contact === 'unseen',
+    ({ offlineMs, isSilent, contact }) =>
+      offlineMs === undefined && isSilent !== true && contact === 'unseen',
   )
   // A follower need not be connected to every validator, so it cannot tell how many are online.
   if (unseen.length > 0) {
@@ -91,11 +92,11 @@ function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: Health
   return median === undefined ? 'Finalizing blocks.' : `Finality ${durationOf(median)}.`
 }
 
-function absenceOf(away: HealthFacts['validators']): string {
-  const [only] = away
-  if (away.length === 1 && only?.awayMs !== undefined)
-    return `${namesOf(away)} has been offline for ${durationOf(only.awayMs)}`
-  return `${namesOf(away)} are offline`
+function absenceOf(offline: HealthFacts['validators']): string {
+  const [only] = offline
+  if (offline.length === 1 && only?.offlineMs !== undefined)
+    return `${namesOf(offline)} has been offline for ${durationOf(only.offlineMs)}`
+  return `${namesOf(offline)} are offline`
 }
 
 function silenceOf(silent: HealthFacts['validators']): string {

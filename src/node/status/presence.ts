@@ -94,13 +94,13 @@ export class Presence {
   noteVoters(voters: Iterable<ValidatorIndex>): void {
     for (const validator of voters) {
       if (this.#connected.has(validator) || this.#freshBeatOf(validator) !== undefined) continue
-      const awayMs = this.awayMs(validator)
-      if (awayMs === undefined ? !this.#connected.has(validator) : awayMs > lateVotesMs)
+      const offlineMs = this.offlineMs(validator)
+      if (offlineMs === undefined ? !this.#connected.has(validator) : offlineMs > lateVotesMs)
         this.#reachedByOthers.set(validator, this.#options.elapsedMs())
     }
   }
 
-  /** Call after `awayMs`, for a validator that is not offline. */
+  /** Call after `offlineMs`, for a validator that is not offline. */
   contactOf(validator: ValidatorIndex): Contact {
     const since = this.#connected.get(validator)
     if (since !== undefined) return { kind: 'connected', since }
@@ -111,7 +111,7 @@ export class Presence {
 
   /** How long the validator has been offline, counted from this node's start if it was never seen. Undefined if it is
    *  online or this node cannot know. */
-  awayMs(validator: ValidatorIndex): number | undefined {
+  offlineMs(validator: ValidatorIndex): number | undefined {
     const { isValidator, elapsedMs } = this.#options
     if (elapsedMs() - this.#polledAt > freshMs) this.poll()
     if (this.#connected.has(validator) || this.#reachedByOthers.has(validator)) return undefined

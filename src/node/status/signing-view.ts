@@ -24,7 +24,7 @@ export interface SigningSources {
   readonly signingProblem: SigningProblem | undefined
   readonly lost?: Pick<LostBlocks, 'isRebuilding'>
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
-  readonly presence: Pick<Presence, 'awayMs' | 'contactOf'>
+  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf'>
 }
 
 /** Consecutive blocks without a validator's signature after which it counts as absent. At that point it also moves to
@@ -36,7 +36,7 @@ const absentAfterBlocks = 16
 const missedBlocksMin = 4
 
 /** An online validator connects within this time after startup. */
-const awayForLongMs = 10_000
+const longOfflineMs = 10_000
 
 const does: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
 const follows: SigningView = {
@@ -101,7 +101,7 @@ export function ownSigning(sources: SigningSources): SigningView {
 function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
   const rules = [replica.sets.next, replica.sets.newest]
   const running = othersOf(rules, self).filter(
-    (each) => !isAway(presence, each) && replica.firstHeightOf(each) === undefined,
+    (each) => !isLongOffline(presence, each) && replica.firstHeightOf(each) === undefined,
   )
   if (areQuorum(rules, running))
     return 'a quorum of the other validators must be online to produce the earlier blocks'
@@ -177,7 +177,7 @@ function waitOf(
     awaited.length + 1 < sets.newest.set.validators.filter(({ power }) => power > 0).length
   const isDecided = isDecidedAt(gap, head.state.height + 1)
   const awaitsAbsent =
-    !isDecided && awaited.length > 0 && awaited.every((each) => isAway(presence, each)) && hasAnswers()
+    !isDecided && awaited.length > 0 && awaited.every((each) => isLongOffline(presence, each)) && hasAnswers()
   if (recovery?.needsDecision !== true && !awaitsAbsent)
     return not('awaits-others', isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks)
   const why =
@@ -196,9 +196,9 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   if (validator === sources.validator) return ownSigning(sources)
   const { replica, attendance, presence } = sources
   if (replica.sets.next.powers[validator] === 0) return not('follows', 'it is no longer a validator')
-  const awayMs = presence.awayMs(validator)
-  if (awayMs !== undefined)
-    return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(awayMs)}` }
+  const offlineMs = presence.offlineMs(validator)
+  if (offlineMs !== undefined)
+    return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(offlineMs)}` }
   const first = replica.firstHeightOf(validator)
   if (first !== undefined) return not('awaits-height', `it starts signing at block ${first}`)
   const missed = attendance.missedInARow(validator)
@@ -223,8 +223,8 @@ function not(code: SigningView['code'], why: string): SigningView {
   return { isSigning: false, code, reason: `not signing: ${why}` }
 }
 
-function isAway(presence: SigningSources['presence'], validator: ValidatorIndex): boolean {
-  return (presence.awayMs(validator) ?? 0) > awayForLongMs
+function isLongOffline(presence: SigningSources['presence'], validator: ValidatorIndex): boolean {
+  return (presence.offlineMs(validator) ?? 0) > longOfflineMs
 }
 
 /** The command must run on the home that holds the record: the remote signer's, if there is one. */

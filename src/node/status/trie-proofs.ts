@@ -42,7 +42,7 @@ export class TrieProofs {
   /** Proof against the header at `height`, or the latest header. `too-large`: the key is absent, and there are more
    *  tries than one proof can cover. */
   async whole(key: Uint8Array, height?: Height): Promise<Found<TrieProofJson | 'too-large'>> {
-    // The first search collects no absence paths, so that rejecting the request is cheap.
+    // The first search collects no absence paths, so that refusing the request is cheap.
     let found = await this.#search(key, height, { pathsMax: 0 })
     if (typeof found !== 'object') return found
     const isAbsent = found.paths.length === 0

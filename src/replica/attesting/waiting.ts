@@ -35,7 +35,7 @@ export class Turns {
     this.#waitingMax = waitingMax
   }
 
-  /** Whether the queue is full, in which case callers must reject new work. */
+  /** Whether the queue is full, in which case callers must refuse new work. */
   get isFull(): boolean {
     return this.#waiting.length >= this.#waitingMax
   }

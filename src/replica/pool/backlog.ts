@@ -1,6 +1,6 @@
 // Backpressure: limits how many accepted bytes may await finality. The limit follows the rate at which blocks drain the
 // pool, and that rate is measured only during a backlog. A burst after an idle period is therefore accepted. Load
-// beyond the network's capacity is rejected early, while clients can still try another node. A halted chain yields no
+// beyond the network's capacity is refused early, while clients can still try another node. A halted chain yields no
 // measurements, so the last rate applies or, if there is none, the pool's own limits.
 //
 // All byte counts include the overhead that the pool adds for each batch and message.

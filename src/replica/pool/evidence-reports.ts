@@ -1,5 +1,5 @@
 // Persists evidence of double-signing, one piece per validator, and submits it to the chain as a message (protocol J1).
-// A full pool may reject that message, so submission is retried after each block, until the pool accepts the message or
+// A full pool may refuse that message, so submission is retried after each block, until the pool accepts the message or
 // the chain has other evidence against the validator.
 
 import { encodePoolCommitmentBody, encodeProposalBody, encodeVoteBody } from '../../codec/index.ts'

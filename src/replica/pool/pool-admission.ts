@@ -134,7 +134,7 @@ export class PoolAdmission {
     this.#reviewOrphans()
   }
 
-  /** Resolves when all batches offered so far have been admitted or rejected, or immediately if there are too many to
+  /** Resolves when all batches offered so far have been admitted or refused, or immediately if there are too many to
    *  wait for. */
   async settled(): Promise<void> {
     for (let rounds = 0; rounds < 2 && this.#isRunning && this.#areFew; rounds++)

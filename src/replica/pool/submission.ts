@@ -32,7 +32,7 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
   readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly clock: Clock
   readonly maxBytes: number
-  /** Maximum expected time until a block includes a new message. Above this limit, new messages are rejected with
+  /** Maximum expected time until a block includes a new message. Above this limit, new messages are refused with
    *  `pool-full`. */
   readonly backlogMaxMs: number
   readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
@@ -174,7 +174,7 @@ export class Submissions {
     return this.#backlog.waitMsOf(this.#options.mempool.pinnedBytes)
   }
 
-  /** Rejects all waiting and future messages. */
+  /** Refuses all waiting and future messages. */
   stop(): void {
     this.#isStopped = true
     this.#timer.cancel()
@@ -300,7 +300,7 @@ export class Submissions {
       this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
     const lists = isBacklogged ? own.shares.separate(items, this.#batchMaxBytes) : [items]
     const added: Batch[] = []
-    // A rejected request will be retried, and later messages must not overtake it in the meantime.
+    // A refused request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
     for (const { id, message } of items)
       if (this.#waiters.get(id)?.every(({ rejected }) => rejected.size > 0)) refusedIn.add(message.namespace)

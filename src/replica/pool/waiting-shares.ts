@@ -1,5 +1,5 @@
 // Fair-share accounting for backpressure. Tracks the bytes that this node has accepted and that are not final yet, per
-// namespace and per client, including the pool's overhead. While a backlog makes the node reject messages, a client may
+// namespace and per client, including the pool's overhead. While a backlog makes the node refuse messages, a client may
 // still submit if both the client and the namespace are below their fair shares. Shares per namespace alone would not
 // suffice, because a flood can use a new namespace for every message.
 //
@@ -17,7 +17,7 @@ const ownBatchPart = 1 / 8
 const backlogRatio = 4
 
 /** The clients' shares add up to this multiple of the backlog limit. It is above 1 so that a busy client can still
- *  submit to a quiet namespace. It is below 2, where the node rejects all clients' messages, so that a new client finds
+ *  submit to a quiet namespace. It is below 2, where the node refuses all clients' messages, so that a new client finds
  *  capacity. */
 const clientsPart = 3 / 2
 

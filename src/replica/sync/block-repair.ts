@@ -1,4 +1,4 @@
-// Online block repair: refetches a block that turns out to be corrupt on disk when it is read. The
+// Online block repair: refetches a block that turns out to be damaged on disk when it is read. The
 // replacement must have the id that the node's own chain leads to (anchor.ts).
 import { mark } from '../../util/marks.ts'
 import type { ChainStore } from '../../storage/index.ts'

@@ -17,7 +17,7 @@ export function withDisk(
   reader: ChainReader,
   { others, onFault }: { readonly others?: EraTransport; readonly onFault: (fault: string) => void },
 ): EraTransport {
-  // During a repair, a read can fail because the old database is corrupt, or because it was closed once its blocks were
+  // During a repair, a read can fail because the old database is damaged, or because it was closed once its blocks were
   // copied. Neither error is fatal: peers have the rest.
   const read = async <T>(reading: () => T | Promise<T>): Promise<T> => {
     try {

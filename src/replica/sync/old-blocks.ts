@@ -1,5 +1,5 @@
-// Lets block sync read from this node's own damaged database, so that only corrupt blocks are fetched from peers. A
-// block from disk is verified before block sync sees it, so that no peer is penalized for local corruption.
+// Lets block sync read from this node's own damaged database, so that only damaged blocks are fetched from peers. A
+// block from disk is verified before block sync sees it, so that no peer is penalized for local damage.
 import type { FinalBlock } from '../../codec/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { SyncPorts } from '../../sync/index.ts'
@@ -13,7 +13,7 @@ import type { OwnChain } from './own-chain.ts'
 export interface OldBlocks extends OwnChain {
   /** Height of the last readable block. */
   readonly tipHeight: Height
-  /** Undefined if the block is corrupt. */
+  /** Undefined if the block is damaged. */
   blockAt(height: Height): Promise<FinalBlock | undefined>
 }
 

@@ -1,4 +1,4 @@
-// Attacks block sync: overstates its height, and responds with corrupted, truncated or forged blocks.
+// Attacks block sync: overstates its height, and responds with damaged, truncated or forged blocks.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { forgedFinals } from './forged-final.ts'
 import { corrupted } from './garbage-sender.ts'

@@ -88,7 +88,7 @@ export class DurabilityCheck {
 function faultOfRecord(signature: Uint8Array, { record, disk, recordNumber }: Sender): string | undefined {
   if (!record.includes(Buffer.from(signature).toString('base64'))) return 'which is not in its signing record'
   const noted = readSigningNumber({ get: (key) => disk.lastWritten(key) })
-  // A corrupted database rejects the write of that number, which stops the node.
+  // A damaged database refuses the write of that number, which stops the node.
   if (noted === recordNumber || disk.isDamaged) return undefined
   return `while its record ends at signature ${recordNumber}, but its database records ${noted}`
 }

@@ -253,7 +253,7 @@ const withFlippedBits: CombinedScenario = (given, random) => {
   return { ...scenario, faults, submissions, healMs: 15_000 }
 }
 
-/** A node repairs its corrupted database while the others crash. In half of these runs, all three validators are
+/** A node repairs its damaged database while the others crash. In half of these runs, all three validators are
  *  needed. */
 const withRepair: CombinedScenario = (given, random) => {
   const scenario = random.chance(0.5) ? given : ofThree(given)

@@ -166,7 +166,7 @@ export class Victim {
     })
   }
 
-  /** Waits for a read, which may meet a corrupt block, and never ends if the process stops. */
+  /** Waits for a read, which may meet a damaged block, and never ends if the process stops. */
   async #unlessDown(read: Promise<void>): Promise<void> {
     const { replica } = this.#node
     let isDone = false

@@ -37,7 +37,7 @@ export interface DiskOptions {
 export class SimulatedDisk {
   /** Writes fail, which stops the node. */
   isFull = false
-  /** Corruption has been detected: every read fails its checksum. */
+  /** Damage has been detected: every read fails its checksum. */
   isDamaged = false
   readonly #options: DiskOptions
   /** Keys are latin1 strings, one character per byte. */

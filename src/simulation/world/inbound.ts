@@ -108,7 +108,7 @@ export class Inbound {
     return this.#admission.admitMessage({ channel, bytes, from }) === 'accept'
   }
 
-  /** The response records for a request; undefined if it is rejected. */
+  /** The response records for a request; undefined if it is refused. */
   async answer(
     { name, body, from }: { name: RequestName; body: Uint8Array; from: PeerId },
     answers: Answers,

@@ -20,7 +20,7 @@ export class SimulatedPages {
   }
 
   /** Opens the log for a new process.
-   *  @param assertUsable throws if the process has exited or the disk is corrupted.
+   *  @param assertUsable throws if the process has exited or the disk is damaged.
    *  @param assertWritable also throws if the disk is full. */
   open(assertUsable: () => void, assertWritable: () => void): PageLog {
     return {

@@ -53,7 +53,7 @@ export class SimulatedRecordFile {
     this.#append(pending.bytes.subarray(0, reached))
   }
 
-  /** Replaces the content with an old or corrupted copy, or deletes it. The node must be down. */
+  /** Replaces the content with an old or damaged copy, or deletes it. The node must be down. */
   restore(content: Uint8Array | undefined): void {
     this.#bytes = content
     this.#size = content?.length ?? 0

@@ -165,7 +165,7 @@ export function openFailure(error: unknown, directory: string): StorageError {
   )
 }
 
-/** LevelDB also rejects all writes once a compaction has hit a corrupt table. */
+/** LevelDB also rejects all writes once a compaction has hit a damaged table. */
 export function writeFailure(error: unknown): StorageError {
   if (error instanceof StorageError) return error
   const [code, question] = isCorruption(causeOf(error))

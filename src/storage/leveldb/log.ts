@@ -14,7 +14,7 @@ export interface Log {
   /** Each record's fragments. Meaningless if bytes were dropped. */
   readonly records: readonly (readonly Buffer[])[]
   readonly isCorrected: boolean
-  /** Corrupt bytes that LevelDB will skip. */
+  /** Damaged bytes that LevelDB will skip. */
   readonly droppedBytes: number
   /** The log ends within a write, as after a crash. */
   readonly isTorn: boolean

@@ -53,7 +53,7 @@ export async function auditIndex(options: IndexAuditOptions): Promise<void> {
     }
 }
 
-/** Keys that are corrupt, missing or not in the manifest. */
+/** Keys that are damaged, missing or not in the manifest. */
 async function* faultsOfKeys(store: CheckedStore): AsyncGenerator<readonly [key: Uint8Array, fault: string]> {
   const stored = unlessDamaged(() => store.get(metaKeys.indexManifest))
   const manifest = stored && decodeManifest(stored)

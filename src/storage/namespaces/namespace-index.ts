@@ -1,6 +1,6 @@
 // Maintains the namespace index. It trails the chain and is not part of a block's write: new positions are buffered in
 // memory and appended in bulk, without fsync. One mechanism, catching up from the stored blocks, therefore covers
-// crash recovery, databases of older releases, state sync and repair of a corrupt index.
+// crash recovery, databases of older releases, state sync and repair of a damaged index.
 import type { Height, SequencedMessage } from '../../types/index.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { corrupted, isDamage, unlessDamaged } from '../errors.ts'
@@ -63,7 +63,7 @@ export class NamespaceIndex {
     return this.#height
   }
 
-  /** Called when a query detects corruption, which creates work for `step`. */
+  /** Called when a query detects damage, which creates work for `step`. */
   onDamage: (error: Error) => void = () => undefined
 
   /** Indexes a new final block without reading it from disk. If the index is behind, `step` reads it later. */
@@ -81,7 +81,7 @@ export class NamespaceIndex {
   }
 
   /** Runs a query. Returns undefined while the index is being rebuilt, possibly because this query detected
-   *  corruption. */
+   *  damage. */
   async query<T>(run: (view: IndexView) => Promise<T>): Promise<T | undefined> {
     if (this.#stored === undefined || this.#isDamaged) return undefined
     const generation = this.#generation
@@ -192,7 +192,7 @@ export class NamespaceIndex {
     return last === undefined
   }
 
-  /** Has the index rebuilt. @throws the error, unless it reports corruption. */
+  /** Has the index rebuilt. @throws the error, unless it reports damage. */
   noteDamage(error: unknown): undefined {
     if (!isDamage(error)) throw error
     if (this.#isDamaged || this.#stored === undefined) return

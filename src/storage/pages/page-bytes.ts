@@ -53,17 +53,17 @@ export abstract class PageSource implements TriePageSource {
 /** First page of a chunk, as a view. @throws StorageError `corrupted`, also if the chunk ends within the page. */
 function firstPageIn(chunk: Buffer, id: number): Uint8Array {
   const page = pageIn(chunk, 0, id)
-  // The read buffer is larger than any page, so a page that ends beyond the chunk has a corrupt length field.
+  // The read buffer is larger than any page, so a page that ends beyond the chunk has a damaged length field.
   if (page === undefined) throw cutShort(id)
   return page
 }
 
-/** A chunk's complete pages up to the first corrupt one, as views. @throws StorageError `corrupted` if the first page
- *  is corrupt. */
+/** A chunk's complete pages up to the first damaged one, as views. @throws StorageError `corrupted` if the first page
+ *  is damaged. */
 function pagesIn(chunk: Buffer, id: number): StoredPage[] {
   const pages: StoredPage[] = []
   for (let at = 0; at < chunk.length; ) {
-    // A corrupt page is reported later, when the scan reaches it.
+    // A damaged page is reported later, when the scan reaches it.
     const bytes = at === 0 ? pageIn(chunk, 0, id) : unlessDamaged(() => pageIn(chunk, at, id + at))
     if (bytes === undefined) break
     pages.push({ id: id + at, bytes })

@@ -53,7 +53,7 @@ interface EntryFields {
 }
 
 const recordName = 'diseq-signing-record'
-/** Older releases must reject this version, because they would not honor its restrictions on signing, such as `gap`. */
+/** Older releases must refuse this version, because they would not honor its restrictions on signing, such as `gap`. */
 const recordVersion = 3
 const halts: readonly unknown[] = ['exported', 'used-elsewhere'] satisfies SigningHalt[]
 const checksumDigits = 16
@@ -168,7 +168,7 @@ function contentOf(
 }
 
 /** Adds a line's signature. A line that violates the double-sign rules was not written by this code, so it is
- *  corrupt. */
+ *  damaged. */
 function addChecked(state: SignedState, entry: RecordedSignature, line: number): void {
   const { kind } = entry.subject
   const verdict = state.classify({ kind, bytes: entry.bytes })

@@ -48,7 +48,7 @@ export function encodeReference(key: Uint8Array, { file, offset, length }: Refer
   return appendChecksum(key, bytes, referenceChecksum)
 }
 
-/** Undefined if the stored bytes are an inline value. A corrupt reference is treated as a value and fails its
+/** Undefined if the stored bytes are an inline value. A damaged reference is treated as a value and fails its
  *  checksum. */
 export function decodeReference(key: Uint8Array, stored: Uint8Array | undefined): Reference | undefined {
   if (stored?.length !== referenceBytes || laneOf(key) === undefined) return undefined
@@ -82,7 +82,7 @@ export function putList(key: Uint8Array, keys: readonly Uint8Array[]): WriteOper
   return putChecksummed(key, Buffer.concat(keys.flatMap((each) => [Uint8Array.of(each.length), each])))
 }
 
-/** Undefined if the list is corrupt. */
+/** Undefined if the list is damaged. */
 export function decodeList(key: Uint8Array, stored: Uint8Array): Uint8Array[] | undefined {
   if (checksumFault(key, stored) !== undefined) return undefined
   const keys: Uint8Array[] = []

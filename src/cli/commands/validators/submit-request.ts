@@ -109,7 +109,7 @@ async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNo
   return await askOwnNode(node)
 }
 
-/** A node rejects a request if a readiness confirmation refers to a block that the node does not have. @throws
+/** A node refuses a request if a readiness confirmation refers to a block that the node does not have. @throws
  *  NotYet */
 function requireBlocksOfWords(
   request: RequestFile,
@@ -224,7 +224,7 @@ async function waitForIncoming({
   }
 }
 
-/** Resends the request until a block accepts it, and returns that block's height. If a block rejects it because too few
+/** Resends the request until a block accepts it, and returns that block's height. If a block refuses it because too few
  *  of the new validators were heard from in time, that message is used up, so each attempt is a new message. */
 async function untilTaken(options: {
   readonly path: string

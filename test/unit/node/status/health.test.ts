@@ -15,7 +15,7 @@ const facts = (change: Partial<HealthFacts> = {}): HealthFacts => ({
   waitingMs: 0,
   ...change,
 })
-const away = { awayMs: 240_000 }
+const away = { offlineMs: 240_000 }
 
 test('says that all is well, and how fast blocks are', () => {
   assert.deepEqual(healthOf(facts()), {

@@ -23,23 +23,23 @@ function aPresence({ isValidator = true } = {}) {
 test('a validator is away since its connection was lost, and no more when it is back', () => {
   const { state, presence, pass } = aPresence()
   pass(5_000)
-  assert.equal(presence.awayMs(1), undefined)
+  assert.equal(presence.offlineMs(1), undefined)
   state.connected = new Set([2])
   pass(40_000)
-  assert.equal(presence.awayMs(1), 40_000)
-  assert.equal(presence.awayMs(2), undefined)
+  assert.equal(presence.offlineMs(1), 40_000)
+  assert.equal(presence.offlineMs(2), undefined)
   state.connected = new Set([1, 2])
   pass(1_000)
-  assert.equal(presence.awayMs(1), undefined)
+  assert.equal(presence.offlineMs(1), undefined)
 })
 
 test('a validator that was never seen is away since the start of a validator, and unknown to a follower', () => {
   const { presence, pass } = aPresence()
   pass(20_000)
-  assert.equal(presence.awayMs(3), 20_000)
+  assert.equal(presence.offlineMs(3), 20_000)
   const follower = aPresence({ isValidator: false })
   follower.pass(20_000)
-  assert.equal(follower.presence.awayMs(3), undefined)
+  assert.equal(follower.presence.offlineMs(3), undefined)
 })
 
 test('votes that others bring show that a validator is here; those of its last moments do not', () => {
@@ -48,10 +48,10 @@ test('votes that others bring show that a validator is here; those of its last m
   state.connected = new Set([2])
   pass(2_000)
   presence.noteVoters([1])
-  assert.equal(presence.awayMs(1), 3_000)
+  assert.equal(presence.offlineMs(1), 3_000)
   pass(10_000)
   presence.noteVoters([1])
-  assert.equal(presence.awayMs(1), undefined)
+  assert.equal(presence.offlineMs(1), undefined)
 })
 
 test('reports at which height a connection began, and which validators a follower has not seen', () => {
@@ -73,10 +73,10 @@ test('a validator behind relays is online while its heartbeats arrive, and offli
   presence.noteHeartbeat(3)
   presence.noteVoters([3])
   pass(9_000)
-  assert.deepEqual([presence.awayMs(3), presence.relayed()], [undefined, [3]])
+  assert.deepEqual([presence.offlineMs(3), presence.relayed()], [undefined, [3]])
   assert.deepEqual(presence.contactOf(3), { kind: 'through-others', since: 7 })
   pass(1_000)
-  assert.deepEqual([presence.awayMs(3), presence.relayed()], [10_000, []])
+  assert.deepEqual([presence.offlineMs(3), presence.relayed()], [10_000, []])
 })
 
 test('the last heartbeat of a validator that has just disconnected does not keep it online', () => {
@@ -85,10 +85,10 @@ test('the last heartbeat of a validator that has just disconnected does not keep
   state.connected = new Set([2])
   pass(1_000)
   presence.noteHeartbeat(1)
-  assert.equal(presence.awayMs(1), 2_000)
+  assert.equal(presence.offlineMs(1), 2_000)
   pass(1_000)
   presence.noteHeartbeat(1)
-  assert.equal(presence.awayMs(1), undefined)
+  assert.equal(presence.offlineMs(1), undefined)
 })
 
 test('without heartbeats, a relayed vote shows for 30 s that a validator is running', () => {

@@ -12,7 +12,7 @@ function setOf(powers: number[]) {
   return { powers, thresholds: thresholdsOf(powers, 'byzantine'), set: { validators: [] } }
 }
 
-const inContact = (contact: Contact) => ({ awayMs: () => undefined, contactOf: () => contact })
+const inContact = (contact: Contact) => ({ offlineMs: () => undefined, contactOf: () => contact })
 
 function sources(
   changes: Partial<SigningSources> & {
@@ -172,7 +172,7 @@ test('a validator misses no blocks from before it joined', () => {
 test('a validator that is away is said to be, though no block was made since', () => {
   const presence = {
     ...inContact({ kind: 'through-others' }),
-    awayMs: (validator: number) => (validator === 1 ? 40_400 : undefined),
+    offlineMs: (validator: number) => (validator === 1 ? 40_400 : undefined),
   }
   const attendance = new Attendance()
   note(attendance, 9, { leader: 0, listed: [0, 1, 2, 3], voted: [0, 1, 3] })
@@ -227,9 +227,9 @@ test('a validator says that blocks which it signed are nowhere to be had', () =>
 })
 
 test('a validator with a lost record names the way out when only absent validators have not answered', () => {
-  const reasonOf = (awaited: number[], awayMs: number, isDecided = false) => {
+  const reasonOf = (awaited: number[], offlineMs: number, isDecided = false) => {
     const signing = { ...inOrder, gap: { name: 'a', isDecided } }
-    const given = sources({ signing, presence: { awayMs: () => awayMs } } as Partial<SigningSources>)
+    const given = sources({ signing, presence: { offlineMs: () => offlineMs } } as Partial<SigningSources>)
     const validators = ['anna', 'ben', 'cleo', 'dan'].map((name) => ({ name, power: 1 }))
     const sets = { newest: { set: { validators } } }
     const replica = { ...given.replica, sets, recovery: { awaited, needsDecision: false } }
@@ -244,7 +244,7 @@ test('a validator with a lost record names the way out when only absent validato
 
 test('a validator names the way out when the others cannot make the blocks before its first one', () => {
   const reasonOf = (powers: number[], away?: number, newest = powers) => {
-    const presence = { awayMs: (each: number) => (each === away ? 10_001 : undefined) }
+    const presence = { offlineMs: (each: number) => (each === away ? 10_001 : undefined) }
     const given = sources({ validator: 0, signing: { ...inOrder, firstHeight: 13 }, presence })
     Object.assign(given.replica.sets, { next: setOf(powers), newest: setOf(newest) })
     return ownSigning(given).reason
