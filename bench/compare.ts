@@ -17,6 +17,7 @@ import { findEtcd } from './compare/etcd.ts'
 import { findNats } from './compare/nats.ts'
 import { keepToOneCore } from './compare/one-core.ts'
 import { orderOf, ratiosOf, ratioTableOf, type Turn } from './compare/ratios.ts'
+import { areWritesDelayed, rerunWithWriteDelay } from './compare/slow-disk.ts'
 import { measureSync, type SyncFigures, syncTableOf } from './compare/sync.ts'
 
 const peerNames = ['cometbft', 'nats', 'etcd'] as const
@@ -27,6 +28,7 @@ interface Options {
   readonly cometbft: string
   readonly nats: string
   readonly etcd: string
+  readonly validators: number
   readonly rounds: number
   readonly rate: readonly (number | 'max')[]
   readonly form: Form
@@ -41,6 +43,7 @@ interface Options {
   readonly sync?: number
   readonly oneCore?: true
   readonly delay: number
+  readonly writeDelay: number
   readonly output?: string
   readonly json?: true
 }
@@ -48,12 +51,15 @@ interface Options {
 /** Longest wait at the end of a stage for accepted messages. A peer that drops messages would otherwise delay
  *  everything. */
 const drainMs = 20_000
+const usualValidators = 4
 
 async function main(args: readonly string[]): Promise<number> {
   const program = makeProgram()
   try {
     program.parse([...args], { from: 'user' })
-    await compare(program.opts<Options>())
+    const options = program.opts<Options>()
+    if (options.writeDelay > 0 && !areWritesDelayed()) return rerunWithWriteDelay(options.writeDelay)
+    await compare(options)
     return exitCodes.done
   } catch (error) {
     const { exitCode, line } = explain(error)
@@ -74,6 +80,12 @@ function makeProgram(): Command {
     .option('--cometbft <path>', 'its program', 'cometbft')
     .option('--nats <path>', 'its program', 'nats-server')
     .option('--etcd <path>', 'its program', 'etcd')
+    .option(
+      '--validators <n>',
+      'validators of each system; needs --peers cometbft',
+      count(1, 64),
+      usualValidators,
+    )
     .option('--rounds <n>', 'turns of each system', count(1, 100), 3)
     .addOption(
       new Option('--rate <list>', 'messages/s, one stage per number; max: as fast as systems accept them')
@@ -115,6 +127,7 @@ function makeProgram(): Command {
       count(0, 1_000),
       0,
     )
+    .option('--write-delay <ms>', 'delay of every synced write, added by strace', count(0, 1_000), 0)
     .option('--output <dir>', 'directory for compare.json, table.md and latency.svg')
     .option('--json', 'print results as JSON')
     .exitOverride()
@@ -123,13 +136,15 @@ function makeProgram(): Command {
 
 async function compare(options: Options): Promise<void> {
   workloadOf(options)
-  if (options.delay > 0 && options.peers.some((name) => name !== 'cometbft'))
-    throw new UsageError('--delay works only with --peers cometbft')
+  const hasOthers = options.peers.some((name) => name !== 'cometbft')
+  if (hasOthers && options.delay > 0) throw new UsageError('--delay works only with --peers cometbft')
+  if (hasOthers && options.validators !== usualValidators)
+    throw new UsageError('--validators works only with --peers cometbft')
   if (options.oneCore === true) keepToOneCore()
   const found = options.peers.map((name) => findPeer(name, options))
   for (const peer of found) if ('absent' in peer) console.error(`Left out: ${peer.absent}.`)
   const contenders = [
-    diseqContender(options.form),
+    diseqContender(options),
     ...found.flatMap((peer) => ('contender' in peer ? [peer.contender] : [])),
   ]
   for (const { name, description } of contenders) console.error(`${name}: ${description}.`)
@@ -155,7 +170,7 @@ async function compare(options: Options): Promise<void> {
 function findPeer(name: PeerName, options: Options): Found {
   switch (name) {
     case 'cometbft':
-      return findCometbft(options.cometbft)
+      return findCometbft(options.cometbft, options.validators)
     case 'nats':
       return findNats(options.nats)
     case 'etcd':

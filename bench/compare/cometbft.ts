@@ -1,4 +1,4 @@
-// CometBFT with its own key-value application: four validators, tuned for speed.
+// CometBFT with its own key-value application, tuned for speed.
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
@@ -8,12 +8,11 @@ import type { Found, JoiningNode, PortTo, RunningContender, Syncing } from './co
 import { jsonFrom, outputOf, PeerProcesses } from './peer-processes.ts'
 import { changeToml, type TomlChanges } from './toml.ts'
 
-const validators = 4
 const host = '127.0.0.1'
 /** Blocks that its route returns at a time. */
 const pageBlocks = 20
 
-export function findCometbft(program: string): Found {
+export function findCometbft(program: string, validators: number): Found {
   const version = outputOf(program, ['version'])
   if (version === undefined)
     return { absent: `cometbft: cannot run "${program}" (choose another with --cometbft PATH)` }
@@ -21,7 +20,7 @@ export function findCometbft(program: string): Found {
     contender: {
       name: 'cometbft',
       description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, p2p rates raised, packets sent within 10 ms, gossip sleep 5 ms)`,
-      start: (portTo) => startNetwork(program, portTo),
+      start: (portTo) => startNetwork(program, validators, portTo),
     },
   }
 }
@@ -64,15 +63,17 @@ export function cometbftChanges(node: {
   }
 }
 
-async function startNetwork(program: string, portTo: PortTo): Promise<RunningContender> {
+async function startNetwork(program: string, validators: number, portTo: PortTo): Promise<RunningContender> {
   const processes = new PeerProcesses('cometbft')
   try {
     const basePort = await freePorts(2 * validators)
-    const { homes, peers } = await makeHomes(program, processes.folder, basePort, portTo)
+    const { homes, peers } = await makeHomes(program, processes.folder, { validators, basePort, portTo })
     for (const [index, home] of homes.entries())
       processes.start(`node${index}`, program, ['start', '--home', home])
     const nodes = homes.map((_, index) => `http://${host}:${basePort + index}`)
-    await processes.untilReady(async () => (await Promise.all(nodes.map(isReady))).every(Boolean))
+    await processes.untilReady(async () =>
+      (await Promise.all(nodes.map((node) => isReady(node, validators)))).every(Boolean),
+    )
     const target = new CometbftTarget({
       nodes,
       reader: nodes.at(-1) ?? '',
@@ -92,8 +93,7 @@ async function startNetwork(program: string, portTo: PortTo): Promise<RunningCon
 async function makeHomes(
   program: string,
   folder: string,
-  basePort: number,
-  portTo: PortTo,
+  { validators, basePort, portTo }: { validators: number; basePort: number; portTo: PortTo },
 ): Promise<{ readonly homes: readonly string[]; readonly peers: readonly string[] }> {
   const made = outputOf(program, [
     'testnet',
@@ -172,7 +172,7 @@ async function chainOf(node: string): Promise<{ readonly height: number; readonl
   return { height, messages }
 }
 
-async function isReady(node: string): Promise<boolean> {
+async function isReady(node: string, validators: number): Promise<boolean> {
   const [height, net] = await Promise.all([
     heightOf(node),
     jsonFrom(`${node}/net_info`) as Promise<{ result: { n_peers: string } }>,

@@ -1,4 +1,4 @@
-// DISEQ's own turn: four validators, as `diseq bench --network local` starts them.
+// DISEQ's own turn: validators as `diseq bench --network local` starts them.
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { DiseqTarget } from '../../src/bench/index.ts'
@@ -7,11 +7,10 @@ import { Failure } from '../../src/cli/errors.ts'
 import type { Contender, Form, JoiningNode } from './contender.ts'
 import { jsonFrom } from './peer-processes.ts'
 
-const validators = 4
 /** The built program, as users install it. From its sources a node starts a second later. */
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 
-export function diseqContender(form: Form): Contender {
+export function diseqContender({ form, validators }: { form: Form; validators: number }): Contender {
   return {
     name: 'diseq',
     description: `${validators} validators, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,

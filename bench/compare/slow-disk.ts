@@ -1,0 +1,22 @@
+// Delays every synced write of this process and all that it starts, as a network volume does.
+import { spawnSync } from 'node:child_process'
+import { Failure } from '../../src/cli/errors.ts'
+
+const marker = 'DISEQ_BENCH_WRITES_DELAYED'
+
+export function areWritesDelayed(): boolean {
+  return process.env[marker] !== undefined
+}
+
+/** Runs this program again under `strace`, which stops it for no other system call. @returns its exit code. */
+export function rerunWithWriteDelay(delayMs: number): number {
+  const calls = 'fsync,fdatasync'
+  const inject = ['-e', `trace=${calls}`, '-e', `inject=${calls}:delay_exit=${1_000 * delayMs}`]
+  const args = ['-f', '-qq', '-o', '/dev/null', '--seccomp-bpf', ...inject, ...process.argv]
+  const { status, error } = spawnSync('strace', args, {
+    stdio: 'inherit',
+    env: { ...process.env, [marker]: 'yes' },
+  })
+  if (error !== undefined) throw new Failure('--write-delay needs the program "strace" (on Linux)')
+  return status ?? 1
+}
