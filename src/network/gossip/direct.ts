@@ -2,7 +2,6 @@
 // proposals, batches and so on) faster than gossip (0.3 ms versus 7.5 ms, measured). Nodes request any frames that are
 // lost here. Large batches use a separate stream, so that they cannot delay votes (head-of-line blocking).
 import type { Connection, Stream } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
@@ -11,6 +10,7 @@ import type { Admission } from '../frames/admission.ts'
 import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkLogger } from '../ports.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
+import { toLibp2pId } from '../transport/peer-ids.ts'
 import { isRecordTooLong, onRecords, sendRecords } from '../transport/streams.ts'
 
 export interface DirectOptions {
@@ -200,7 +200,7 @@ export class DirectStreams {
   async #open(peer: PeerId): Promise<void> {
     const { node, log, now } = this.#options
     try {
-      const connection = node.getConnections(peerIdFromString(peer)).find(({ status }) => status === 'open')
+      const connection = node.getConnections(toLibp2pId(peer)).find(({ status }) => status === 'open')
       if (connection === undefined) return
       const signal = AbortSignal.timeout(openTimeoutMs)
       const stream = await connection.newStream(this.#protocol, { signal, negotiateFully: false })

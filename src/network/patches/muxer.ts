@@ -1,7 +1,7 @@
 // Patches Yamux to coalesce window updates. The library sends one for each frame that it reads, in its own packet.
 // Each costs as much as a vote (an encryption, a system call and a wake-up at the other end), and they were half of
 // the traffic between idle validators (measured). This file accumulates a connection's updates and sends them with its
-// next frame, after half a second, or when they reach a quarter of a stream's initial window, so that a sender never
+// next frame, after five seconds, or when they reach a quarter of a stream's initial window, so that a sender never
 // has to wait for them.
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
@@ -12,7 +12,7 @@ type Frames = Uint8Array | { prepend(bytes: Uint8Array): void }
 
 /** A sender's initial window is 256 KiB. */
 export const heldBytesMax = 64 * 1024
-export const holdMs = 500
+export const holdMs = 5_000
 
 // Header of a frame (yamux specification): version u8 · type u8 · flags u16 · stream u32 · length u32.
 const headerBytes = 12

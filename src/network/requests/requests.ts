@@ -1,7 +1,6 @@
 // Request/response transport (protocol §4): one stream per request, with one request record and any number of reply
 // records. This file handles streams, limits and timeouts; asking.ts and protocols.ts define the content.
 import type { Connection, Stream } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import type { RequestLimits } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
@@ -10,6 +9,7 @@ import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkLogger } from '../ports.ts'
 import type { Activity } from '../transport/activity.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
+import { toLibp2pId } from '../transport/peer-ids.ts'
 import {
   type Deadline,
   isRecordTooLong,
@@ -85,7 +85,7 @@ export class Requests {
   }
 
   async #open(protocol: RequestProtocol, peer: PeerId): Promise<Stream> {
-    const connections = this.#options.node.getConnections(peerIdFromString(peer))
+    const connections = this.#options.node.getConnections(toLibp2pId(peer))
     const connection = connections.find(({ status }) => status === 'open')
     if (connection === undefined) throw new NetworkError({ code: 'not-connected', peer })
     const signal = AbortSignal.timeout(protocol.slowLinkMaxMs ?? protocol.timeoutMs)

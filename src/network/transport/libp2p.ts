@@ -17,6 +17,7 @@ import { Listening } from './listening.ts'
 import { quietYamux } from '../patches/muxer.ts'
 import { noiseCrypto } from '../patches/noise-crypto.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
+import { ignoreStreamProtocols } from '../patches/stream-protocols.ts'
 import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
 import { sendingWhole } from '../patches/whole-packets.ts'
 
@@ -95,7 +96,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
   const { listening = new Listening() } = options
   const privateKey = await generateKeyPairFromSeed('Ed25519', options.identitySeed)
   const identity = `/p2p/${peerIdFromPrivateKey(privateKey)}`
-  return createLibp2p<NodeServices>({
+  const node = await createLibp2p<NodeServices>({
     start: false,
     ...(metrics === undefined ? {} : { metrics }),
     privateKey,
@@ -160,4 +161,6 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       },
     },
   })
+  ignoreStreamProtocols(node)
+  return node
 }
