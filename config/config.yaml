@@ -60,7 +60,8 @@
 # the addresses of other nodes and are then disconnected. (DISEQ_MAX_PEERS)
 #maxPeers: 100
 
-# Interval at which each peer is polled for its final height. (DISEQ_STATUS_INTERVAL_MS)
+# Interval at which peers are polled for their final height; validators take turns, four at a time.
+# (DISEQ_STATUS_INTERVAL_MS)
 #statusIntervalMs: 2000
 
 # --- Local limits (consensus limits are in the genesis file) ---
@@ -101,8 +102,8 @@
 
 # --- Pace ---
 
-# Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms.
-# (DISEQ_BATCH_MAX_DELAY_MS)
+# Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms
+# for every four validators. (DISEQ_BATCH_MAX_DELAY_MS)
 #batchMaxDelayMs: 5
 
 # Size at which a batch is sent immediately; capped by the limit in the genesis file. (DISEQ_BATCH_MAX_BYTES)

@@ -99,7 +99,8 @@ const options = {
       'Maximum number of connections with peers that are neither validators nor on the allowlist. Further peers get the addresses of other nodes and are then disconnected.',
   }),
   statusIntervalMs: option(ms(100), 2_000, peers, {
-    description: 'Interval at which each peer is polled for its final height.',
+    description:
+      'Interval at which peers are polled for their final height; validators take turns, four at a time.',
   }),
   poolMaxBytes: option(integer({ min: MiB, max: 2 ** 40 }), 256 * MiB, limits, {
     description:
@@ -136,7 +137,7 @@ const options = {
   }),
   batchMaxDelayMs: option(integer({ min: 0, max: 10_000 }), 5, pace, {
     description:
-      'Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms.',
+      'Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms for every four validators.',
   }),
   batchMaxBytes: option(integer({ min: 256, max: 3 * MiB }), 256 * 1024, pace, {
     description: 'Size at which a batch is sent immediately; capped by the limit in the genesis file.',

@@ -148,6 +148,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     admission,
     batches,
     isBlockUnderWay: () => core.context.voters.self !== undefined && core.commitments.size > 0,
+    validatorCount: () => core.context.leaders.length,
     maxDelayMs: settings.batchMaxDelayMs,
     maxBytes: settings.batchMaxBytes,
     backlogMaxMs: settings.backlogMaxMs,

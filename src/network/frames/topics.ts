@@ -60,8 +60,8 @@ const topics = {
 export type GossipChannel = keyof typeof topics
 export const gossipChannels = Object.keys(topics) as readonly GossipChannel[]
 
-/** The topic `heartbeats` carries no frames (gossip/heartbeats.ts). */
-export function topicOf(chainId: string, channel: GossipChannel | 'heartbeats'): string {
+/** The topics `heartbeats` and `covered` carry no frames (gossip/heartbeats.ts). */
+export function topicOf(chainId: string, channel: GossipChannel | 'heartbeats' | 'covered'): string {
   return `diseq/${chainId}/${channel}`
 }
 

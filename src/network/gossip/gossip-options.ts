@@ -44,7 +44,7 @@ export function gossipOptions({
     globalSignaturePolicy: 'StrictNoSign',
     msgIdFn: ({ topic, data }) => sha256(Buffer.concat([utf8.encode(`${topic}\n`), data])),
     msgIdToStrFn: (id) => Buffer.from(id.buffer, id.byteOffset, id.byteLength).toString('latin1'),
-    allowedTopics: [...topics, topicOf(chainId, 'heartbeats')],
+    allowedTopics: [...topics, topicOf(chainId, 'heartbeats'), topicOf(chainId, 'covered')],
     emitSelf: false,
     doPX: false,
     fallbackToFloodsub: false,

@@ -1,5 +1,6 @@
 // Validator heartbeats (protocol §4). Each validator's node gossips its final height, signed with its node key. An idle
 // chain produces no blocks, so without heartbeats a node behind relays could not tell an idle chain from a broken path.
+// A node that is connected to every validator subscribes to the empty topic `covered`, and then gets no relayed copies.
 import { type GossipSub, TopicValidatorResult } from '@libp2p/gossipsub'
 import {
   decodeHeartbeat,
@@ -12,6 +13,7 @@ import { signingInput, verifySignature } from '../../crypto/native/index.ts'
 import type { Genesis, PeerId, PublicKey, TimeMs, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { topicOf } from '../frames/topics.ts'
+import { relayExceptTo } from '../patches/skipped-peers.ts'
 import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkHandler, NetworkSets } from '../ports.ts'
 
@@ -51,13 +53,19 @@ export class Heartbeats {
     this.#options = options
   }
 
-  /** Subscribes to the topic, and publishes while this is a validator's node. libp2p must be running. */
-  start(pubsub: GossipSub): void {
+  /** Subscribes to the topic, and publishes while this is a validator's node. libp2p must be running.
+   *  @param isCovered whether every validator's node is connected and responsive. */
+  start(pubsub: GossipSub, isCovered: () => boolean): void {
     const { genesis, sets, counters } = this.#options
     const topic = topicOf(genesis.chainId, 'heartbeats')
     pubsub.topicValidators.set(topic, (from, { data }) => this.admit(data, from.toString() as PeerId))
     pubsub.subscribe(topic)
+    const optOut = topicOf(genesis.chainId, 'covered')
+    pubsub.topicValidators.set(optOut, () => TopicValidatorResult.Ignore)
+    relayExceptTo(pubsub, { topic, optOut })
     const beat = () => {
+      if (isCovered()) pubsub.subscribe(optOut)
+      else pubsub.unsubscribe(optOut)
       this.#timer = setTimeout(beat, heartbeatIntervalMs(sets.members.size))
       for (const peer of this.#newest.keys()) if (!sets.members.has(peer)) this.#newest.delete(peer)
       const own = this.make()

@@ -16,21 +16,25 @@ interface Watched {
 const tickMs = 1_000
 /** Added to the ping interval, to tolerate a process that stalls for a few seconds. */
 const silenceGraceMs = 15_000
-/** Nodes exchange their status periodically, so a live peer is never silent for more than three status intervals or
- *  this long, whichever is longer. */
+/** Nodes send their status or a heartbeat periodically, so a live peer is never silent for more than three such
+ *  intervals or this long, whichever is longer. */
 const responsiveMinMs = 6_000
 /** How long a peer may leave the socket's send buffer full. */
 const blockedMaxMs = 60_000
 
 export class Activity {
   readonly #silentMaxMs: number
-  readonly #responsiveMs: number
+  readonly #responsiveMs: () => number
   readonly #peers = new Map<PeerId, Map<WatchedConnection, Watched>>()
   #timer: NodeJS.Timeout | undefined
 
-  constructor(settings: Pick<NetworkSettings, 'pingIntervalMs' | 'statusIntervalMs'>) {
+  constructor(
+    settings: Pick<NetworkSettings, 'pingIntervalMs' | 'statusIntervalMs'>,
+    heartbeatIntervalMs: () => number = () => 0,
+  ) {
     this.#silentMaxMs = settings.pingIntervalMs + silenceGraceMs
-    this.#responsiveMs = Math.max(responsiveMinMs, 3 * settings.statusIntervalMs)
+    this.#responsiveMs = () =>
+      Math.max(responsiveMinMs, 3 * settings.statusIntervalMs, 3 * heartbeatIntervalMs())
   }
 
   start(): void {
@@ -75,7 +79,7 @@ export class Activity {
 
   /** Whether the peer is probably frozen or partitioned, although its connections are still open. */
   isSilent(peer: PeerId): boolean {
-    return this.#of(peer).every(({ silentMs }) => silentMs > this.#responsiveMs)
+    return this.#of(peer).every(({ silentMs }) => silentMs > this.#responsiveMs())
   }
 
   #of(peer: PeerId): Watched[] {

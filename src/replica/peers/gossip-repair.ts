@@ -3,6 +3,7 @@
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
+import { inTurn, roundsToReach, validatorsPerRound } from '../../util/in-turn.ts'
 import { mark } from '../../util/marks.ts'
 import type { BlockSync } from '../../sync/index.ts'
 import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
@@ -37,7 +38,8 @@ export interface GossipRepairOptions {
 
 /** Interval at which progress is checked. */
 const tickMs = 100
-/** Initial timeout without progress before asking peers. Backs off exponentially, up to the status interval. */
+/** Initial timeout without progress before asking peers, with up to five validators. It grows with their number, as
+ *  the work of a height does. Backs off exponentially, up to the status interval. */
 const initialTimeoutMs = 300
 /** Maximum number of non-validator peers asked at a time. */
 const otherPeersMax = 8
@@ -59,6 +61,7 @@ export class GossipRepair {
   /** Minimum interval between requests for missing frames. Backs off while replies bring nothing new, because a peer
    *  can claim to know more every time. */
   #soonMs = tickMs
+  readonly #rounds = { repair: 0, status: 0 }
   #isAsked = false
   #isStopped = false
 
@@ -150,11 +153,12 @@ export class GossipRepair {
   #tick(): void {
     const { core, clock } = this.#options
     const nowMs = clock.elapsedMs()
+    const firstWaitMs = initialTimeoutMs * roundsToReach(core.context.leaders.length - 1)
     const progress = progressOf(core)
     if (progress !== this.#progress) {
       this.#progress = progress
       this.#progressMs = nowMs
-      this.#waitMs = initialTimeoutMs
+      this.#waitMs = firstWaitMs
       this.#soonMs = tickMs
     }
     const isUnderWay = core.heardFrom.size > 0 || core.commitmentAskedFor >= core.context.height
@@ -162,12 +166,21 @@ export class GossipRepair {
     const isDue = isUnderWay && nowMs - lastMs >= this.#waitMs
     const mayAsk = nowMs - this.#askedMs >= this.#soonMs
     if (!isDue && !(this.#isAsked && mayAsk)) return
-    const slowestMs = Math.max(initialTimeoutMs, this.#options.statusIntervalMs)
+    const slowestMs = Math.max(firstWaitMs, this.#options.statusIntervalMs)
     if (isDue) this.#waitMs = Math.min(2 * this.#waitMs, slowestMs)
     this.#soonMs = Math.min(2 * this.#soonMs, slowestMs)
     this.#isAsked = false
     this.#askedMs = nowMs
-    for (const peer of this.#peersToAsk()) void this.#ask(peer)
+    for (const peer of this.#inThisRound(this.#peersToAsk(), 'repair')) void this.#ask(peer)
+  }
+
+  /** Leaves out the validators whose turn it is not. Any validator can supply all frames of a height, and asking every
+   *  one would make a node that is short of CPU time slow down all the others. */
+  #inThisRound(peers: readonly ConnectedPeer[], kind: 'repair' | 'status'): ConnectedPeer[] {
+    const validators = peers.filter(({ validator }) => validator !== null)
+    const round = (this.#options.core.context.voters.self ?? 0) + this.#rounds[kind]++
+    const chosen = new Set(inTurn(validators, validatorsPerRound, round))
+    return peers.filter((peer) => peer.validator === null || chosen.has(peer))
   }
 
   #peersToAsk(): ConnectedPeer[] {
@@ -219,7 +232,7 @@ export class GossipRepair {
 
   #askStatuses(): void {
     const { transport, answers, onFatal } = this.#options
-    for (const peer of transport.peers().slice(0, 64)) {
+    for (const peer of this.#inThisRound(transport.peers(), 'status').slice(0, 64)) {
       const reply = transport.ask(peer.peerId, 'status', answers.status())
       this.#answerOf(peer, { what: 'a peer did not report its status', reply })
         .then((status) => {

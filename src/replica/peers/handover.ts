@@ -4,6 +4,7 @@ import { encodeFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
+import { inTurn, validatorsPerRound } from '../../util/in-turn.ts'
 import { mark } from '../../util/marks.ts'
 import type { Batch, BatchId, PeerId } from '../../types/index.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
@@ -13,7 +14,7 @@ export interface HandoverOptions {
   readonly transport: Pick<Transport<'batches'>, 'peers' | 'ask'>
   readonly clock: Clock
   readonly log: Log
-  readonly core: Pick<CoreState, 'context'>
+  readonly core: Pick<CoreState, 'context' | 'commitments'>
   readonly mempool: Pick<Mempool, 'inOrder'>
   readonly sets: Pick<ValidatorSets, 'next'>
   readonly blockPace: BlockInterval
@@ -46,6 +47,7 @@ export class Handover {
   /** Unacknowledged offer bytes per peer. Zero entries are removed. */
   readonly #unanswered = new Map<PeerId, number>()
   #roundCount = 0
+  #height = 0
   #fullBlockMs = Number.NEGATIVE_INFINITY
   /** Whether some overdue batches did not fit in the last round. */
   #hasMore = false
@@ -57,7 +59,7 @@ export class Handover {
 
   start(): void {
     this.#cancelRound = this.#options.clock.schedule(roundMs, () => {
-      this.#round()
+      if (!this.#isHeightSlow()) this.#round()
       this.start()
     })
   }
@@ -93,14 +95,24 @@ export class Handover {
       ...(self === undefined ? [] : [self]),
     ])
     if (isQuorum(thresholds, powerOf(powers, reached))) {
-      this.#offer(own, validators)
-      // One validator is enough, because the others fetch what it lists.
-      if (self === undefined) this.#offer(foreign, this.#inTurn(validators, 1))
+      // A few validators are enough, because the others fetch what one of them lists.
+      this.#offer(own, inTurn(validators, validatorsPerRound, this.#roundCount))
+      if (self === undefined) this.#offer(foreign, inTurn(validators, 1, this.#roundCount))
     } else {
       const others = peers.filter(({ validator }) => validator === null)
       for (const batches of [own, foreign])
-        this.#offer(batches, [...validators, ...this.#inTurn(others, otherPeersMax)])
+        this.#offer(batches, [...validators, ...inTurn(others, otherPeersMax, this.#roundCount)])
     }
+  }
+
+  /** Whether the last round's height is still being decided although a quorum has committed. No offer can change its
+   *  block, and offers would only add to the load that is slowing it. */
+  #isHeightSlow(): boolean {
+    const { context, commitments } = this.#options.core
+    const { powers, thresholds } = context.voters
+    const isSame = context.height === this.#height
+    this.#height = context.height
+    return isSame && isQuorum(thresholds, powerOf(powers, new Set(commitments.keys())))
   }
 
   /** Oldest first. */
@@ -164,11 +176,5 @@ export class Handover {
       .ask(peer, 'batches', { wanted: [], pushed })
       .catch((error: unknown) => log.debug({ peer, error }, 'batches could not be handed over'))
       .finally(() => count(-sizeBytes))
-  }
-
-  /** Selects at most `count` peers, round-robin. */
-  #inTurn(peers: readonly ConnectedPeer[], count: number): ConnectedPeer[] {
-    const first = (this.#roundCount * count) % Math.max(1, peers.length)
-    return [...peers.slice(first), ...peers.slice(0, first)].slice(0, count)
   }
 }

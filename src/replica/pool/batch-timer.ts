@@ -12,6 +12,7 @@ export interface BatchTimerOptions {
   readonly blockPace: BlockInterval
   /** Whether a block is in progress, so that this validator will vote soon. */
   readonly isBlockUnderWay: () => boolean
+  readonly validatorCount: () => number
 }
 
 /** Time between batches, as a multiple of the block interval, with a cap in milliseconds. Under load, a small batch
@@ -19,6 +20,8 @@ export interface BatchTimerOptions {
  *  batch of `fewMessages` or more does not wait for the vote. */
 const spacing = { usual: { blocks: 0.5, maxMs: 50 }, untilVote: { blocks: 1.25, maxMs: 125 } } as const
 const fewMessages = 64
+/** With more validators the caps grow in proportion, because every node processes the batches of all. */
+const cappedValidators = 4
 /** Batches per block that a single sequential client produces. A block with more batches implies that several
  *  validators are receiving messages, which counts as load. */
 const lightBlockBatches = 2
@@ -61,9 +64,10 @@ export class BatchTimer {
   }
 
   #spacingMs(count: number): number {
-    const { maxDelayMs, blockPace, isBlockUnderWay } = this.#options
+    const { maxDelayMs, blockPace, isBlockUnderWay, validatorCount } = this.#options
     const isVoteSoon = this.#isLoaded && isBlockUnderWay() && count < fewMessages
     const { blocks, maxMs } = isVoteSoon ? spacing.untilVote : spacing.usual
-    return Math.max(maxDelayMs, Math.min(maxMs, blockPace.intervalMs * blocks))
+    const capMs = maxMs * Math.max(1, validatorCount() / cappedValidators)
+    return Math.max(maxDelayMs, Math.min(capMs, blockPace.intervalMs * blocks))
   }
 }

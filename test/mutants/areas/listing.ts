@@ -169,7 +169,11 @@ export default [
   },
   {
     name: 'handover-to-validators-only',
-    patch: { file: 'replica/peers/handover.ts', from: '...this.#inTurn(others, otherPeersMax)', to: '' },
+    patch: {
+      file: 'replica/peers/handover.ts',
+      from: '...inTurn(others, otherPeersMax, this.#roundCount)',
+      to: '',
+    },
     killedBy: 'a node that reaches no quorum offers every batch',
   },
   {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MessageStream } from '@libp2p/interface'
 import { gossipScoreOf } from '../../../../src/network/patches/gossip-score.ts'
+import { relayExceptTo } from '../../../../src/network/patches/skipped-peers.ts'
 import { forwardAlwaysTo } from '../../../../src/network/patches/listed-peers.ts'
 import { holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 import { readingQuietly } from '../../../../src/network/patches/packet-lengths.ts'
@@ -29,5 +30,6 @@ test('pausing a connection and reading its IP address throw if the TCP members a
 
 test('the gossipsub patches throw if their methods are missing', () => {
   assert.throws(() => forwardAlwaysTo({ topics: new Map() }, new Set()), /selectPeersToForward/)
+  assert.throws(() => relayExceptTo({ topics: new Map() }, { topic: 'a', optOut: 'b' }), /doEmitGossip/)
   assert.throws(() => gossipScoreOf({}, 'peer' as PeerId), /getScore/)
 })

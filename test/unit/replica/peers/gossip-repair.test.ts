@@ -18,7 +18,7 @@ const statusIntervalMs = 10_000
 async function anExchange(
   options: {
     view?: () => Promise<unknown>
-    status?: () => Promise<unknown>
+    status?: (peer: PeerId) => Promise<unknown>
     onFrame?: () => void
     signedBlocks?: readonly Block[]
     onPeerStatus?: () => void
@@ -132,6 +132,21 @@ test('a peer that does not answer is its own trouble, what this node throws is f
   assert.deepEqual(await failuresOf({ view: silent, status: silent, onFrame: fail }), new Set())
   assert.deepEqual(await failuresOf({ view: async () => [frame], onFrame: fail }), new Set([bug]))
   assert.deepEqual(await failuresOf({ onPeerStatus: fail }), new Set([bug]))
+})
+
+test('a round asks four validators, however many there are, and each has its turn', async () => {
+  const asked: PeerId[] = []
+  const peers = [...Array.from({ length: 12 }, (_, at) => at + 1), null]
+  const status = async (peer: PeerId) => {
+    asked.push(peer)
+    return { holding: {} }
+  }
+  const { gossipRepair, seen, pass } = await anExchange({ self: 0, peers, status })
+  await pass(3 * statusIntervalMs)
+  assert.deepEqual([asked.length, new Set(asked).size], [3 * 5, peers.length])
+  gossipRepair.soon()
+  await pass(100)
+  assert.equal(seen.views, 4)
 })
 
 test('a validator that reaches no quorum directly also asks its relays for missing frames', async () => {

@@ -16,6 +16,7 @@ function aNode({ peers = [0, 1, 2, 3], self, blockIntervalMs = 0, answered = Pro
   const mempool = new Mempool({ maxBytes: 1 << 28, maxBatches: 16_000, reservedAuthors: [], nextHeight: 1 })
   const clock = aClock()
   const offers = []
+  const core = { context: { height: 1, voters: { ...rules, self } }, commitments: new Map() }
   const handover = new Handover({
     transport: {
       peers: () => peers.map((peer) => ({ peerId: peer, validator: typeof peer === 'number' ? peer : null })),
@@ -31,7 +32,7 @@ function aNode({ peers = [0, 1, 2, 3], self, blockIntervalMs = 0, answered = Pro
     },
     clock,
     log: { debug() {} },
-    core: { context: { voters: { ...rules, self } } },
+    core,
     mempool,
     sets: { next: rules },
     blockPace: { intervalMs: blockIntervalMs },
@@ -43,7 +44,7 @@ function aNode({ peers = [0, 1, 2, 3], self, blockIntervalMs = 0, answered = Pro
     return batch.id
   }
   const peersOf = (id) => offers.filter((offer) => offer.id === id).map(({ peer }) => peer)
-  return { handover, mempool, offers, hold, peersOf, pass: clock.pass }
+  return { core, handover, mempool, offers, hold, peersOf, pass: clock.pass }
 }
 
 test('an own batch goes to every validator, however many older ones of other nodes wait before it', async () => {
@@ -52,6 +53,26 @@ test('an own batch goes to every validator, however many older ones of other nod
   const own = hold([aMessage('own')], true)
   await pass(2_000)
   assert.deepEqual([peersOf(own), peersOf(foreign)], [[1, 2, 3], []])
+})
+
+test('an own batch goes to four of many validators at a time', async () => {
+  const { hold, pass, peersOf } = aNode({ peers: [0, 1, 2, 3, 4, 5, 6, 7] })
+  const id = hold([aMessage('own')], true)
+  await pass(2_000)
+  assert.deepEqual(peersOf(id), [4, 5, 6, 7])
+  await pass(2_000)
+  assert.deepEqual(peersOf(id).slice(4), [0, 1, 2, 3])
+})
+
+test('nothing is offered while a height to which a quorum has committed is being decided', async () => {
+  const { core, hold, pass, offers } = aNode({ peers: [1], self: 0 })
+  hold([aMessage('own')], true)
+  core.commitments = new Map([0, 1, 2].map((validator) => [validator, {}]))
+  await pass(20_000)
+  assert.equal(offers.length, 0)
+  core.context.height += 1
+  await pass(500)
+  assert.equal(offers.length, 1)
 })
 
 test('a follower offers the batch of another node to one validator at a time', async () => {

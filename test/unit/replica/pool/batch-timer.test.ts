@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { BatchTimer } from '../../../../src/replica/pool/batch-timer.ts'
+
+function spacingMs(validators: number, blockMs: number): number {
+  let plannedMs = 0
+  const schedule = (delayMs: number) => {
+    plannedMs = delayMs
+    return () => {}
+  }
+  const timer = new BatchTimer(
+    {
+      clock: { nowMs: () => 0, elapsedMs: () => 0, schedule },
+      maxDelayMs: 5,
+      blockPace: { intervalMs: blockMs },
+      isBlockUnderWay: () => false,
+      validatorCount: () => validators,
+    },
+    () => {},
+  )
+  timer.onBatch()
+  timer.plan({ count: 100, isFull: false })
+  return plannedMs
+}
+
+test('while blocks are slow, more validators make no more batches per second together than four do', () => {
+  assert.deepEqual(
+    [1, 4, 16, 32].map((validators) => spacingMs(validators, 1_000)),
+    [50, 50, 200, 400],
+  )
+})
+
+test('a batch waits for at most half a block, however many validators there are', () => {
+  assert.equal(spacingMs(32, 60), 30)
+})
