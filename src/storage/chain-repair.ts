@@ -49,7 +49,13 @@ export abstract class RepairingChain extends ChainReader {
 
   async #idsAt(height: Height): Promise<readonly MessageId[] | undefined> {
     const kept = await this.withRepair(height, async () => readBlockIds(this.store, height))
-    return kept?.messageIds ?? (await this.readMessages(height))?.map(({ id }) => id)
+    const ids = kept?.messageIds ?? (await this.readMessages(height))?.map(({ id }) => id)
+    if (ids !== undefined) return ids
+    // Pruning leaves no gap. Ids that were taken for pruned would be missing from the index for good.
+    const older = this.store.keys({ ...allOf('blockIds'), lt: heightKey('blockIds', height), limit: 1 })
+    const isKept = this.store.has(heightKey('header', height)) && (await Array.fromAsync(older)).length > 0
+    if (isKept || height >= this.firstHeight) throw corrupted(`block ${height}`, 'its ids are missing')
+    return undefined
   }
 
   /** Reads the message index and all blocks, and repairs the damaged ones. Yields between steps.

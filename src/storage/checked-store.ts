@@ -7,10 +7,9 @@ import { sha256 } from '../crypto/native/index.ts'
 import type { Height } from '../types/index.ts'
 import {
   appendChecksum,
-  type Checksum,
   checksumBytes,
   checksumFault,
-  checksumOf,
+  hashedChecksum,
   putChecksummed,
 } from './checksummed.ts'
 import { corrupted, type StorageError } from './errors.ts'
@@ -31,11 +30,6 @@ type SealedKind =
   | 'summary'
 /** Whether a value has the legacy form, without a checksum. */
 type IsOldForm = (value: Uint8Array) => boolean
-
-/** Values of at least this many bytes are hashed before the CRC is computed: hardware-accelerated SHA-256 is ten times
- *  as fast as the library's CRC. */
-const hashedFrom = 1_024
-const checksum: Checksum = (key, value) => checksumOf(key, value.length < hashedFrom ? value : sha256(value))
 
 const hasBytes =
   (size: number, rest = 0): IsOldForm =>
@@ -143,7 +137,7 @@ export class CheckedStore implements KeyValueStore {
     if (isOldForm === undefined) return stored
     const mayBeOld = !heightKinds.has(key[0] ?? 0) || heightOfKey(key) < this.#checkedFrom()
     if (mayBeOld && isOldForm(stored)) return stored
-    const fault = checksumFault(key, stored, checksum)
+    const fault = checksumFault(key, stored, hashedChecksum)
     if (fault !== undefined) throw corrupted(describeKey(key), fault)
     return stored.subarray(0, -checksumBytes)
   }
@@ -175,7 +169,7 @@ export class CheckedStore implements KeyValueStore {
       if (isFirst) yield* this.#beginChecksums()
       isFirst = false
       const { key, value } = operation
-      yield { type: 'put', key, value: appendChecksum(key, value, checksum) }
+      yield { type: 'put', key, value: appendChecksum(key, value, hashedChecksum) }
     }
   }
 

@@ -1,7 +1,7 @@
 // Prunes old blocks in the background (protocol §3.9), resuming where the last run stopped. Used with the setting
 // `history: eras`, under which a node keeps only the most recent eras.
 import { keptAt } from '../../sequencing/index.ts'
-import type { ChainStore } from '../../storage/index.ts'
+import { type ChainStore, isDamage } from '../../storage/index.ts'
 import type { Clock, Log } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
@@ -21,6 +21,8 @@ interface PruningOptions {
 export class Pruning {
   readonly #options: PruningOptions
   #running: Promise<void> | undefined
+  /** The last attempt met damage. It is repeated with each block, until that is repaired. */
+  #isPostponed = false
   readonly #pauses: Pauses
   #end: () => void = () => undefined
 
@@ -41,15 +43,18 @@ export class Pruning {
     await this.#running
   }
 
-  #poll({ mayBeUnfinished = false } = {}): void {
-    const { replica, store, delay, onFatal } = this.#options
+  #poll({ mayBeUnfinished = this.#isPostponed } = {}): void {
+    const { replica, store, delay, log, onFatal } = this.#options
     const { set, height } = replica.head.state
     const kept = keptAt(set, height, delay)
     if (this.#running !== undefined || kept === undefined) return
     if (kept.whole <= store.firstHeight && !(mayBeUnfinished && kept.whole === store.firstHeight)) return
     this.#running = this.#run(kept)
       .catch((error: unknown) => {
-        if (!this.#pauses.isStopped) onFatal(error)
+        if (this.#pauses.isStopped) return
+        if (!isDamage(error)) return onFatal(error)
+        if (!this.#isPostponed) log.warn({ error }, 'pruning waits for the repair of corrupted data')
+        this.#isPostponed = true
       })
       .finally(() => {
         this.#running = undefined
@@ -59,11 +64,12 @@ export class Pruning {
   async #run(kept: NonNullable<ReturnType<typeof keptAt>>): Promise<void> {
     const { store, log, pauseMs = 20 } = this.#options
     const isNew = kept.whole > store.firstHeight
-    if (isNew) log.info({ before: kept.whole }, 'pruning blocks of old eras')
+    if (isNew && !this.#isPostponed) log.info({ before: kept.whole }, 'pruning blocks of old eras')
     for await (const _ of store.prune(kept)) {
       if (this.#pauses.isStopped) return
       await this.#pauses.pause(pauseMs)
     }
+    this.#isPostponed = false
     if (isNew) log.info({ firstHeight: kept.whole }, 'pruned old eras')
   }
 }

@@ -6,7 +6,14 @@
 // 0xff 0xff 0xff · key → the value, checksummed
 //
 // Releases up to 0.2.0 ignore these keys. The scrub adds the copies to their databases.
-import { checksumBytes, checksumFault, lostValue, putChecksummed } from '../checksummed.ts'
+import {
+  checksumBytes,
+  checksumFault,
+  checksumOf,
+  hashedChecksum,
+  lostValue,
+  putChecksummed,
+} from '../checksummed.ts'
 import type { KeyRange, KeyValueEntry, WriteOperation } from '../key-value.ts'
 import { type KeyKind, kinds, metaKeys } from '../keys.ts'
 
@@ -237,5 +244,6 @@ function resolve(pair: Pair): Uint8Array | undefined {
   if (original === lostValue) return copy
   if (original === undefined || copy === undefined)
     return isDeletedWhenWrong(key) ? lostValue : (original ?? copy)
-  return checksumFault(key, original) === undefined ? lostValue : copy
+  const isIntact = [checksumOf, hashedChecksum].some((sum) => checksumFault(key, original, sum) === undefined)
+  return isIntact ? lostValue : copy
 }

@@ -145,7 +145,8 @@ function pathOf(directory: string, number: number, extension: string): string {
 class FileImage {
   readonly path: string
   readonly bytes: Buffer
-  hasBadSector = false
+  /** Offsets of the unreadable sectors. */
+  readonly #badSectors: number[] = []
 
   private constructor(path: string, sizeBytes: number) {
     this.path = path
@@ -158,9 +159,13 @@ class FileImage {
       const image = new FileImage(path, (await file.stat()).size)
       if (await fill(file, image.bytes, 0)) return image
       for (let at = 0; at < image.bytes.length; at += sectorBytes)
-        if (!(await fill(file, image.bytes.subarray(at, at + sectorBytes), at))) image.hasBadSector = true
+        if (!(await fill(file, image.bytes.subarray(at, at + sectorBytes), at))) image.#badSectors.push(at)
       return image
     })
+  }
+
+  get hasBadSector(): boolean {
+    return this.#badSectors.length > 0
   }
 
   async repaired(fault: string, { mayWrite }: Inspection): Promise<Finding> {
@@ -172,6 +177,8 @@ class FileImage {
    *  because LevelDB may have it open. */
   async writeBack(): Promise<void> {
     await withFile(this.path, 'r+', async (file) => {
+      // The error was transient, as from a loose cable, and zeros would destroy the sector's data.
+      for (const at of this.#badSectors) if (await fill(file, Buffer.alloc(sectorBytes), at)) return
       for (let at = 0; at < this.bytes.length; at += sectorBytes) {
         const due = this.bytes.subarray(at, at + sectorBytes)
         const found = Buffer.alloc(due.length)

@@ -89,6 +89,8 @@ export class MessageIndex {
   #merge: Merge | undefined
   /** The change being written. Changes are serialized, because each builds on the previous one. */
   #changing: Promise<unknown> | undefined
+  /** Runs whose repair is being written, or was. It may move entries to other pages than their summary says. */
+  readonly #rewritten = new WeakMap<Run, Promise<void>>()
 
   private constructor(
     store: CheckedStore,
@@ -188,6 +190,8 @@ export class MessageIndex {
       })
       for (const [position, { run, key, idsAt }] of some.entries()) {
         const page = pages[position]
+        const rewriting = this.#rewritten.get(run)
+        if (rewriting !== undefined) return rewriting.then(() => this.find(ids, upTo, { repairs }))
         // A concurrent merge or pruning deleted the page, so search again. Pages are deleted only by writes after the
         // one that retires their run, so by then the run is no longer in `#runs`.
         if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo, { repairs })
@@ -241,11 +245,21 @@ export class MessageIndex {
         if (this.#current(segment) === undefined) return
         isRestored = operations !== undefined
         if (operations === undefined) return source.onLost(error.message)
-        await this.#store.write(operations, { sync: true })
-        if (segment.level > 0) await this.#load(segment)
+        await this.#rewrite(segment, operations)
       })
       return isRestored
     })
+  }
+
+  /** Writes a segment's repair. Lookups and the merge that have read some of its pages start over. */
+  async #rewrite(segment: Segment, operations: readonly WriteOperation[]): Promise<void> {
+    const written = this.#store.write(operations, { sync: true })
+    const run = this.#runs.find((each) => each.segment === segment)
+    if (run === undefined) return written
+    if (this.#merge?.inputs.includes(segment)) this.#merge = undefined
+    const rewriting = written.then(() => this.#load(segment))
+    this.#rewritten.set(run, rewriting)
+    return rewriting
   }
 
   /** All entries, page by page, in no particular order. The index must not change during iteration. */

@@ -1,5 +1,5 @@
 // Rebuilds the damaged pages of one segment of the message index from the blocks. The segment keeps its keys and its
-// size, so the manifest and any merge in progress are unaffected.
+// size, so the manifest is unaffected.
 import type { Height, MessageId } from '../../types/index.ts'
 import type { CheckedStore } from '../checked-store.ts'
 import { unlessDamaged } from '../errors.ts'

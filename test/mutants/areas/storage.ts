@@ -203,4 +203,41 @@ export default [
     },
     killedBy: 'pruning deletes damaged blocks',
   },
+  {
+    name: 'merge-outlives-a-repair',
+    patch: {
+      file: 'storage/message-index/message-index.ts',
+      from: 'this.#merge?.inputs.includes(segment)',
+      to: 'false',
+    },
+    killedBy: 'restarts a merge whose input is repaired',
+  },
+  {
+    name: 'lookup-outlives-a-repair',
+    patch: {
+      file: 'storage/message-index/message-index.ts',
+      from: 'this.#rewritten.set(run, rewriting)\n',
+      to: '',
+    },
+    killedBy: 'restarts a lookup whose run is repaired',
+  },
+  {
+    name: 'lost-ids-taken-for-pruned',
+    patch: { file: 'storage/chain-repair.ts', from: 'isKept || height', to: 'height' },
+    killedBy: 'ids that are lost rather than pruned',
+  },
+  {
+    name: 'readable-sector-zeroed',
+    patch: {
+      file: 'storage/leveldb/inspection.ts',
+      from: 'const at of this.#badSectors',
+      to: 'const at of []',
+    },
+    killedBy: 'unreadable only for a moment',
+  },
+  {
+    name: 'outdated-copy-of-a-large-value',
+    patch: { file: 'storage/leveldb/copies.ts', from: '[checksumOf, hashedChecksum]', to: '[checksumOf]' },
+    killedBy: 'does not stand in for an intact value',
+  },
 ] satisfies Mutant[]

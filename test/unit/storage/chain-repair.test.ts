@@ -1,10 +1,14 @@
 // What one-bit.test.ts does not cover: blocks that no peer has, and damage to blocks that are pruned.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { systemClock } from '../../../src/node/clock.ts'
+import { Pruning } from '../../../src/replica/history/pruning.ts'
 import { kindOf } from '../../../src/storage/key-names.ts'
-import { blockBatchKey, heightOfKey } from '../../../src/storage/keys.ts'
+import { blockBatchKey, heightKey, heightOfKey, indexPageKey } from '../../../src/storage/keys.ts'
 import { ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
+import { powerChange } from '../../support/power-change.ts'
+import { waitFor } from '../../support/wait.ts'
 import { entriesOf } from '../replica/full-store.ts'
 
 async function aChain() {
@@ -15,7 +19,7 @@ async function aChain() {
     rules: { protocol: 2, eraBlocks: 100 },
   })
   await chain.addBlocksUpTo(10)
-  return { disk, store: chain.store }
+  return { disk, chain, store: chain.store }
 }
 
 test('the scrub lists the blocks that no peer has, and they are fetched once one does', async () => {
@@ -47,4 +51,43 @@ test('pruning deletes damaged blocks, and ends their alarm', async () => {
   await assert.doesNotReject(Array.fromAsync(store.prune({ whole: 7, ids: 5 })))
   await store.repairs.retry()
   assert.deepEqual([await oldKeys(), store.repairs.unrepaired], [[], []])
+})
+
+test('the message index is not rebuilt without ids that are lost rather than pruned', async () => {
+  const { disk, store } = await aChain()
+  const [{ id } = assert.fail()] = (await store.readMessages(3)) ?? []
+  await Array.fromAsync(store.prune({ whole: 8, ids: 2 }))
+  const lost = [indexPageKey(0, 0, 0), ...[5, 6].map((height) => heightKey('blockIds', height))]
+  await disk.write(lost.map((key) => ({ type: 'del', key })))
+  await Array.fromAsync(store.scrub())
+  assert.ok(store.repairs.unrepaired.includes('segment 0 of level 0 of the message index'))
+  assert.deepEqual(await store.messagePositions([id]), [{ height: 3, index: 0 }])
+})
+
+test('pruning waits for a damaged block that proves a validator set, and stops nothing', async () => {
+  const { disk, chain, store } = await aChain()
+  await chain.addBlock({ messages: [powerChange(chain, [2])] })
+  await chain.addBlocksUpTo(205)
+  const [{ from } = assert.fail()] = await store.readSets()
+  const final = (await store.readFinal(from - 1)) ?? assert.fail()
+  await disk.write([{ type: 'del', key: heightKey('blockHead', from - 1) }])
+  const [warnings, fatal]: [unknown[], unknown[]] = [[], []]
+  let onFinal = () => {}
+  const replica = {
+    head: chain,
+    onFinal: (listener: () => void) => {
+      onFinal = listener
+      return () => {}
+    },
+  } as never
+  const log = { debug() {}, info() {}, warn: (about: unknown) => void warnings.push(about), error() {} }
+  const onFatal = (error: unknown) => fatal.push(error)
+  const pruning = new Pruning({ replica, store, clock: systemClock, log, onFatal, delay: 2, pauseMs: 0 })
+  pruning.start()
+  await waitFor('pruning has met the damage', () => warnings.length + fatal.length > 0)
+  assert.deepEqual([fatal, store.firstHeight], [[], 1])
+  await store.restoreBlock(final)
+  onFinal()
+  await pruning.stop()
+  assert.ok(store.firstHeight > from)
 })

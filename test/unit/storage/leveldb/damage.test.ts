@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { type FileHandle, open as openFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { Level } from 'level'
+import { checked } from '../../../../src/storage/checked-store.ts'
 import { checksumFault, lostValue, putChecksummed } from '../../../../src/storage/checksummed.ts'
 import { LevelStore } from '../../../../src/storage/index.ts'
 import { allOf, type KeyKind, kinds, metaKeys } from '../../../../src/storage/keys.ts'
@@ -159,6 +161,25 @@ describe("LevelDB's files", () => {
     assert.ok(lostCounts.has(1) && Math.max(...lostCounts) > 10, [...lostCounts].join())
   })
 
+  it('keep a sector that was unreadable only for a moment', async (t) => {
+    const { pathOf, open } = await aDatabase(t)
+    const [store, whole] = [await open(), readFileSync(pathOf(/\.ldb$/))]
+    const probe = await openFile(pathOf(/\.ldb$/))
+    await probe.close()
+    const { read } = probe
+    // The read of the whole table fails, and then that of its second sector.
+    const failing = [whole.length, 4_096]
+    t.mock.method(Object.getPrototypeOf(probe), 'read', function (this: FileHandle, ...call: number[]) {
+      if (!failing.includes(call[2] === whole.length ? call[2] : (call[3] ?? 0)))
+        return read.apply(this, call as never)
+      failing.shift()
+      return Promise.reject(Object.assign(new Error('i/o error'), { code: 'EIO' }))
+    })
+    await found(store.scrubFiles())
+    assert.deepEqual(failing, [])
+    assert.ok(readFileSync(pathOf(/\.ldb$/)).equals(whole))
+  })
+
   const losses: Record<string, (pathOf: (name: RegExp) => string) => void> = {
     'a truncated table': (pathOf) => truncateSync(pathOf(/\.ldb$/), 10_000),
     'keys that are gone with their copies': (pathOf) =>
@@ -256,6 +277,18 @@ describe('the copy of a record', () => {
       )
       assert.equal(await store.reconcile(key), due !== lostValue)
     })
+
+  it('does not stand in for an intact value of any size', async (t) => {
+    const key = metaKeys.indexManifest
+    for (const sizeBytes of [100, 2_000]) {
+      const { open, writeRaw } = await aDatabase(t)
+      const first = await open()
+      await checked(first).write([{ type: 'put', key, value: new Uint8Array(sizeBytes) }], { sync: false })
+      await first.close()
+      await writeRaw(copyKeyOf(key), (putChecksummed(copyKeyOf(key), hashOf('outdated')) as typeof id).value)
+      assert.equal((await open()).get(key), lostValue)
+    }
+  })
 
   it('never differs because of a write in flight', async (t) => {
     const store = await (await aDatabase(t)).open()

@@ -91,6 +91,25 @@ describe('a damaged message index', () => {
     assert.deepEqual(await problemsOf(store, blocks.slice(1).flat(), 2), [])
   })
 
+  it('restarts a merge whose input is repaired without its pruned entries', async () => {
+    const blocks = [400, 200, 600, 600, 600, 600, 600, 600, 600, 1].map((size, at) => blockOf(at + 1, size))
+    const { store, index, lose, chain } = await anIndex(blocks)
+    chain.firstHeight = 2
+    await lose(1, 0, [0, 1, 2, 3, 4, 5])
+    await Array.fromAsync(index.scrub())
+    while (blocks.length < 20)
+      await add(store, index, blocks[blocks.push(blockOf(blocks.length + 1, 1)) - 1] ?? [])
+    await assertFinds(index, blocks.slice(1).flat())
+  })
+
+  it('restarts a lookup whose run is repaired without its pruned entries', async () => {
+    const { store, index, lose, chain, blocks } = await anIndex()
+    chain.firstHeight = 2
+    await lose(1, 0, [0, 1, 2, 3, 4])
+    store.beforeRead = async () => void (await Array.fromAsync(index.scrub()))
+    await assertFinds(index, blocks[2] ?? [])
+  })
+
   it('takes blocks while a merge meets damage, and then completes the merge', async () => {
     const blocks = Array.from({ length: 8 }, (_, at) => blockOf(at + 1, 600))
     const { store, index, lose, repairs } = await anIndex(blocks)
