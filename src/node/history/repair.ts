@@ -1,12 +1,13 @@
 // The repairs that need the node stopped, for damage to no part that a running node repairs alone. All trie pages are
-// rebuilt from the blocks. For any other corruption, a new database is built from the old one's blocks, each verified
-// as if received from a peer; only corrupted blocks are fetched from peers. The signing record is never touched.
+// rebuilt from the blocks, or LevelDB's tables are repaired in place. For any other corruption, a new database is built
+// from the old one's blocks, each verified as if received from a peer; only corrupted blocks are fetched from peers.
+// The signing record is never touched.
 import { existsSync } from 'node:fs'
 import { rename, rm, statfs } from 'node:fs/promises'
 import { homePaths } from '../../home/home.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
-import { type ChainStore, OldDatabase, pagesDirectory } from '../../storage/index.ts'
+import { type ChainStore, findingsIn, OldDatabase, pagesDirectory } from '../../storage/index.ts'
 import { sizeOfFolder } from '../metrics/node-metrics.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 
@@ -42,6 +43,11 @@ export async function prepareRepair({
     await rm(pages, { recursive: true })
     return true
   }
+  // The next start would not notice a gap in the log, which LevelDB has discarded by now.
+  if (!message.includes('write-ahead log') && (await repairTables(paths.database))) {
+    log.warn({ reason: message }, "LevelDB's files were corrupted and are repaired; restarting")
+    return true
+  }
   if (existsSync(paths.damagedDatabase)) {
     const about = { reason: message, path: paths.damagedDatabase }
     log.error(about, 'the database was corrupted again during repair; the disk may be failing')
@@ -68,6 +74,15 @@ export async function prepareRepair({
     'the database is corrupted; rebuilding it from its readable blocks and fetching the rest from peers',
   )
   return true
+}
+
+/** A compaction that meets one flipped bit stops all writes until LevelDB is opened again.
+ *  @returns whether any file was repaired, and none is lost. */
+async function repairTables(database: string): Promise<boolean> {
+  const findings = await findingsIn(database, { repairs: true })
+  return (
+    findings.some(({ droppedBytes }) => droppedBytes === undefined) && !findings.some(({ isLost }) => isLost)
+  )
 }
 
 /** Opens the database under repair, if any, and salvages the data that peers cannot supply. */

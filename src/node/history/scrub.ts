@@ -1,5 +1,6 @@
 // Finds latent damage: reads all of the database in the background, slowly, through the code that serves requests, so
-// that each read repairs what it finds. Also retries failed repairs, and deletes unused value files.
+// that each read repairs what it finds. Once damage is found, LevelDB's files are verified without delay. Also retries
+// failed repairs, and deletes unused value files.
 import { randomInt } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { StoredSummaries } from '../../replica/index.ts'
@@ -33,7 +34,9 @@ interface ScrubOptions {
 const sliceMs = 4
 /** The rests before the first pass and between passes, at 1% of a core. A small database takes no time to read. */
 const restMs = { first: 5_000, later: 30_000 }
-const choresEveryMs = 5_000
+const choresEveryMs = { first: 5_000, later: 5_000 }
+/** Share of one core for verifying LevelDB's files after damage. */
+const urgentCpuPercent = 50
 
 /** Starts the scrub. Returns a function that stops it. */
 export function startScrub(options: ScrubOptions): () => Promise<void> {
@@ -49,21 +52,31 @@ export function startScrub(options: ScrubOptions): () => Promise<void> {
   }
   const repairCount = () => [...store.repairs.counts.values()].reduce((sum, count) => sum + count)
 
-  async function pass(): Promise<void> {
+  async function throttled(work: AsyncIterable<void>, percent: number): Promise<void> {
     let slice = { cpuMs: cpuMs(), repairs: repairCount() }
-    for await (const _ of steps(options)) {
+    for await (const _ of work) {
       const usedMs = cpuMs() - slice.cpuMs
       if (usedMs < sliceMs && !signal.aborted) continue
       // Repairs are not throttled.
       if (repairCount() > slice.repairs) await nextTurn(undefined, { signal })
-      else await rest(usedMs * (100 / cpuPercent - 1))
+      else await rest(usedMs * (100 / percent - 1))
       slice = { cpuMs: cpuMs(), repairs: repairCount() }
     }
-    onPass()
   }
 
-  const chores = () => level.tidy().then(() => store.repairs.retry())
-  void repeat(chores, { first: choresEveryMs, later: choresEveryMs })
+  // A read cannot repair a table. Left to the next pass, a flipped bit in it would stop a compaction or be made permanent
+  // by one, and a block that no peer has would be unreadable for days.
+  let verifiedAfter = 0
+  async function verifyAfterDamage(): Promise<void> {
+    const damageCount = repairCount() + store.repairs.unrepaired.length
+    if (damageCount === verifiedAfter) return
+    await throttled(fileSteps(options), urgentCpuPercent)
+    verifiedAfter = damageCount
+  }
+
+  const pass = () => throttled(steps(options), cpuPercent).then(onPass)
+  void repeat(verifyAfterDamage, choresEveryMs)
+  void repeat(() => level.tidy().then(() => store.repairs.retry()), choresEveryMs)
   if (cpuPercent > 0)
     void repeat(pass, { first: restMs.first / cpuPercent, later: restMs.later / cpuPercent })
   return async () => {
@@ -79,12 +92,22 @@ function cpuMs(): number {
   return (user + system) / 1_000
 }
 
-async function* steps({ level, store, namespaces, trie, onLost }: ScrubOptions): AsyncGenerator<void, void> {
-  for await (const key of level.lostKeys()) yield store.scrubKey(key)
+/** @returns false if the database is lost. */
+async function* fileSteps({ level, store, onLost }: ScrubOptions): AsyncGenerator<void, boolean> {
   for await (const finding of level.scrubFiles()) {
-    if (finding?.isLost === true) return onLost(lostError(finding))
+    if (finding?.isLost === true) {
+      onLost(lostError(finding))
+      return false
+    }
     yield noteFinding(store, finding)
   }
+  return true
+}
+
+async function* steps(options: ScrubOptions): AsyncGenerator<void, void> {
+  const { level, store, namespaces, trie, onLost } = options
+  for await (const key of level.lostKeys()) yield store.scrubKey(key)
+  if (!(yield* fileSteps(options))) return
   yield* level.addCopies()
   for await (const key of level.differences()) {
     yield

@@ -1,6 +1,6 @@
-// A running node whose tables are damaged under it. Readers get the right blocks, because a peer sends them again.
+// A running node whose tables are damaged under it. Readers get the right blocks, without the scrub.
 import assert from 'node:assert/strict'
-import { closeSync, openSync, readdirSync, statSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync, statSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { homePaths } from '../../../src/home/home.ts'
@@ -8,6 +8,7 @@ import { writeKeys } from '../../../src/home/keys.ts'
 import { LevelStore } from '../../../src/storage/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { blocksOf } from '../../support/chains.ts'
+import { textOf } from '../../support/damage/homes.ts'
 import { aNodeProcess, type NodeProcess } from '../../support/node-process.ts'
 import { tempDir } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
@@ -54,4 +55,30 @@ test('a running node fetches damaged blocks again when they are read', async (t)
     (await blocksOf(whole)).map(({ id }) => id),
   )
   assert.match(damaged.logOfLastRun(), /refetched a corrupted block/)
+})
+
+test('a node without peers corrects a flipped bit that a read has met', async (t) => {
+  const home = tempDir(t)
+  const { database } = homePaths(home)
+  const store = await LevelStore.open(database)
+  const chain = await ChainBuilder.create({ store, validatorCount: 1 })
+  const text = textOf('flipped', 200)
+  await chain.addBlock({ messages: [aMessage(text)] })
+  await chain.addBlocksUpTo(70)
+  await store.close()
+  writeKeys(home, chain.keys[0] ?? assert.fail())
+  const node = await aNodeProcess(t, { home, genesis: chain.genesis, config: { scrubCpuPercent: 0 } })
+  await node.start()
+  await waitFor('the namespace index is complete', () => node.json('/v1/namespaces'))
+
+  const path = join(database, readdirSync(database).find((name) => name.endsWith('.ldb')) ?? assert.fail())
+  const bytes = readFileSync(path)
+  const at = bytes.indexOf(text.slice(100, 120))
+  const file = openSync(path, 'r+')
+  writeSync(file, Uint8Array.of(bytes.readUInt8(at) ^ 1), 0, 1, at)
+  closeSync(file)
+  await assert.rejects(node.json('/v1/blocks/1'))
+  await waitFor('the table is repaired', () => node.log.some((line) => line.includes('a bit was flipped')))
+  const block = await node.json('/v1/blocks/1')
+  assert.ok(JSON.stringify(block).includes(Buffer.from(text).toString('base64')))
 })
