@@ -15,7 +15,7 @@ describe('damage', { concurrency: 3 }, () => {
 /** A trie is written in about 60 pieces. A merge writes and syncs once per block. */
 const skips = { 'a trie closes': [0, 30, 58], 'runs merge': [0, 5, 12] }
 
-describe('a crash', { concurrency: 2 }, () => {
+describe('a crash', () => {
   for (const change of ['a trie closes', 'runs merge'] as const)
     for (const validators of [1, 4])
       for (const skip of skips[change])
