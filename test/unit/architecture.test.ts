@@ -26,7 +26,7 @@ const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) 
 const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  api: /^(idle-time|waiting)\.ts$/,
+  api: /^(idle-time|node-views|waiting)\.ts$/,
   client: /^(credentials|durations|errors|failover|fetch-proof|http|known-sets|node-health|replies)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,

@@ -17,7 +17,7 @@ import {
 import { useAsync, useNow } from '../components/hooks.ts'
 import { getJson, ownNode } from '../data/api.ts'
 import { status } from '../data/feed.ts'
-import type { OperatorReply, PeerReply } from '../data/replies.ts'
+import type { OperatorView, PeerView } from '../data/replies.ts'
 
 const polling = { pollMs: () => 5_000, keepsPrevious: true }
 const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
@@ -80,7 +80,7 @@ export function NodeView() {
 }
 
 function Peers() {
-  const loaded = useAsync(() => getJson<{ peers: readonly PeerReply[] }>('/v1/peers'), [], polling)
+  const loaded = useAsync(() => getJson<{ peers: readonly PeerView[] }>('/v1/peers'), [], polling)
   const peers = (loaded.value?.peers ?? []).toSorted(
     (a, b) => (a.validator ?? Infinity) - (b.validator ?? Infinity) || 0,
   )
@@ -112,7 +112,7 @@ function Peers() {
 
 function Operations() {
   const [changes, setChanges] = useState(0)
-  const loaded = useAsync(() => getJson<OperatorReply>('/v1/operator'), [changes], polling)
+  const loaded = useAsync(() => getJson<OperatorView>('/v1/operator'), [changes], polling)
   const setLevel = async (logLevel: string): Promise<void> => {
     await fetch(`${ownNode}/v1/operator/log-level`, {
       method: 'POST',
@@ -178,7 +178,7 @@ function Operations() {
   )
 }
 
-function Alarm({ name, problem, remedy }: OperatorReply['alarms'][number]) {
+function Alarm({ name, problem, remedy }: OperatorView['alarms'][number]) {
   return (
     <Verdict ok={false}>
       <strong>{name}</strong>: {problem}

@@ -1,0 +1,10 @@
+// `npm run types` checks that what a node answers fits the public types of the client. Those are declared separately,
+// because they also describe earlier releases.
+import type { PeerView, StatusView } from '../../src/api/node-views.ts'
+import type { NodeStatus, PeerReply } from '../../src/client/replies.ts'
+
+type Fits<Answer extends Declared, Declared> = Answer
+
+/** The route adds readiness and the pool. */
+export type Status = Fits<StatusView, Omit<NodeStatus, 'isReady' | 'pool'>>
+export type Peer = Fits<PeerView, PeerReply>
