@@ -91,7 +91,7 @@ export class BodyReader {
     const chunks = payload.iterator({ destroyOnReturn: false }) as AsyncGenerator<Buffer>
     try {
       for (;;) {
-        const next = await this.#inTime(
+        const next = await this.#withTimeout(
           chunks.next().catch(() => {
             throw cutOff()
           }),
@@ -113,7 +113,7 @@ export class BodyReader {
     this.#restMs = this.#timeouts.lineMs
   }
 
-  async #inTime<T>(chunk: Promise<T>): Promise<T> {
+  async #withTimeout<T>(chunk: Promise<T>): Promise<T> {
     const sinceMs = performance.now()
     const { promise: late, reject } = Promise.withResolvers<never>()
     const timer = setTimeout(() => reject(tooSlow()), this.#restMs)

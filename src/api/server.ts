@@ -93,9 +93,9 @@ export class ApiServer {
   }
 
   /** Stream statistics: connected clients, clients disconnected for stalling, and total buffered bytes. */
-  streamFigures(): { readonly readers: number; readonly letGo: number; readonly bufferedBytes: number } {
-    const { count, letGoCount, bufferedBytes } = this.#context.readers
-    return { readers: count, letGo: letGoCount, bufferedBytes }
+  streamFigures(): { readonly readers: number; readonly dropped: number; readonly bufferedBytes: number } {
+    const { count, droppedCount, bufferedBytes } = this.#context.readers
+    return { readers: count, dropped: droppedCount, bufferedBytes }
   }
 }
 

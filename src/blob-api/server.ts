@@ -79,7 +79,7 @@ export class BlobServer {
         'close',
         client.caller.whenDenied(['chain'], () => socket.destroy()),
       )
-      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#greet(upgraded, client))
+      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#accept(upgraded, client))
     })
   }
 
@@ -127,7 +127,7 @@ export class BlobServer {
     return { address: caller.key ?? socket.remoteAddress ?? '', caller }
   }
 
-  #greet(socket: WebSocket, client: Client): void {
+  #accept(socket: WebSocket, client: Client): void {
     new ClientSocket(socket, {
       methods: this.#methods,
       client,

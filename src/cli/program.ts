@@ -9,7 +9,7 @@ import { keepOwner } from './home-owner.ts'
 import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
 import { TerminalCommand } from './terminal-command.ts'
-import { mistakeIn, plainWords } from './typed-words.ts'
+import { mistakeIn, normalizeArguments } from './typed-words.ts'
 
 /** In `--help` order. Only the invoked command is loaded, because loading all of them doubles the startup time. */
 const commands = {
@@ -142,7 +142,9 @@ function callOf(args: readonly string[], program: Command): Call {
   return {
     command,
     names,
-    words: isHelp ? ['--help'] : plainWords(withoutComment(given.slice(names.length), command), command),
+    words: isHelp
+      ? ['--help']
+      : normalizeArguments(withoutComment(given.slice(names.length), command), command),
   }
 }
 

@@ -61,9 +61,9 @@ export class Silence {
     if (this.#progress !== undefined) return `Still working: ${this.#progress}`
     const node = this.#nodeOf(command)
     if (node === undefined) return undefined
-    const { stateInWords } = await import('./unready-notes.ts')
+    const { describeState } = await import('./unready-notes.ts')
     const what = command.name() === 'follow' ? `messages from ${node}` : node
-    return `Waiting for ${what}: ${await stateInWords(node)}`
+    return `Waiting for ${what}: ${await describeState(node)}`
   }
 
   /** The first node that the command queries. */

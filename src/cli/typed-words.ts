@@ -15,7 +15,7 @@ interface Word {
 const isPath = /^(.*<)?(dir|file|files|path|record|request|proof)\b/
 
 /** The arguments with option case normalized and `~` expanded. */
-export function plainWords(args: readonly string[], command: Command): string[] {
+export function normalizeArguments(args: readonly string[], command: Command): string[] {
   return wordsOf(args, command).map(({ text }) => text)
 }
 

@@ -43,7 +43,7 @@ export async function unreadyHint(node: string, statusOf = askStatus): Promise<s
 }
 
 /** Describes a node's state, with a one-second timeout. Never throws. */
-export async function stateInWords(node: string): Promise<string> {
+export async function describeState(node: string): Promise<string> {
   const status = await askStatus(node, 1_000).catch(() => undefined)
   if (status === undefined) return 'it has not responded yet.'
   if (!status.isReady) return `it is not ready: ${status.reason ?? 'starting'}.`

@@ -49,7 +49,7 @@ import { flagsOf, type SendOptions, sendMany } from './send-many.ts'
 import { followBlocks } from './stream.ts'
 import type { FollowOptions } from './stream-options.ts'
 import { listOf } from './submission.ts'
-import { askUntil, untilFinal, watchdog } from './waiting.ts'
+import { askUntil, untilFinal, watchdog } from './polling.ts'
 
 export type { ClientOptions } from './http.ts'
 export type { SendOptions } from './send-many.ts'

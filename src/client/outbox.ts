@@ -13,7 +13,7 @@ import { resend, statusOf } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import { jsonOf, type Submission, submitTo } from './submission.ts'
 import { mayHaveArrived } from './unreachable.ts'
-import { outlastRestart, overdueMs, type ResendHook, statesOf } from './waiting.ts'
+import { retryDuringRestart, overdueMs, type ResendHook, statesOf } from './polling.ts'
 
 /** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and for how long after a
  *  failure a node is left out of the fanout. */
@@ -72,7 +72,7 @@ export class Outbox {
     if (this.#lanes.length > 1)
       for (const [at, { namespace }] of messages.entries()) lastOf.set(namespace ?? undefined, at)
     const copies = { mayExist: false }
-    const { answer, reply, lanes } = await outlastRestart(this.#http, () =>
+    const { answer, reply, lanes } = await retryDuringRestart(this.#http, () =>
       this.#submit(submission, read, copies),
     )
     const { node, genesisHash } = reply

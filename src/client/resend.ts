@@ -5,7 +5,7 @@ import { ClientError } from './errors.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import type { NodeStatus } from './replies.ts'
 import { type Acknowledged, maxMessagesPerRequest, mergedBytesMax, submitTo } from './submission.ts'
-import { askUntil, type KnownState, statesOf } from './waiting.ts'
+import { askUntil, type KnownState, statesOf } from './polling.ts'
 
 /** Assumed minimum block interval, which gives a lower bound on an era's duration. */
 const blockMinMs = 5

@@ -10,7 +10,7 @@ import { type HttpOptions, requestJson } from './http.ts'
 import { type FollowedBlock, followedFromJson, type NodeStatus } from './replies.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 import { unreachable } from './unreachable.ts'
-import { isPassing } from './waiting.ts'
+import { isTransient } from './polling.ts'
 
 const askTimeoutMs = 5_000
 
@@ -105,8 +105,8 @@ export async function* followBlocks(
       if (error.code === 'bad-reply') unreadable += 1
       if (withheld === 0) lastError = error
       const reason = lastError ?? error
-      const mayPass = isPassing(reason, hasAnswered) && http.now() - startedAt < http.busyTimeoutMs
-      if (!hasAnswered && failures >= nodes.length && !mayPass) throw reason
+      const mayRetry = isTransient(reason, hasAnswered) && http.now() - startedAt < http.busyTimeoutMs
+      if (!hasAnswered && failures >= nodes.length && !mayRetry) throw reason
       if (unreadable >= nodes.length) throw error
     }
     idle += 1

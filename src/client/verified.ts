@@ -37,7 +37,7 @@ import { type MessageProofOptions, messageProofPath, type Paths } from './paths.
 import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './replies.ts'
 import { signedLifeBlocks } from './sender-verdict.ts'
 import { listOf } from './submission.ts'
-import { askUntil, outlastRestart, watchdog } from './waiting.ts'
+import { askUntil, retryDuringRestart, watchdog } from './polling.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these
@@ -177,7 +177,7 @@ export class VerifiedClient {
       // has already passed. Ask the next node too.
       return isReady === true ? node : undefined
     }
-    await outlastRestart(this.#http, async () => {
+    await retryDuringRestart(this.#http, async () => {
       const { answer, errors } = await firstAnswer(this.#http, ask, { startAt: this.#expiryAt })
       if (heights.length === 0) throw worstOf(errors)
       if (answer !== undefined) this.#expiryAt = this.nodes.indexOf(answer)

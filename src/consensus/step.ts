@@ -15,7 +15,7 @@ import { noteProposal } from './proposals.ts'
 import { propose } from './proposing.ts'
 import { noteRestored } from './restoring.ts'
 import { beginHeight, type CoreState, isSynchronous } from './state.ts'
-import { stepInTime } from './synchronous/step.ts'
+import { stepSynchronous } from './synchronous/step.ts'
 import { armTimers } from './timers.ts'
 import { finalize, notarize, nullify } from './voting.ts'
 
@@ -37,7 +37,7 @@ const rules: readonly Rule[] = [
  *  power exceeds the fault model's bound.
  *  @param nowMs monotonic time. Used only by the synchronous model, which needs every input delivered immediately. */
 export function step(state: CoreState, input: Input, nowMs = 0): Output[] {
-  if (isSynchronous(state)) return stepInTime(state, input, nowMs)
+  if (isSynchronous(state)) return stepSynchronous(state, input, nowMs)
   const outputs: Output[] = []
   if (!note(state, input, outputs)) return outputs
   // A finalization ends the height, so later inputs have no effect.

@@ -149,13 +149,13 @@ function counted(
 ): Counted {
   const valid = validOf(reply.attestations, statement)
   const wrong = reply.attestations.filter((each) => !valid.includes(each))
-  const believed = list ? givenList(list) : undefined
-  const signed = believed === undefined ? valid : fewestOf(believed, valid)
+  const trusted = list ? givenList(list) : undefined
+  const signed = trusted === undefined ? valid : fewestOf(trusted, valid)
   return {
     signatures: joinSignatures(signed),
     validators: signed.map(({ validator }) => validator).sort((a, b) => a - b),
     power: powerOfAttesters(signed),
-    threshold: (believed ?? reply).threshold,
+    threshold: (trusted ?? reply).threshold,
     declined: [...reply.declined, ...wrong.map(({ validator }) => validator)].sort((a, b) => a - b),
     silent: reply.silent,
   }

@@ -28,22 +28,22 @@ export async function attesterChanges({
   const read = (list: string) => sentValue(options, 'list', decodeAttesters(fromBase64(list)))
   const { newest, changes } = await keptLists(new Client(options))
   const kept = changes.map((each) => ({ ...each, ...read(each.list) }))
-  const start = believedOf(after, kept)
+  const start = trustedList(after, kept)
   if (start === undefined) return { calls: [], isComplete: false }
   const aim = newest && read(newest.list)
   // Breadth-first search: the loop also visits entries added during iteration, so shorter paths come first.
   const ways = new Map<List, AttesterChanges['calls']>([[start, []]])
   let furthest = start
-  for (const [believed, calls] of ways) {
-    if (aim !== undefined && isThere(believed, aim, kept)) return { calls, isComplete: true }
-    if (believed.height > furthest.height) furthest = believed
+  for (const [trusted, calls] of ways) {
+    if (aim !== undefined && isThere(trusted, aim, kept)) return { calls, isComplete: true }
+    if (trusted.height > furthest.height) furthest = trusted
     for (const next of [...kept].reverse()) {
-      if (next.height <= believed.height || ways.has(next)) continue
+      if (next.height <= trusted.height || ways.has(next)) continue
       // Several lists may share a height. If the caller gave only a height, the contract may hold a different list than
       // the one assumed here, so send every listed signature instead of the fewest.
-      const isGuessed = believed === start && typeof after === 'number'
-      const signed = (isGuessed ? listedOf : fewestOf)(believed, next.attestations)
-      if (powerOfAttesters(signed) < believed.threshold) continue
+      const isGuessed = trusted === start && typeof after === 'number'
+      const signed = (isGuessed ? listedOf : fewestOf)(trusted, next.attestations)
+      if (powerOfAttesters(signed) < trusted.threshold) continue
       const [list, signatures] = [fromBase64(next.list), joinSignatures(signed)]
       const data = encodeCall('changeAttesters(bytes,bytes)', list, signatures)
       ways.set(next, [...calls, { data, height: next.height, list, signatures }])
@@ -52,16 +52,16 @@ export async function attesterChanges({
   return { calls: ways.get(furthest) ?? [], isComplete: false }
 }
 
-/** Whether a contract that trusts `believed` is up to date. Matching `aim` is not enough, because the validator set may
+/** Whether a contract that trusts `trusted` is up to date. Matching `aim` is not enough, because the validator set may
  *  change and then change back. The contract must still advance past the intermediate lists, or anyone could relay one
  *  of them later. */
-function isThere(believed: List, aim: List, kept: readonly List[]): boolean {
+function isThere(trusted: List, aim: List, kept: readonly List[]): boolean {
   const content = contentOfList(aim)
-  const later = kept.filter(({ height }) => height > believed.height)
-  return [believed, ...later].every((list) => contentOfList(list) === content)
+  const later = kept.filter(({ height }) => height > trusted.height)
+  return [trusted, ...later].every((list) => contentOfList(list) === content)
 }
 
-function believedOf(after: BytesLike | number, kept: readonly List[]): List | undefined {
+function trustedList(after: BytesLike | number, kept: readonly List[]): List | undefined {
   if (typeof after !== 'number') return givenList(after)
   const last = kept.findLast(({ height }) => height <= after) ?? kept[0]
   return last && { ...last, height: after }

@@ -85,11 +85,11 @@ export function approve(file: RequestFile, validator: ValidatorIndex, votingSeed
 
 export function signReadiness(
   file: RequestFile,
-  word: Omit<SetReady, 'signature'>,
+  confirmation: Omit<SetReady, 'signature'>,
   votingSeed: Uint8Array,
 ): SignatureFile {
-  const signature = sign('set-ready', file, encodeReadyBody(file.hash, word), votingSeed)
-  return { kind: 'ready', requestHash: file.hash, ready: { ...word, signature } }
+  const signature = sign('set-ready', file, encodeReadyBody(file.hash, confirmation), votingSeed)
+  return { kind: 'ready', requestHash: file.hash, ready: { ...confirmation, signature } }
 }
 
 function sign(

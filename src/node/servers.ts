@@ -102,11 +102,11 @@ function apiOptionsOf({ config, accounts, log, onReply }: ServerOptions): Partia
 
 /** Sums the stream statistics of all servers. */
 export function totalOf(servers: readonly ApiServer[]): ReturnType<ApiServer['streamFigures']> {
-  const total = { readers: 0, letGo: 0, bufferedBytes: 0 }
+  const total = { readers: 0, dropped: 0, bufferedBytes: 0 }
   for (const server of servers) {
-    const { readers, letGo, bufferedBytes } = server.streamFigures()
+    const { readers, dropped, bufferedBytes } = server.streamFigures()
     total.readers += readers
-    total.letGo += letGo
+    total.dropped += dropped
     total.bufferedBytes += bufferedBytes
   }
   return total

@@ -100,7 +100,7 @@ export class BlockSync {
   onPeerHeight(peer: PeerId, finalHeight: Height): void {
     const source = this.#sources.get(peer)
     if (source === undefined) {
-      this.#forgetThoseGone()
+      this.#dropDisconnected()
       this.#sources.set(peer, { peer, finalHeight, isBusy: false, notBeforeMs: 0, isProven: false })
     } else {
       source.finalHeight = finalHeight
@@ -170,7 +170,7 @@ export class BlockSync {
   }
 
   /** Drops disconnected peers: anyone can create peer ids, so keeping them all could exhaust memory. */
-  #forgetThoseGone(): void {
+  #dropDisconnected(): void {
     const connected = new Set(this.#ports.connectedPeers())
     for (const peer of this.#sources.keys()) if (!connected.has(peer)) this.#sources.delete(peer)
   }

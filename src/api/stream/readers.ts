@@ -75,7 +75,7 @@ export class StreamReaders {
   /** Number of connections that hold each event. */
   readonly #holders = new Map<StreamEvent, number>()
   #bufferedBytes = 0
-  #letGoCount = 0
+  #droppedCount = 0
   #isRoundUnderWay = false
   #isRoundWanted = false
   #unsubscribe: (() => void) | undefined
@@ -91,8 +91,8 @@ export class StreamReaders {
   }
 
   /** Number of readers disconnected for stalling. */
-  get letGoCount(): number {
-    return this.#letGoCount
+  get droppedCount(): number {
+    return this.#droppedCount
   }
 
   get bufferedBytes(): number {
@@ -272,7 +272,7 @@ export class StreamReaders {
     const now = this.#source.now()
     for (const reader of this.#readers) {
       if (reader.heldBytes > 0) {
-        if (now - reader.movedAt >= this.#bounds.stallTimeoutMs) this.#letGo(reader)
+        if (now - reader.movedAt >= this.#bounds.stallTimeoutMs) this.#drop(reader)
         continue
       }
       reader.sink.write(reader.isPositionUnreported ? positionOf(reader) : heartbeat, () => undefined)
@@ -280,8 +280,8 @@ export class StreamReaders {
     }
   }
 
-  #letGo(reader: Reader): void {
-    this.#letGoCount += 1
+  #drop(reader: Reader): void {
+    this.#droppedCount += 1
     const lag = { height: reader.next - 1, finalHeight: this.#source.tipHeight() }
     this.#end(reader, `${retryLine()}event: lagging\ndata: ${JSON.stringify(lag)}\n\n`)
   }

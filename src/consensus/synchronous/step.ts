@@ -24,7 +24,7 @@ const rules: readonly ((state: SynchronousCore, outputs: Output[]) => boolean)[]
   armTimer, // V9s
 ]
 
-export function stepInTime(state: SynchronousCore, input: Input, nowMs: number): Output[] {
+export function stepSynchronous(state: SynchronousCore, input: Input, nowMs: number): Output[] {
   const outputs: Output[] = []
   setClock(state.synchrony, nowMs, outputs)
   if (!note(state, input, outputs)) return outputs

@@ -253,7 +253,7 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
     ]),
     streamReaders: gauge('diseq_http_stream_readers', 'Connected stream clients'),
     streamBuffered: gauge('diseq_http_stream_buffered_bytes', 'Bytes of events buffered for stream clients'),
-    streamLetGo: counter(
+    streamDropped: counter(
       'diseq_http_stream_let_go_total',
       'Stream clients disconnected because they stopped reading',
     ),

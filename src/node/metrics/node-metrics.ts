@@ -38,7 +38,7 @@ interface MetricsSources {
   readonly isReady: () => boolean
   /** Undefined unless the fault model is synchronous. */
   readonly synchrony: Pick<NodeSynchrony, 'view' | 'delays'> | undefined
-  readonly streamFigures: () => { readers: number; letGo: number; bufferedBytes: number }
+  readonly streamFigures: () => { readers: number; dropped: number; bufferedBytes: number }
 }
 
 /** Minimum interval between measurements of the database size. */
@@ -196,7 +196,7 @@ export class NodeMetrics {
     const streams = sources.streamFigures()
     set.streamReaders.set(streams.readers)
     set.streamBuffered.set(streams.bufferedBytes)
-    setTotal(set.streamLetGo, streams.letGo)
+    setTotal(set.streamDropped, streams.dropped)
     const { freeBytes, daysLeft } = sources.disk.forecast
     set.repairs.reset()
     for (const [kind, count] of sources.store.repairs.counts) set.repairs.inc({ kind }, count)

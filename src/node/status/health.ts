@@ -42,12 +42,12 @@ export function healthOf(facts: HealthFacts): HealthView {
     const needs = `a quorum needs ${quorum} of ${powerOf(validators)} voting power`
     return {
       state: 'halted',
-      sentence: `Halted: ${absenceOf(offline)}; ${needs}.`,
+      sentence: `Halted: ${describeOffline(offline)}; ${needs}.`,
     }
   }
   if (!readiness.isReady) return { state: 'behind', sentence: `This node is not ready: ${readiness.reason}.` }
   const missing = [
-    ...(offline.length === 0 ? [] : [`${absenceOf(offline)}.`]),
+    ...(offline.length === 0 ? [] : [`${describeOffline(offline)}.`]),
     ...(silent.length === 0 ? [] : [silenceOf(silent)]),
   ]
   if (waitingMs > standsStillAfterMs) {
@@ -80,7 +80,7 @@ export function healthOf(facts: HealthFacts): HealthView {
       state: 'weak',
       sentence: [...missing, 'Too few validators are signing to reach a quorum.'].join(' '),
     }
-  return { state: 'weak', sentence: [pace, ...missing, spareOf(validators, spare)].join(' ') }
+  return { state: 'weak', sentence: [pace, ...missing, describeTolerance(validators, spare)].join(' ') }
 }
 
 function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: HealthFacts): string {
@@ -92,7 +92,7 @@ function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: Health
   return median === undefined ? 'Finalizing blocks.' : `Finality ${durationOf(median)}.`
 }
 
-function absenceOf(offline: HealthFacts['validators']): string {
+function describeOffline(offline: HealthFacts['validators']): string {
   const [only] = offline
   if (offline.length === 1 && only?.offlineMs !== undefined)
     return `${namesOf(offline)} has been offline for ${durationOf(only.offlineMs)}`
@@ -107,7 +107,7 @@ function silenceOf(silent: HealthFacts['validators']): string {
 }
 
 /** Describes the remaining fault tolerance: in validators if all have equal voting power, otherwise in power. */
-function spareOf(validators: HealthFacts['validators'], spare: number): string {
+function describeTolerance(validators: HealthFacts['validators'], spare: number): string {
   const [first] = validators
   if (spare === 0) return 'One more failure halts the chain.'
   if (first === undefined || validators.some(({ power }) => power !== first.power))

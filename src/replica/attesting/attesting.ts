@@ -11,12 +11,12 @@ import {
   hexToBytes,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
-import { askToAttest, noAnswer, registryPeers } from './asking.ts'
+import { askToAttest, noAnswer, registryPeers } from './requests.ts'
 import { ListKeeper } from './list-keeper.ts'
 import type { AttestingOptions } from './options.ts'
 import { Ranges } from './ranges.ts'
 import { Signatures, type Statement } from './signatures.ts'
-import { pause, spaced, Turns } from './waiting.ts'
+import { pause, spaced, Turns } from './timing.ts'
 
 /** How long to wait for a block that peers already have. */
 const awaitedMs = 2_000

@@ -16,14 +16,14 @@ import {
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
 import { storedRules } from '../validator-sets.ts'
-import { askToAttest, type RegistryPeer, registryPeers } from './asking.ts'
+import { askToAttest, type RegistryPeer, registryPeers } from './requests.ts'
 import { AddressBindings } from './address-bindings.ts'
 import { Handover } from './handover.ts'
 import { KeptLists } from './kept-lists.ts'
 import type { AttestingOptions } from './options.ts'
 import { Rounds } from './rounds.ts'
 import { type Signatures, statementOfList } from './signatures.ts'
-import { pause, within } from './waiting.ts'
+import { pause, within } from './timing.ts'
 
 /** Lists are signed only for this many recent final blocks. */
 const signedHeights = 64
@@ -203,7 +203,7 @@ export class ListKeeper {
       if (reply === undefined) return
       this.bindings.learn(reply.cards, peerId)
       // Process peers sequentially: most return the same lists, which are then verified only once.
-      if (!(await this.#checks.run(() => this.#takeOver(reply.lists, peerId)))) return
+      if (!(await this.#checks.run(() => this.#adopt(reply.lists, peerId)))) return
       this.#handover.note(validator, reply.lists)
       if (reply.lists.length < listsPerReply) return
       await pause(clock, readEveryMs)
@@ -211,7 +211,7 @@ export class ListKeeper {
   }
 
   /** Verifies wanted lists against the validator sets, bindings and signatures. Returns false if the peer is faulty. */
-  async #takeOver(lists: readonly SignedList[], peer: PeerId): Promise<boolean> {
+  async #adopt(lists: readonly SignedList[], peer: PeerId): Promise<boolean> {
     const { genesis, store, head, transport } = this.#options
     for (const list of lists) {
       if (list.height > head.state.height || !this.#kept.wants(list)) continue

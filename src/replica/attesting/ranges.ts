@@ -6,7 +6,7 @@ import { BoundedMap } from '../../util/bounded-map.ts'
 import { sequenceRoot } from '../../sequencing/index.ts'
 import type { MessageId } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
-import { pause, Turns } from './waiting.ts'
+import { pause, Turns } from './timing.ts'
 
 /** A range ends with the block that exceeds this size. The count is deterministic, so all nodes sign the same range. */
 const readMaxBytes = 8 * 1024 * 1024

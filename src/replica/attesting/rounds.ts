@@ -1,7 +1,7 @@
 // Schedules the rounds in which a node requests address bindings, lists and signatures (EA7). Rounds run one at a time
 // and at least a second apart, however often clients and peers trigger them.
 import type { AttestingOptions } from './options.ts'
-import { pause } from './waiting.ts'
+import { pause } from './timing.ts'
 
 const retryMinMs = 1_000
 const retryMaxMs = 60_000

@@ -4,7 +4,7 @@ import type { StatementKind } from '../../crypto/domain.ts'
 import { ethereumSignerOf, keccak256, statementHash } from '../../crypto/portable/ethereum.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { AttestingOptions } from './options.ts'
-import { spaced, within } from './waiting.ts'
+import { spaced, within } from './timing.ts'
 
 export interface Statement {
   readonly kind: StatementKind

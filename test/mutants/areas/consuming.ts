@@ -35,7 +35,7 @@ export default [
   },
   {
     name: 'writer-gives-up-at-restart',
-    patch: { file: 'client/waiting.ts', from: '!isDown(error)', to: 'true' },
+    patch: { file: 'client/polling.ts', from: '!isDown(error)', to: 'true' },
     killedBy: 'a writer outlasts a restart of its only node',
   },
 ] satisfies Mutant[]

@@ -181,7 +181,7 @@ test('a reader that consumes nothing is notified and disconnected; a slow one is
   assert.match(stuck.text, /retry: \d+\nevent: lagging\ndata: \{"height":\d,"finalHeight":30\}\n\n$/)
   assert.ok(!slow.isEnded)
   assert.equal(readers.count, 1)
-  assert.equal(readers.letGoCount, 1)
+  assert.equal(readers.droppedCount, 1)
 })
 
 test('all connections together hold a bounded number of bytes', async (test) => {

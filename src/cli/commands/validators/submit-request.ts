@@ -40,13 +40,13 @@ export async function printReady(
   terminal: Terminal,
 ): Promise<void> {
   const file = readRequest(path)
-  const word = await retryWhileLagging(node, terminal, async () => {
+  const confirmation = await retryWhileLagging(node, terminal, async () => {
     const own = await askNodeWithBlock(node, terminal)
     requirePossible(path, file, own)
     const { votingSeed } = readVotingKeys(home)
-    return readyWord(file, { own, votingSeed, index: ownIndexOf(file, votingSeed, home) })
+    return confirmReadiness(file, { own, votingSeed, index: ownIndexOf(file, votingSeed, home) })
   })
-  terminal.print(signatureToJson(word))
+  terminal.print(signatureToJson(confirmation))
   terminal.note('This confirmation is valid for one hour; submit the request within that time.')
 }
 
@@ -66,13 +66,13 @@ export async function submitRequest({
     const signature = readSignatureFile(readTextFile(source), source)
     return signature === undefined ? [] : [{ source, file: signature }]
   })
-  const { own, word } = await retryWhileLagging(node, terminal, async () => {
+  const { own, confirmation } = await retryWhileLagging(node, terminal, async () => {
     const own = await askNodeWithBlock(node, terminal)
     requirePossible(path, file, own)
-    requireBlocksOfWords(file, found, own)
-    return { own, word: home === undefined ? undefined : ownWord(file, own, home) }
+    requireConfirmedBlocks(file, found, own)
+    return { own, confirmation: home === undefined ? undefined : ownConfirmation(file, own, home) }
   })
-  const all = word === undefined ? found : [...found, { source: home ?? '', file: word }]
+  const all = confirmation === undefined ? found : [...found, { source: home ?? '', file: confirmation }]
   const { set, genesis } = own
   const collected = collectSignatures({ request: file, found: all, set, faultModel: genesis.faultModel })
   const { power, needed, silent, unready } = collected
@@ -111,7 +111,7 @@ async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNo
 
 /** A node refuses a request if a readiness confirmation refers to a block that the node does not have. @throws
  *  NotYet */
-function requireBlocksOfWords(
+function requireConfirmedBlocks(
   request: RequestFile,
   found: readonly FoundSignature[],
   { status, address }: OwnNode,
@@ -152,17 +152,17 @@ function isOutgoing({ request }: RequestFile, index: ValidatorIndex): boolean {
 }
 
 /** This home's readiness confirmation, if its key belongs to an incoming validator. */
-function ownWord(file: RequestFile, own: OwnNode, home: string): SignatureFile | undefined {
+function ownConfirmation(file: RequestFile, own: OwnNode, home: string): SignatureFile | undefined {
   const { votingSeed } = readVotingKeys(home)
   const index = ownIndex(file, votingSeed)
   if (index === undefined || (file.request.validators[index]?.power ?? 0) === 0) return undefined
   if ((own.set.validators[index]?.power ?? 0) > 0) return undefined
-  return readyWord(file, { own, votingSeed, index })
+  return confirmReadiness(file, { own, votingSeed, index })
 }
 
 /** Confirms readiness at the node's latest final block. @throws Failure while its signing record would keep it from
  *  signing soon. */
-function readyWord(
+function confirmReadiness(
   file: RequestFile,
   {
     own,
@@ -181,8 +181,8 @@ function readyWord(
   // After every start, a node asks its peers what its key has signed.
   if (signing?.obstacle !== undefined)
     throw new (signing.obstacleCode === 'awaits-others' ? NotYet : Failure)(`${address}: ${signing.obstacle}`)
-  const word = { validator: index, time: Date.now(), height: finalHeight, blockId: finalBlockId }
-  return signReadiness(file, word, votingSeed)
+  const confirmation = { validator: index, time: Date.now(), height: finalHeight, blockId: finalBlockId }
+  return signReadiness(file, confirmation, votingSeed)
 }
 
 /** Waits until the incoming validators' nodes are connected: they count toward the quorum as soon as the change takes

@@ -55,8 +55,8 @@ export async function askUntil<T>(
       isKnown = true
       respondedAt = now()
     } catch (error) {
-      const mayPass = error instanceof ClientError && isPassing(error, isKnown)
-      if (!mayPass || now() - respondedAt >= busyTimeoutMs || now() >= deadline) throw error
+      const mayRetry = error instanceof ClientError && isTransient(error, isKnown)
+      if (!mayRetry || now() - respondedAt >= busyTimeoutMs || now() >= deadline) throw error
     }
     const leftMs = deadline - now()
     if (leftMs <= 0) return undefined
@@ -66,14 +66,14 @@ export async function askUntil<T>(
 }
 
 /** Whether the error is transient and worth a retry, as when a node is restarting or its proxy cannot reach it. */
-export function isPassing({ code, status }: ClientError, hasAnswered: boolean): boolean {
+export function isTransient({ code, status }: ClientError, hasAnswered: boolean): boolean {
   if (code === 'busy' || code === 'timeout') return true
   if (code === 'failed') return status === 502 || status === 504
   return code === 'unreachable' && hasAnswered
 }
 
 /** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. */
-export async function outlastRestart<T>(http: HttpOptions, attempt: () => Promise<T>): Promise<T> {
+export async function retryDuringRestart<T>(http: HttpOptions, attempt: () => Promise<T>): Promise<T> {
   const { hasAnswered } = http.health
   let deadline: number | undefined
   for (;;) {

@@ -2,7 +2,7 @@
 import type { AttestReply, AttestRequest } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
-import { within } from './waiting.ts'
+import { within } from './timing.ts'
 
 export interface RegistryPeer {
   readonly peerId: PeerId
