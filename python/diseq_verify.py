@@ -27,7 +27,7 @@ from collections import Counter, namedtuple
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from decimal import Decimal
-from functools import lru_cache
+from functools import lru_cache, reduce
 from time import monotonic
 from urllib.parse import unquote_to_bytes, urlencode
 
@@ -315,7 +315,7 @@ LIMITS = [
 
 
 LIMIT_BOUNDS = [(64, 3 * 2**20), (128, 3 * 2**20), (1, 100_000), (1, 10_000), (128, 3 * 2**20), (2, 26_214)]
-PROTOCOL = 3
+PROTOCOL = PROTOCOL_OF_SPANS = 4
 GENESIS_RULES = [('protocol', 2), ('eraBlocks', 4)]
 KEY_KINDS = ['votingKey', 'vrfKey', 'nodeKey']
 BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
@@ -384,9 +384,9 @@ def demand_validator(validator, earlier):
 class ValidatorSet:
     """The roll with its powers, in force from a height on."""
 
-    def __init__(self, start, number, validators, eras, data, fault_model):
+    def __init__(self, start, protocol, number, validators, eras, data, fault_model):
         self.start, self.number, self.validators, self.eras, self.hash = start, number, validators, eras, H(data)
-        self.data, self.powers = data, [each['power'] for each in validators]
+        self.protocol, self.data, self.powers = protocol, data, [each['power'] for each in validators]
         total = sum(self.powers)
         self.faulty = (total - 1) // (3 if fault_model == 'byzantine' else 2)
         self.quorum = total - self.faulty
@@ -397,9 +397,10 @@ class ValidatorSet:
 
 
 def decode_set(data):
-    """Number, validators, and first era with its length, of a set after the first."""
+    """Protocol, number, validators, and first era with its length, of a set after the first."""
     reader = Reader(data, 'bad-set')
-    demand(reader.text(0, 64) == 'diseq/1/set' and 1 <= reader.number(2) <= PROTOCOL, 'bad-set', 'label or protocol')
+    label, protocol = reader.text(0, 64), reader.number(2)
+    demand(label == 'diseq/1/set' and 1 <= protocol <= PROTOCOL, 'bad-set', 'label or protocol')
     number, first_era, era_blocks = reader.number(4), reader.number(8), reader.number(4)
     demand((number >= 1 or era_blocks) and (first_era == 0) == (era_blocks == 0), 'bad-set', 'number or eras')
     limits = [reader.number(4) for _ in LIMITS]
@@ -419,7 +420,7 @@ def decode_set(data):
     convicted = [reader.number(2) for _ in range(reader.number(2))]
     demand(all(a < b for a, b in zip([-1] + convicted, convicted + [count])), 'bad-set', 'convicted')
     reader.end()
-    return number, validators, (first_era, era_blocks)
+    return protocol, number, validators, (first_era, era_blocks)
 
 
 class Trust:
@@ -439,7 +440,8 @@ class Trust:
         rules = b''.join(genesis[name].to_bytes(size, 'big') for name, size in GENESIS_RULES if name in genesis)
         self.hash = H(data + encoded + rules)
         era_blocks = genesis.get('eraBlocks', 0)
-        self.sets = [ValidatorSet(1, 0, genesis['validators'], (1 + era_blocks, era_blocks), encoded, genesis['faultModel'])]
+        content = (genesis.get('protocol', 1), 0, genesis['validators'], (1 + era_blocks, era_blocks))
+        self.sets = [ValidatorSet(1, *content, encoded, genesis['faultModel'])]
 
     @property
     def newest(self):
@@ -463,7 +465,7 @@ class Trust:
         demand(hex_of(genesis, 32) == self.hash, 'other-chain')
         block = {'height': integer_of(height, MAX_INTEGER), 'id': hex_of(block_id, 32), 'time': integer_of(time, MAX_INTEGER)}
         data, first = base64_of(encoded), self.sets[0]
-        content = (0, first.validators, first.eras) if H(data) == first.hash else decode_set(data)
+        content = (first.protocol, 0, first.validators, first.eras) if H(data) == first.hash else decode_set(data)
         model = self.genesis['faultModel']
         trust = self.with_sets([ValidatorSet(integer_of(start, height + 1), *content, data, model)])
         trust.checkpoint = block
@@ -540,6 +542,16 @@ def demand_checkpoint(checkpoint, header, reason='not-after-trusted'):
         demand(claimed == checkpoint['id'], reason, "block %d is not the checkpoint's" % checkpoint['height'])
 
 
+def demand_jump(trust, checkpoint, first, following):
+    """A set vouches only for its own blocks, and only a header can be compared with the checkpoint."""
+    demand(first['height'] < following['height'], 'broken-link')
+    demand(first['time'] < following['time'], 'time-goes-back')
+    is_one_term = trust.set_at(first['height']) is trust.set_at(following['height'])
+    demand(is_one_term and first['nextValidatorsHash'] == following['validatorsHash'], 'skips-set')
+    if checkpoint and first['height'] <= checkpoint['height'] < following['height']:
+        raise Refused('skips-trusted', 'a jump covers block %d; export with "diseq proof --checkpoint"' % checkpoint['height'])
+
+
 def untied(trust, height):
     """Marks a block that is below the checkpoint, with no hash links to it."""
     return {'isUntied': True} if trust.checkpoint and height < trust.checkpoint['height'] else {}
@@ -586,9 +598,14 @@ def read_finality(trust, value, header):
     return finality
 
 
-def read_headers(trust, value):
+def read_unlinked_headers(trust, value):
     headers = [read_header(trust, each) for each in list_of(value, 10_000)]
     demand(headers, 'malformed', 'no headers')
+    return headers
+
+
+def read_headers(trust, value):
+    headers = read_unlinked_headers(trust, value)
     for before, after in zip(headers, headers[1:]):
         demand_child(before, after)
     return headers
@@ -622,64 +639,136 @@ def verify_finality(trust, proof):
     return proven
 
 
+NAMESPACE_PROOF, SPAN_PROOF = 'diseq/1/namespace-proof', 'diseq/1/span-proof'
+
+# A block with all its messages of a namespace. `header` is None inside a jump.
+Block = namedtuple('Block', 'height time messages header', defaults=[None])
+Entry = namedtuple('Entry', 'index encoded message')
+
+
 def verify_namespace(trust, proof):
-    _, namespace, headers, finalization, blocks = fields(
-        proof, ['type', 'namespace', 'headers', 'finalization', 'blocks']
-    )
+    demand(proof.get('type') == NAMESPACE_PROOF, 'other-type')
+    blocks = read_blocks(trust, proof)
+    return {**range_of(trust, blocks), 'messages': [ids_of(block) for block in blocks]}
+
+
+def verify_spans(trust, text):
+    """Like `verify`, for a span proof. `verify` refuses one, because its callers expect every block."""
+
+    def verifier(known, proof):
+        blocks = read_blocks(known, proof)
+        shown = [{'height': each.height, 'time': each.time, 'messages': ids_of(each)} for each in blocks if each.messages]
+        return {**range_of(known, blocks), 'blocks': shown}
+
+    return verify(trust, text, {SPAN_PROOF: verifier})
+
+
+def range_of(trust, blocks):
+    return {'from': blocks[0].height, 'to': blocks[-1].height, **untied(trust, blocks[-1].height)}
+
+
+def ids_of(block):
+    return [[each.index, each.message['id'].hex()] for each in block.messages]
+
+
+def read_blocks(trust, proof, checkpoint=None):
+    """The blocks of a namespace proof or a span proof that have a header or messages. No jump may cover `checkpoint`."""
+    kind, namespace, headers, finalization, contents = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
     namespace_of(namespace)
-    headers = read_headers(trust, headers)
-    demand(len(list_of(blocks, 10_000)) == len(headers), 'malformed', 'not a content for each header')
-    shown = []
-    for header, content in zip(headers, blocks):
-        if isinstance(content, dict) and 'messages' in content:
-            shown.append(read_present(trust, header, namespace, content))
+    headers, blocks = (read_unlinked_headers if kind == SPAN_PROOF else read_headers)(trust, headers), []
+    demand(len(list_of(contents, 10_000)) == len(headers), 'malformed', 'not a content for each header')
+    for header, following, content in zip(headers, [*headers[1:], None], contents):
+        if kind == SPAN_PROOF and following and has(content, 'summary'):
+            demand_jump(trust, checkpoint or trust.checkpoint, header, following)
+            blocks += read_jump(trust, namespace, header, following, content)
+            continue
+        if kind == SPAN_PROOF and following:
+            demand_child(header, following)
+        messages = []
+        if has(content, 'messages'):
+            position, items, path = fields(content, ['position', 'messages', 'path'])
+            messages, root = read_messages(trust, namespace, list_of(items, header['messageCount']))
+            demand(has_leaves(header, [leaf_of(namespace, len(messages), root)], position, path), 'not-in-namespaces')
         else:
             demand_absent(header, namespace, content)
-            shown.append([])
+        blocks.append(Block(header['height'], header['time'], messages, header))
     read_finality(trust, finalization, headers[-1])
-    last = headers[-1]['height']
-    return {'from': headers[0]['height'], 'to': last, 'messages': shown, **untied(trust, last)}
+    return blocks
 
 
-def read_present(trust, header, namespace, content):
-    position, messages, path = fields(content, ['position', 'messages', 'path'])
-    integer_of(position)
-    path = path_of(path)
-    demand(list_of(messages, header['messageCount']), 'malformed', 'no messages')
-    before, pairs = -1, []
-    for each in messages:
+def has(value, name):
+    return isinstance(value, dict) and name in value
+
+
+def leaf_of(namespace, count, root):
+    return text_bytes(namespace) + struct.pack('>I', count) + root
+
+
+def has_leaves(tree, leaves, position, path):
+    """`tree` is a header, or a span's table with the same two fields."""
+    return range_holds(tree['namespacesRoot'], leaves, integer_of(position), tree['namespaceCount'], path_of(path))
+
+
+def read_messages(trust, namespace, items):
+    """The messages of one block, and their root."""
+    demand(items, 'malformed', 'no messages')
+    before, entries = -1, []
+    for each in items:
         index, data = fields(each, ['index', 'message'])
         demand(integer_of(index) > before, 'out-of-order')
-        before = index
-        message = decode_message(base64_of(data), trust.message_bytes)
+        before, encoded = index, base64_of(data)
+        message = decode_message(encoded, trust.message_bytes)
         demand(message['namespace'] == namespace, 'other-namespace')
-        pairs.append((index, message['id']))
-    root = tree_root([struct.pack('>I', index) + message_id for index, message_id in pairs])
-    leaf = text_bytes(namespace) + struct.pack('>I', len(pairs)) + root
-    holds = range_holds(header['namespacesRoot'], [leaf], position, header['namespaceCount'], path)
-    demand(holds, 'not-in-namespaces')
-    return [[index, message_id.hex()] for index, message_id in pairs]
+        entries.append(Entry(index, encoded, message))
+    return entries, tree_root([struct.pack('>I', each.index) + each.message['id'] for each in entries])
 
 
-def demand_absent(header, namespace, content):
+def demand_absent(tree, namespace, content):
     position, neighbours, path = fields(content, ['position', 'neighbours', 'path'])
     integer_of(position)
-    path = path_of(path)
+    path_of(path)
     names, leaves = [], []
     for each in list_of(neighbours, 2):
         name, count, root = fields(each, ['namespace', 'count', 'root'])
         names.append(namespace_of(name).encode())
-        leaves.append(text_bytes(name) + struct.pack('>I', integer_of(count)) + hex_of(root, 32))
-    count, wanted = header['namespaceCount'], namespace.encode()
+        leaves.append(leaf_of(name, integer_of(count), hex_of(root, 32)))
+    count, wanted = tree['namespaceCount'], namespace.encode()
     before = 1 if position > 0 else 0
     after = 1 if position < count else 0
     demand(position <= count and len(names) == before + after, 'not-between')
     demand(all(name < wanted for name in names[:before]), 'not-between')
     demand(all(name > wanted for name in names[before:]), 'not-between')
-    if count == 0:
-        demand(not path, 'other-neighbours')
+    demand(has_leaves(tree, leaves, position - before, path) if count else not path, 'other-neighbours')
+
+
+def read_jump(trust, namespace, header, following, content):
+    """The jump's own block, and the later ones before `following` that have messages."""
+    row, blocks = dict(content), []
+    level, size, root, position, path = fields(row.pop('summary'), ['level', 'size', 'root', 'position', 'path'])
+    table = {'namespaceCount': integer_of(size), 'namespacesRoot': hex_of(root, 32)}
+    link = H(header['id'] + struct.pack('>I', size) + table['namespacesRoot'])
+    demand(has_leaves(following, [leaf_of('diseq/span/%d' % within(level, 1, 5), 0, link)], position, path), 'other-summary')
+
+    def digest_of(value, depth):
+        if isinstance(value, list) and depth > 0:
+            demand(2 <= len(value) <= 16, 'malformed', 'expected 2 to 16 entries')
+            return reduce(lambda digest, part: H(b'\1' + digest + part), [digest_of(each, depth - 1) for each in value])
+        height, time, items = fields(value, ['height', 'time', 'messages'])
+        place = struct.pack('>QQ', integer_of(height, MAX_INTEGER), integer_of(time, MAX_INTEGER))
+        messages, messages_root = read_messages(trust, namespace, list_of(items, math.inf))
+        blocks.append(Block(height, time, messages))
+        return H(b'\0' + place + struct.pack('>I', len(messages)) + messages_root)
+
+    if 'entries' in row:
+        position, path, entries = fields(row, ['position', 'path', 'entries'])
+        leaf = leaf_of(namespace, 0, digest_of(entries, 5))
+        order = [(header['height'] - 1, header['time'] - 1), *blocks, (following['height'], following['time'])]
+        demand(all(a[0] < b[0] and a[1] < b[1] for a, b in zip(order, order[1:])), 'out-of-order')
+        demand(has_leaves(table, [leaf], position, path), 'not-in-namespaces')
     else:
-        demand(range_holds(header['namespacesRoot'], leaves, position - before, count, path), 'other-neighbours')
+        demand_absent(table, namespace, row)
+    own = blocks.pop(0).messages if blocks and blocks[0].height == header['height'] else []
+    return [Block(header['height'], header['time'], own, header), *blocks]
 
 
 def verify_trie(trust, proof):
@@ -947,7 +1036,7 @@ def verify_sets(trust, proof):
 
 VERIFIERS = {
     'diseq/1/finality-proof': verify_finality,
-    'diseq/1/namespace-proof': verify_namespace,
+    NAMESPACE_PROOF: verify_namespace,
     'diseq/1/trie-proof': verify_trie,
     'diseq/1/trie-range-proof': verify_trie,
     'diseq/1/header-chain': verify_header_chain,
@@ -958,11 +1047,11 @@ VERIFIERS = {
 }
 
 
-def verify(trust, text):
+def verify(trust, text, verifiers=VERIFIERS):
     proof = parse_json(text)
     demand(isinstance(proof, dict) and 'type' in proof, 'malformed', 'no type')
-    verifier = VERIFIERS.get(proof['type']) if isinstance(proof['type'], str) else None
-    demand(verifier is not None, 'other-type')
+    verifier = verifiers.get(proof['type']) if isinstance(proof['type'], str) else None
+    demand(verifier is not None, 'other-type', 'check a span proof with "audit"' if proof['type'] == SPAN_PROOF else '')
     first = proof
     try:
         if 'sets' in proof and verifier is not verify_sets:
@@ -1128,31 +1217,25 @@ class Audit:
 
     def add(self, text):
         proof = parse_json(text)
-        is_export = isinstance(proof, dict) and proof.get('type') == 'diseq/1/namespace-proof'
+        is_export = has(proof, 'type') and proof['type'] in (NAMESPACE_PROOF, SPAN_PROOF)
         demand(is_export, 'other-type', 'expected the output of "diseq proof --namespace"')
-        verify(self.trust, text)
+        trust, blocks = verify(self.trust, text, {proof['type']: lambda known, bare: (known, read_blocks(known, bare, self.checkpoint))})
         demand(proof['namespace'] == self.namespace, 'other-namespace', 'it is of %s' % quoted(proof['namespace']))
-        if 'sets' in proof:
-            self.trust = follow_links(self.trust, proof['sets'], self.trust.newest.start)
-        for encoded, content in zip(proof['headers'], proof['blocks']):
-            self.add_header(decode_header(base64_of(encoded)))
-            for each in content.get('messages', []):
-                self.add_entry(each)
-
-    def add_header(self, header):
-        height, due = header['height'], self.last['height'] + 1 if self.last else self.first
+        height, due = blocks[0].height, self.last['height'] + 1 if self.last else self.first
         demand(height <= due, 'incomplete', 'block %d is missing' % due)
         demand(height == due, 'out-of-order', 'expected block %d, not %d' % (due, height))
         if self.last:
-            demand_child(self.last, header)
-        demand_checkpoint(self.checkpoint, header, 'other-block')
-        self.last = header
+            demand_child(self.last, blocks[0].header)
+        self.trust, self.last = trust, blocks[-1].header
+        for block in blocks:
+            if block.header:
+                demand_checkpoint(self.checkpoint, block.header, 'other-block')
+            for each in block.messages:
+                self.add_entry(block, *each)
 
-    def add_entry(self, item):
-        encoded, height = base64_of(item['message']), self.last['height']
-        message = decode_message(encoded, self.trust.message_bytes)
-        entry = {'height': height, 'index': item['index'], 'time': self.last['time'], 'id': message['id'].hex()}
-        verdict = judge_sender(self.trust, self.senders, encoded, height)
+    def add_entry(self, block, index, encoded, message):
+        entry = {'height': block.height, 'index': index, 'time': block.time, 'id': message['id'].hex()}
+        verdict = judge_sender(self.trust, self.senders, encoded, block.height)
         if 'reason' in verdict:
             self.reasons[verdict['reason']] += 1
         if 'reason' not in verdict or self.senders is None:
@@ -1233,8 +1316,8 @@ HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
 DEMOTION_SECONDS = INVALID_SECONDS = 30
 PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
 
-# `trust` has the validator set after each header; `contents` are the proof's `blocks`.
-Page = namedtuple('Page', 'trust headers contents')
+# `trust` has the validator set after each block.
+Page = namedtuple('Page', 'trust blocks')
 
 
 class Node:
@@ -1276,14 +1359,18 @@ class Node:
 
     def page(self, trust, namespace, first, last):
         """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
-        query = {'namespace': namespace, 'from': first, 'limit': min(PAGE_BLOCKS, last - first + 1)}
-        proof = self.get(trust, 'namespace-proofs', **query)
+        if trust.newest.protocol < PROTOCOL_OF_SPANS:
+            last = min(last, first + PAGE_BLOCKS - 1)
+            wanted, path, query = NAMESPACE_PROOF, 'namespace-proofs', {'limit': last - first + 1}
+        else:
+            wanted, path, query = SPAN_PROOF, 'span-proofs', {} if last == math.inf else {'to': last}
+        proof = self.get(trust, path, namespace=namespace, **{'from': first}, **query)
         if proof is None:
             return None
-        kind, name, headers, _, contents = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
-        headers = [decode_header(base64_of(each)) for each in list_of(headers, query['limit'])]
-        is_asked = kind == 'diseq/1/namespace-proof' and name == namespace and headers and headers[0]['height'] == first
-        demand(is_asked, 'other-range', 'it is not the proof that was requested')
+        kind, name, headers, *_ = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
+        headers = [decode_header(base64_of(each)) for each in list_of(headers, 10_000)]
+        is_asked = kind == wanted and name == namespace and headers and headers[0]['height'] == first
+        demand(is_asked and headers[-1]['height'] <= last, 'other-range', 'it is not the proof that was requested')
         end = headers[-1]
         while trust.newest.hash != end['nextValidatorsHash'] or any(
             each['validatorsHash'] != trust.set_at(max(first, each['height'])).hash for each in headers
@@ -1292,8 +1379,7 @@ class Node:
             demand(chain is not None, 'other-validators', 'it cannot prove the validator sets up to block %d' % end['height'])
             links = list_of(fields(chain, ['type', 'links'])[1], 1_000)
             trust = follow_links(trust, [each for each in links if height_of_link(each) <= end['height']], 0)
-        verify_namespace(trust, proof)
-        return Page(trust, headers, contents)
+        return Page(trust, read_blocks(trust, proof))
 
 
 def height_of_link(link):
@@ -1392,14 +1478,14 @@ def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, sender
                 return page and (page, [])
             # Former validators could have signed the page, so the node must link it to the trusted block (N4).
             later, ends = page, []
-            while later.headers[-1]['height'] < pin[0]:
-                end = later.headers[-1]
+            while later.blocks[-1].height < pin[0]:
+                end = later.blocks[-1].header
                 after = trust.with_checkpoint(later.trust.checkpoint_at(end))
                 later = None if is_over() else node.page(after, namespace, end['height'] + 1, pin[0])
                 if later is None:
                     return None
-                ends.append((later.headers[-1]['height'], later.headers[-1]['id']))
-            demand(later.headers[-1]['id'] == pin[1], 'other-history', 'its blocks do not lead to the checkpoint')
+                ends.append((later.blocks[-1].height, later.blocks[-1].header['id']))
+            demand(later.blocks[-1].header['id'] == pin[1], 'other-history', 'its blocks do not lead to the checkpoint')
             return page, ends
 
         page, ends = first_answer(nodes, ask, on_failure or (lambda url, refusal: None))
@@ -1413,27 +1499,26 @@ def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, sender
 def items_of(page, cursor, senders):
     """The items of a page that follow the cursor. The page may begin earlier."""
     trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
-    for header, content in zip(page.headers, page.contents):
-        height, messages, checkpoint = header['height'], content.get('messages', []), trust.checkpoint_at(header)
-        for each in messages:
-            index, encoded = each['index'], base64_of(each['message'])
+    for height, time, messages, header in page.blocks:
+        checkpoint = trust.checkpoint_at(header) if header else cursor['checkpoint']
+        for index, encoded, message in messages:
             if (height, index) < unread:
                 continue
-            message, verdict = decode_message(encoded, trust.message_bytes), judge_sender(trust, senders, encoded, height)
+            verdict = judge_sender(trust, senders, encoded, height)
             item = {'number': cursor['number'], 'height': height, 'index': index}
             if 'reason' in verdict and senders is not None:
                 item = {'kind': 'skipped', **item, **verdict}
             else:
                 signed = {} if 'reason' in verdict else {**verdict, 'content': bytes.fromhex(verdict['content'])}
-                item = {'kind': 'message', **item, 'time': header['time'], **message, 'id': message['id'].hex(), **signed}
+                item = {'kind': 'message', **item, 'time': time, **message, 'id': message['id'].hex(), **signed}
             cursor = {**cursor, 'number': cursor['number'] + 1, 'next': {'height': height, 'index': index + 1}}
-            if each is messages[-1]:
+            if index == messages[-1].index:
                 cursor.update(next={'height': height + 1, 'index': 0}, checkpoint=checkpoint)
             yield {**item, 'cursor': cursor}
         cursor = {**cursor, 'checkpoint': checkpoint}
     if cursor['next']['height'] <= height:
         cursor['next'] = {'height': height + 1, 'index': 0}
-    yield {'kind': 'progress', 'height': height, 'time': header['time'], 'cursor': cursor}
+    yield {'kind': 'progress', 'height': height, 'time': time, 'cursor': cursor}
 
 
 def run_follow(arguments):

@@ -1,6 +1,7 @@
 // The options of `testnet` and `devnet`.
 import type { Command } from 'commander'
 import type { TestnetOptions } from '../home/testnet.ts'
+import { defaultProtocol, protocolNumber } from '../membership/parameters.ts'
 import { type CommonOptions, deltaOption, faultModelOption, integerOption } from './command.ts'
 
 export interface NetworkFlags extends CommonOptions, Partial<TestnetOptions> {
@@ -22,11 +23,16 @@ export function addNetworkFlags(command: Command): void {
     .option('--base-p2p-port <port>', "the first node's peer-to-peer port (default: 9080)", port)
     .addOption(faultModelOption())
     .addOption(deltaOption())
+    .option(
+      '--protocol <n>',
+      `protocol version; 4 adds span proofs, and needs readers newer than 0.2.0 (default: ${defaultProtocol})`,
+      integerOption({ min: defaultProtocol, max: protocolNumber }),
+    )
 }
 
 /** Only the options that the user passed. */
 export function networkOptionsOf(flags: NetworkFlags): Partial<TestnetOptions> {
-  const { chain, validators, baseHttpPort, baseP2pPort, faultModel, deltaMs, hosts } = flags
-  const all = { chain, validators, baseHttpPort, baseP2pPort, faultModel, deltaMs, hosts }
+  const { chain, validators, baseHttpPort, baseP2pPort, faultModel, deltaMs, protocol, hosts } = flags
+  const all = { chain, validators, baseHttpPort, baseP2pPort, faultModel, deltaMs, protocol, hosts }
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
 }

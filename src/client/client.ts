@@ -25,6 +25,8 @@ import {
   type MessageProofOptions,
   messageProofPath,
   namespacePaths,
+  type SpanRange,
+  spansPath,
   type Paths,
   setsPath,
   type TrieRange,
@@ -167,6 +169,12 @@ export class Client {
     range: { readonly from: number; readonly limit?: number },
   ): Promise<unknown> {
     return this.#getProof(namespacePaths(namespace, range))
+  }
+
+  /** Like `namespaceProof`, but jumps over blocks where the chain has protocol 4. It ends at `to` or earlier, and only
+   *  `verifySpans` accepts it. */
+  spanProof(namespace: string, range: SpanRange): Promise<unknown> {
+    return this.#getProof({ path: spansPath(namespace, range) })
   }
 
   /** Proof that a key (hex) is present in or absent from the trie, after a given block or the latest. */

@@ -2,6 +2,7 @@
 import {
   type ProvenHeaders,
   type ProvenNamespace,
+  type ProvenSpans,
   type RangeClaim,
   type Refused,
   type Trust,
@@ -10,11 +11,12 @@ import {
   type Verdict,
   verifyHeaders,
   verifyNamespace,
+  verifySpans,
 } from '../proofs/index.ts'
 import { ClientError, requireChain } from './errors.ts'
 import { type OneNode, requestJson } from './http.ts'
 import type { KnownSets } from './known-sets.ts'
-import { headersPath, namespacePaths, type Paths } from './paths.ts'
+import { headersPath, namespacePaths, type Paths, spansPath } from './paths.ts'
 
 /** The maximum number of blocks in one proof. */
 export const rangeMax = 1_000
@@ -77,6 +79,19 @@ export function fetchNamespace(
 ): Promise<Answer<ProvenNamespace> | undefined> {
   const paths = namespacePaths(namespace, queryOf(range))
   return fetchRange(http, sets, range, paths, (claim) => verifyNamespace({ ...claim, namespace }))
+}
+
+/** A span proof from block `from` on. The node is asked to end it by `to`, and by the checkpoint, which no jump may
+ *  cover. */
+export function fetchSpans(
+  http: OneNode,
+  sets: KnownSets,
+  namespace: string,
+  { from, to, trusted }: Pick<BlockRange, 'from' | 'trusted'> & { readonly to: number },
+): Promise<Answer<ProvenSpans> | undefined> {
+  const pinned = sets.trust.checkpoint?.height ?? 0
+  const path = spansPath(namespace, { from, to: pinned < from ? to : Math.min(to, pinned) })
+  return fetchRange(http, sets, { from, trusted }, { path }, (claim) => verifySpans({ ...claim, namespace }))
 }
 
 async function fetchRange<T extends OfBlock>(

@@ -43,6 +43,18 @@ export function namespacePaths(namespace: string, range: Range): Paths {
   return /^\.\.?$/.test(name) ? { path } : { path, olderPath: `/v1/namespaces/${name}/blocks?${query}` }
 }
 
+/** The blocks from `from` to `to`, or to the latest. */
+export interface SpanRange {
+  readonly from: number
+  readonly to?: number | undefined
+}
+
+/** The path for a span proof. */
+export function spansPath(namespace: string, { from, to = Infinity }: SpanRange): string {
+  const end = to === Infinity ? '' : `&to=${limitText(to)}`
+  return `/v1/span-proofs?namespace=${encodeURIComponent(namespace)}&from=${from}${end}`
+}
+
 /** Nodes clamp the limit to their own maximum, but none parses `Infinity`, and older ones parse at most 15 digits. */
 export function limitText(limit: number): string {
   return String(Math.min(limit, limitMax))

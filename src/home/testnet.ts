@@ -23,6 +23,8 @@ export interface TestnetOptions {
   readonly faultModel: FaultModel
   /** The synchronous model's delay bound D; defaults to `defaultDeltaMs`. */
   readonly deltaMs?: number
+  /** The protocol version in genesis, if not the default. */
+  readonly protocol?: number
   /** Name or address of each node, if each has its own machine or container. All nodes then use the base ports. */
   readonly hosts?: readonly string[]
   /** Bootstrap peers to use instead of the network's own nodes. */
@@ -141,7 +143,7 @@ export function portsOf(options: TestnetOptions): number[] {
 }
 
 function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void {
-  const { chain, faultModel, deltaMs, validators, permissioned } = options
+  const { chain, faultModel, deltaMs, protocol, validators, permissioned } = options
   const keys = Array.from({ length: validators }, () => randomKeys())
   const records = keys.map((nodeKeys, index) => {
     const record = validatorRecordOf(nodeKeys, { name: `node${index}`, power: 1 })
@@ -153,6 +155,7 @@ function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void
     faultModel,
     time,
     ...(deltaMs === undefined ? {} : { deltaMs }),
+    ...(protocol === undefined ? {} : { protocol }),
   })
   const peerIds = keys.map((nodeKeys) => publicKeysOf(nodeKeys).peerId)
   for (const [index, nodeKeys] of keys.entries()) {

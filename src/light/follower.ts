@@ -21,7 +21,7 @@ import { BoundedMap } from '../util/bounded-map.ts'
 export interface FollowerOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, or of `trustCheckpoint`. */
   readonly trust: Trust
-  /** Blocks per request. */
+  /** Blocks per request. A span proof may cover more. */
   readonly pageBlocks?: number
   /** Polling interval while there are no new blocks. */
   readonly pollMs?: number

@@ -11,11 +11,13 @@ import {
   genesisBlock,
   type NamespaceBlock,
   type ProvenHeader,
+  type SpanBlock,
   type Trust,
   type TrustedBlock,
   trustedBlockOf,
 } from '../proofs/index.ts'
 import { Follower, type FollowerOptions, type GiveUp, type Headers, type PageReader } from './follower.ts'
+import { readPage } from './pages.ts'
 
 export interface LightClientOptions extends FollowerOptions {
   /** The block to resume from, such as an earlier `tip`. Defaults to the block at which `trust` starts. */
@@ -71,6 +73,16 @@ export class LightClient {
   /** Like `nextHeaders`, with a namespace's complete contents in these blocks. */
   nextBlocks(namespace: string): Promise<readonly NamespaceBlock[]> {
     return this.#next((http) => this.#blocks(http, namespace))
+  }
+
+  /** Like `nextBlocks`, but uses span proofs where the chain has them. So it returns no headers, and may leave out blocks
+   *  without messages, except the last. */
+  async nextMessages(namespace: string): Promise<readonly SpanBlock[]> {
+    const { sets, pageBlocks } = this.#follower
+    const query = { ...this.#range(), namespace, to: Infinity, pageBlocks }
+    const page = await this.#follower.next((http) => readPage(http, sets, query))
+    this.#tip = page?.last ?? this.#tip
+    return page?.blocks ?? []
   }
 
   /** Yields every final header after the tip, exactly once and in order, until `signal` aborts. Retries indefinitely

@@ -3,26 +3,24 @@
 import { sleep } from '../client/durations.ts'
 import { ClientError, isPermanent, isInvalid, worstOf } from '../client/errors.ts'
 import { hedgeMs } from '../client/failover.ts'
-import { fetchHeaders, fetchNamespace } from '../client/fetch-proof.ts'
+import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/fetch-proof.ts'
 import type { OneNode } from '../client/http.ts'
 import { KnownSets } from '../client/known-sets.ts'
-import { type NamespaceMessage, type Trust, type TrustedBlock, trustedBlockOf } from '../proofs/index.ts'
+import { asSpans, type SpanBlock, type Trust, type TrustedBlock, trustedBlockOf } from '../proofs/index.ts'
+import { protocolOfSpans } from '../sequencing/spans.ts'
 import type { Position } from './cursor.ts'
 import { Follower, type FollowerOptions, type GiveUp, type Headers } from './follower.ts'
 
 /** All of a namespace's messages from a height up to the block `last`. */
 export interface Page extends Headers {
-  /** In ascending order. Blocks without messages may be left out. */
+  /** In ascending order. Blocks without messages may be left out, except the last. */
   readonly blocks: readonly PageBlock[]
   readonly last: TrustedBlock
   /** Has the validator set after each block of the page. */
   readonly trust: Trust
 }
 
-interface PageBlock {
-  readonly height: number
-  readonly time: number
-  readonly messages: readonly NamespaceMessage[]
+interface PageBlock extends SpanBlock {
   /** Present if the proof has this block's header, so that a cursor can be anchored at it. */
   readonly trusted?: TrustedBlock
 }
@@ -38,21 +36,27 @@ interface Query {
 }
 
 /** One node's next page; undefined if it has no block `from`. @throws ClientError */
-async function readPage(http: OneNode, sets: KnownSets, query: Query): Promise<Page | undefined> {
+export async function readPage(http: OneNode, sets: KnownSets, query: Query): Promise<Page | undefined> {
   const { namespace, from, to, trusted } = query
   const limit = Math.min(query.pageBlocks, to - from + 1)
-  const answer = await fetchNamespace(http, sets, namespace, { from, limit, trusted })
+  const answer = sets.trust.sets.some(({ set }) => set.protocol >= protocolOfSpans)
+    ? await fetchSpans(http, sets, namespace, query)
+    : await fetchNamespace(http, sets, namespace, { from, limit, trusted })
   if (answer === undefined) return undefined
   const { trust } = sets
   const { servedBy, proof } = answer
   const last = trustedBlockOf(trust, answer.block)
   if (last.height > to)
     throw new ClientError('bad-proof', `${servedBy} sent blocks that were not requested`, { node: servedBy })
-  const blocks = answer.blocks.map((block) => {
-    const { height, time } = block.header
-    return { height, time, messages: block.messages, trusted: trustedBlockOf(trust, block) }
-  })
-  return { blocks, last, trust, headers: answer.blocks, servedBy, proof }
+  const { headers, blocks: filled } = asSpans(answer)
+  const byHeight = new Map<number, PageBlock>(filled.map((block) => [block.height, block]))
+  for (const header of headers) {
+    const own = trustedBlockOf(trust, header)
+    const { height, time } = own
+    byHeight.set(height, { height, time, messages: byHeight.get(height)?.messages ?? [], trusted: own })
+  }
+  const blocks = [...byHeight.values()].sort((a, b) => a.height - b.height)
+  return { blocks, last, trust, headers, servedBy, proof }
 }
 
 interface Reading {

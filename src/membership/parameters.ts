@@ -11,7 +11,7 @@ import { suggestion } from '../home/spelling.ts'
 import { checkParameters, protocolOfEras } from '../sequencing/index.ts'
 import type { ProtocolLimits, SetPlan, ValidatorSet } from '../types/index.ts'
 
-export { protocolNumber }
+export { defaultProtocol, protocolNumber }
 
 export interface WantedParameter {
   /** One of `parameterNames`, case-insensitive. */

@@ -47,6 +47,22 @@ export function requireCheckpoint({ checkpoint }: Trust, { id, header }: ProvenH
   ensure(isTied, 'not-after-trusted', `height ${height} is not on the checkpoint's chain`)
 }
 
+/** Requires that a jump from one header to a later one stays in the term of one set, and does not cover the checkpoint.
+ *  A set vouches only for its own blocks, and only a header can be compared with the checkpoint. */
+export function requireJump(
+  trust: Trust,
+  { header: first }: ProvenHeader,
+  { header: next }: ProvenHeader,
+): void {
+  const where = `from height ${first.height} to ${next.height}`
+  ensure(first.height < next.height, 'broken-link', where)
+  ensure(first.time < next.time, 'time-goes-back', where)
+  const isOneTerm = setAt(trust, first.height) === setAt(trust, next.height)
+  ensure(isOneTerm && first.nextValidatorsHash === next.validatorsHash, 'skips-set', where)
+  const pinned = trust.checkpoint?.height ?? 0
+  ensure(pinned < first.height || pinned >= next.height, 'skips-trusted', where)
+}
+
 /** Marks a block that is below the checkpoint, with no hash links to it. */
 export function untiedOf({ checkpoint }: Trust, { header }: ProvenHeader): { readonly isUntied?: true } {
   return header.height < (checkpoint?.height ?? 0) ? { isUntied: true } : {}

@@ -47,16 +47,22 @@ export function finalised(trust: Trust, proven: ProvenHeader, finalization: unkn
   return { ...proven, time: proven.header.time, finality, ...untiedOf(trust, proven) }
 }
 
-/** Reads one or more consecutive headers, each the parent of the next. */
-export function readHeaders(trust: Trust, value: unknown): readonly [ProvenHeader, ...ProvenHeader[]] {
+type Headers = readonly [ProvenHeader, ...ProvenHeader[]]
+
+/** Reads one or more headers. The caller must link each to the next. */
+export function readUnlinkedHeaders(trust: Trust, value: unknown): Headers {
   const [first, ...others] = listOf(value, maxHeaders, 'headers').map((item) => readHeader(trust, item))
   ensure(first !== undefined, 'malformed', 'headers is empty')
+  return [first, ...others]
+}
+
+/** Requires that each header is the parent of the next. */
+export function requireLinked(trust: Trust, [first, ...others]: Headers): void {
   let previous = first
   for (const next of others) {
     requireChild(trustedBlockOf(trust, previous), next, 'broken-link')
     previous = next
   }
-  return [first, ...others]
 }
 
 /** The caller's requirements for a range of headers. */

@@ -7,7 +7,8 @@ import {
   finalised,
   type RangeClaim,
   readFinalHeader,
-  readHeaders,
+  readUnlinkedHeaders,
+  requireLinked,
 } from './final-header.ts'
 import type { ProvenHeader } from './header.ts'
 import { verdictOn } from './carried-sets.ts'
@@ -62,7 +63,8 @@ export function verifyFork({
 export function readHeaderChain(trust: Trust, value: unknown): ProvenHeaders {
   const fields = fieldsOf(value, ['type', 'headers', 'finalization'], 'the proof')
   ensure(fields.type === proofTypes.headers, 'other-type')
-  const headers = readHeaders(trust, fields.headers)
+  const headers = readUnlinkedHeaders(trust, fields.headers)
+  requireLinked(trust, headers)
   const last = headers.at(-1) ?? headers[0]
   return { kind: 'headers', headers, block: finalised(trust, last, fields.finalization) }
 }

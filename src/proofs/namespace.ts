@@ -11,13 +11,14 @@ import {
   type FinalBlockHeader,
   finalised,
   type RangeClaim,
-  readHeaders,
+  readUnlinkedHeaders,
+  requireLinked,
 } from './final-header.ts'
 import type { ProvenHeader } from './header.ts'
 import { verdictOn } from './carried-sets.ts'
 import { pathOf, readMessage } from './finality.ts'
 import { proofTypes } from './formats.ts'
-import { fieldsOf, hasField, hexOf, listOf, namespaceOf, u32Of } from './json.ts'
+import { type Fields, fieldsOf, hasField, hexOf, listOf, namespaceOf, u32Of } from './json.ts'
 import { ensure, type Verdict } from './refusals.ts'
 import type { Trust } from './trust.ts'
 
@@ -62,37 +63,57 @@ export function verifyNamespace({
 }
 
 export function readNamespaceProof(trust: Trust, value: unknown): ProvenNamespace {
-  const fields = fieldsOf(value, ['type', 'namespace', 'headers', 'finalization', 'blocks'], 'the proof')
-  ensure(fields.type === proofTypes.namespace, 'other-type')
-  const namespace = namespaceOf(fields.namespace, 'namespace')
-  const headers = readHeaders(trust, fields.headers)
-  const contents = listOf(fields.blocks, headers.length, 'blocks')
-  ensure(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
+  const { namespace, headers, contents, finalization } = readParts(trust, value, proofTypes.namespace)
+  requireLinked(trust, headers)
   const blocks = headers.map((proven, index) => {
-    const at = `blocks[${index}]`
-    const scope = { trust, header: proven.header, namespace, at }
-    const content = contents[index]
-    if (hasField(content, 'messages')) return { ...proven, messages: readPresent(scope, content) }
-    requireAbsent(scope, content)
-    return { ...proven, messages: [] }
+    const scope = { trust, namespace, at: `blocks[${index}]` }
+    return { ...proven, messages: readBlock(scope, proven.header, contents[index]) }
   })
-  const last = headers.at(-1) ?? headers[0]
-  const block = finalised(trust, last, fields.finalization)
+  const block = finalised(trust, headers.at(-1) ?? headers[0], finalization)
   return { kind: 'namespace', namespace, blocks, block }
 }
 
-interface Scope {
+/** The fields of a namespace proof or a span proof. The headers are not linked yet. */
+export function readParts(trust: Trust, value: unknown, type: string) {
+  const fields = fieldsOf(value, ['type', 'namespace', 'headers', 'finalization', 'blocks'], 'the proof')
+  ensure(fields.type === type, 'other-type')
+  const namespace = namespaceOf(fields.namespace, 'namespace')
+  const headers = readUnlinkedHeaders(trust, fields.headers)
+  const contents = listOf(fields.blocks, headers.length, 'blocks')
+  ensure(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
+  return { namespace, headers, contents, finalization: fields.finalization }
+}
+
+export interface Scope {
   readonly trust: Trust
-  readonly header: Header
   readonly namespace: string
+  /** The location in the proof, for errors. */
   readonly at: string
 }
 
-function readPresent({ trust, header, namespace, at }: Scope, value: unknown): NamespaceMessage[] {
-  const fields = fieldsOf(value, ['position', 'messages', 'path'], at)
-  const position = u32Of(fields.position, `${at}.position`)
-  const path = pathOf(fields.path, `${at}.path`)
-  const items = listOf(fields.messages, header.messageCount, `${at}.messages`)
+/** A block's tree of namespaces, or a span's table. */
+type Tree = Pick<Header, 'namespacesRoot' | 'namespaceCount'>
+type Leaf = Parameters<typeof encodeNamespaceLeaf>[0]
+
+/** The namespace's messages in one block; empty if the proof shows that it has none. */
+export function readBlock(scope: Scope, header: Header, value: unknown): readonly NamespaceMessage[] {
+  if (!hasField(value, 'messages')) {
+    requireAbsent(scope, header, value)
+    return []
+  }
+  const fields = fieldsOf(value, ['position', 'messages', 'path'], scope.at)
+  const { messages, leaf } = readMessages(scope, fields.messages, header.messageCount)
+  ensure(hasLeaves(scope, header, [leaf], fields), 'not-in-namespaces', scope.at)
+  return messages
+}
+
+/** Reads 1 to `max` messages of one block, and computes the leaf that they would have. */
+export function readMessages(
+  { trust, namespace, at }: Scope,
+  value: unknown,
+  max: number,
+): { readonly messages: readonly NamespaceMessage[]; readonly leaf: Leaf } {
+  const items = listOf(value, max, `${at}.messages`)
   ensure(items.length > 0, 'malformed', `${at}.messages is empty`)
   let previous = -1
   const messages = items.map((item, order) => {
@@ -105,20 +126,21 @@ function readPresent({ trust, header, namespace, at }: Scope, value: unknown): N
     ensure(message.namespace === namespace, 'other-namespace', location)
     return { index, id, message }
   })
-  const root = namespaceRoot(messages, trust.sha256)
-  const leaf = encodeNamespaceLeaf({ namespace, count: messages.length, root })
-  ensure(isInTree({ trust, header, leaves: [leaf], position, path }), 'not-in-namespaces', at)
-  return messages
+  return {
+    messages,
+    leaf: { namespace, count: messages.length, root: namespaceRoot(messages, trust.sha256) },
+  }
 }
 
-function requireAbsent({ trust, header, namespace, at }: Scope, value: unknown): void {
+export function requireAbsent(scope: Scope, tree: Tree, value: unknown): void {
+  const { namespace, at } = scope
   const fields = fieldsOf(value, ['position', 'neighbours', 'path'], at)
   const position = u32Of(fields.position, `${at}.position`)
   const path = pathOf(fields.path, `${at}.path`)
   const neighbours = listOf(fields.neighbours, 2, `${at}.neighbours`).map((item, order) =>
     readLeaf(item, `${at}.neighbours[${order}]`),
   )
-  const { namespaceCount } = header
+  const { namespaceCount } = tree
   const beforeCount = position > 0 ? 1 : 0
   const afterCount = position < namespaceCount ? 1 : 0
   const isWhole = position <= namespaceCount && neighbours.length === beforeCount + afterCount
@@ -132,12 +154,11 @@ function requireAbsent({ trust, header, namespace, at }: Scope, value: unknown):
     ensure(path.length === 0, 'other-neighbours', at)
     return
   }
-  const leaves = neighbours.map(encodeNamespaceLeaf)
-  const isThere = isInTree({ trust, header, leaves, position: position - beforeCount, path })
+  const isThere = hasLeaves(scope, tree, neighbours, { position: position - beforeCount, path })
   ensure(isThere, 'other-neighbours', at)
 }
 
-function readLeaf(value: unknown, at: string) {
+function readLeaf(value: unknown, at: string): Leaf {
   const fields = fieldsOf(value, ['namespace', 'count', 'root'], at)
   return {
     namespace: namespaceOf(fields.namespace, `${at}.namespace`),
@@ -146,25 +167,19 @@ function readLeaf(value: unknown, at: string) {
   }
 }
 
-function isInTree({
-  trust,
-  header,
-  leaves,
-  position,
-  path,
-}: {
-  readonly trust: Trust
-  readonly header: Header
-  readonly leaves: readonly Uint8Array[]
-  readonly position: number
-  readonly path: readonly Hash[]
-}): boolean {
+/** Whether `path` shows these consecutive leaves in the tree, from `position` on. */
+export function hasLeaves(
+  { trust, at }: Scope,
+  tree: Tree,
+  leaves: readonly Leaf[],
+  { position, path }: Fields<'position' | 'path'>,
+): boolean {
   return verifyMerkleRange({
-    root: hexToBytes(header.namespacesRoot),
-    leaves,
-    index: position,
-    size: header.namespaceCount,
-    path: path.map(hexToBytes),
+    root: hexToBytes(tree.namespacesRoot),
+    leaves: leaves.map(encodeNamespaceLeaf),
+    index: u32Of(position, `${at}.position`),
+    size: tree.namespaceCount,
+    path: pathOf(path, `${at}.path`).map(hexToBytes),
     sha256: trust.sha256,
   })
 }

@@ -54,6 +54,12 @@ export type Refusal =
   | 'not-after-trusted'
   /** The headers do not cover the requested heights. */
   | 'other-range'
+  /** The header after a jump does not commit to this summary of the blocks from the jump's header on. */
+  | 'other-summary'
+  /** A jump leaves the term of a validator set. */
+  | 'skips-set'
+  /** A jump covers the checkpoint. */
+  | 'skips-trusted'
   /** The proof is for another trie key. */
   | 'other-key'
   /** The nodes do not show that the key is in the trie. */

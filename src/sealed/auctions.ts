@@ -9,8 +9,8 @@ import {
   messageIdOf,
   sealedKindOf,
 } from '../codec/index.ts'
-import type { NamespaceBlock, NamespaceMessage, Trust } from '../proofs/index.ts'
-import type { Header, Message, MessageId, TimeMs } from '../types/index.ts'
+import type { NamespaceMessage, SpanBlock, Trust } from '../proofs/index.ts'
+import type { Message, MessageId, TimeMs } from '../types/index.ts'
 import { callOverheadBytes, peekSealed, type SealingTrust } from './scheme.ts'
 import { type Outcome, type Tally, tallyOf } from './tally.ts'
 
@@ -121,23 +121,22 @@ export class Auctions {
     return auction
   }
 
-  /** Processes the next block.
+  /** Processes a later block. Blocks without messages may be left out.
    *  @param trust must include the block's validator set.
    *  @throws RangeError if too many bids are held. */
-  add(trust: Trust & SealingTrust, { header, messages }: NamespaceBlock, nowMs: number): void {
-    this.#time = header.time
-    for (const each of messages) {
+  add(trust: Trust & SealingTrust, block: SpanBlock, nowMs: number): void {
+    this.#time = block.time
+    for (const each of block.messages) {
       const { data } = each.message
       const answer = decodeAnswer(data)
       if (answer !== undefined) {
         const bid = this.#bids.get(answer.id)
-        if (bid !== undefined && bid.origin.height < header.height) bid.tally.add(answer)
+        if (bid !== undefined && bid.origin.height < block.height) bid.tally.add(answer)
       } else if (sealedKindOf(data) === 'call') this.#noteCall(trust, decodeCall(data), nowMs)
       else {
         const opensAt = peekSealed(each.message)?.opensAt
-        const reason =
-          opensAt === undefined ? 'not-sealed' : this.#addBid(trust, { ...each, opensAt }, header)
-        if (reason !== undefined) this.#rules.onSkip?.({ ...each, height: header.height, reason, opensAt })
+        const reason = opensAt === undefined ? 'not-sealed' : this.#addBid(trust, { ...each, opensAt }, block)
+        if (reason !== undefined) this.#rules.onSkip?.({ ...each, height: block.height, reason, opensAt })
       }
     }
   }
@@ -193,10 +192,10 @@ export class Auctions {
   #addBid(
     trust: Trust & SealingTrust,
     { id, index, message, opensAt }: NamespaceMessage & { readonly opensAt: TimeMs },
-    header: Header,
+    block: SpanBlock,
   ): SkippedMessage['reason'] | undefined {
     const { counts, senders } = this.#rules
-    const { height, time } = header
+    const { height, time } = block
     // A deadline that would count in a later block is right, and the bid only came too early.
     if (!counts(opensAt, time)) return counts(opensAt, opensAt) ? 'too-early' : 'other-deadline'
     // In a chain with eras anybody can replay an unsigned bid. It still counts once.
@@ -209,7 +208,7 @@ export class Auctions {
       if (sender === undefined) return claimed === undefined ? 'not-signed' : 'bad-expiry'
       if (!senders(sender, height)) return 'unlisted'
     }
-    const tally = tallyOf(trust, message, header)
+    const tally = tallyOf(trust, message, block)
     if (tally === 'invalid' && sender !== undefined && !verifySignedMessage({ trust, message, height }).ok)
       return 'bad-signature'
     if (typeof tally === 'string') return tally

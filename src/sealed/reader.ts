@@ -5,7 +5,7 @@ import { isHexOf } from '../codec/index.ts'
 import { LightClient } from '../light/index.ts'
 import {
   genesisBlock,
-  type NamespaceBlock,
+  type SpanBlock,
   type Trust,
   type TrustedBlock,
   trustedBlockOf,
@@ -108,10 +108,9 @@ export async function findAnnouncement(
   const light = new LightClient({ ...options, trust: client.trust, checkpoint, pageBlocks })
   for (;;) {
     signal?.throwIfAborted()
-    const blocks = await light.nextBlocks(namespace)
+    const blocks = await light.nextMessages(namespace)
     if (blocks.length === 0) return undefined
-    for (const { header, messages } of blocks) {
-      const { height } = header
+    for (const { height, messages } of blocks) {
       let first: Announcement | undefined
       for (const each of messages) {
         const found = announcementOf(light.trust, { seller, message: each.message, height })
@@ -173,7 +172,7 @@ export function verifyAuction({
       verifyNamespace({ trust: options.trust, proof, namespace, from, trusted }),
     )
     const { trust } = ensure(trustOfProof({ trust: options.trust, proof }))
-    for (const block of blocks) auctions.add({ ...trust, x25519 }, block, 0)
+    for (const { header, messages } of blocks) auctions.add({ ...trust, x25519 }, { ...header, messages }, 0)
     from += blocks.length
     trusted = trustedBlockOf(trust, last)
   }
@@ -210,9 +209,10 @@ async function* read(
   // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.
   const caller = new Client({ ...timeouts, ...options, isSpread: options.fanout === undefined })
   while (signal?.aborted !== true) {
-    let blocks: readonly NamespaceBlock[] = []
+    const before = light.tip.height
+    let blocks: readonly SpanBlock[] = []
     try {
-      blocks = await light.nextBlocks(namespace)
+      blocks = await light.nextMessages(namespace)
       hasRead = true
     } catch (error) {
       if (!isTransient(error)) throw error
@@ -223,7 +223,7 @@ async function* read(
       yield round
     // The validators' answers may be in the next page, so read it before sending calls. Even a short page may not be
     // the last, because nodes shorten pages of large blocks.
-    if (blocks.length === pageBlocks || (blocks.length > 0 && light.tip.time < startedAt)) continue
+    if (light.tip.height - before >= pageBlocks || (blocks.length > 0 && light.tip.time < startedAt)) continue
     const maxMessageBytes = trust.sets.at(-1)?.set.limits.maxMessageBytes ?? 0
     const calls = auctions.takeCalls({ wallMs: Date.now(), nowMs: now(), maxMessageBytes })
     // The chain skips duplicate messages, so an identical call sent before the deadline would suppress this one. Taking

@@ -31,6 +31,11 @@ test('it agrees on every proof of a chain whose validators change', options, () 
   assert.equal(status, 0, output)
 })
 
+test('it agrees on every span proof, and on the name of each refusal', options, () => {
+  const { output } = python(pythonVectorRunner, '--spans', path('../vectors/span-proofs.json'))
+  assert.match(output, /^\d\d+ vectors, 0 wrong, 0 refused by another name\n$/)
+})
+
 test('it agrees on which genesis files are invalid', options, () => {
   const { status, output } = python(pythonVectorRunner, '--genesis', path('../vectors/genesis.json'))
   assert.equal(status, 0, output)

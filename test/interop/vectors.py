@@ -1,6 +1,7 @@
 """Runs the Python verifier on the test vectors.
 
     vectors.py --vectors FILE     test/vectors/proofs.json, set-proofs.json, synchronous.json or forest.json
+    vectors.py --spans FILE       test/vectors/span-proofs.json
     vectors.py --genesis FILE     test/vectors/genesis.json
     vectors.py --signatures FILE  test/vectors/ed25519-strict.json
     vectors.py --senders FILE     test/vectors/signed-messages.json
@@ -22,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'python'))
 from diseq_verify import *  # noqa: E402, F403
 
 
-def check_vectors(path):
+def check_vectors(path, verify=verify):
     with open(path, encoding='utf-8') as file:
         content = json.load(file)
     trust = Trust(content['genesis'])
@@ -300,6 +301,7 @@ def check_ethereum(path):
 
 CHECKS = {
     '--vectors': check_vectors,
+    '--spans': lambda path: check_vectors(path, verify_spans),
     '--genesis': check_genesis_files,
     '--signatures': check_signatures,
     '--senders': check_senders,

@@ -32,7 +32,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
-  sequencing: /^(eras|evidence|header|merkle|order|roots|spans)\.ts$/,
+  sequencing: /^(eras|evidence|header|history|merkle|order|roots|spans)\.ts$/,
   proofs: /^(anchor|attach-sets|make|refusal-messages)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,

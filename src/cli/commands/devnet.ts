@@ -99,7 +99,7 @@ async function openNetwork(flags: NetworkFlags, terminal: Terminal): Promise<Tes
     return makeTestnet(flags.output, options, Date.now())
   }
   const { baseHttpPort, baseP2pPort, ...others } = wanted
-  checkAgreement(flags.output, existing.options, others)
+  checkAgreement(flags.output, { protocol: existing.genesis.protocol ?? 1, ...existing.options }, others)
   if (existing.options.hosts !== undefined) {
     throw new UsageError(
       `${flags.output}: created for multiple hosts; run "diseq start" on each, or use another --output`,

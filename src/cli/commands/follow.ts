@@ -14,7 +14,7 @@ import {
   timeOption,
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
-import { formatClock, formatNamespace, formatRaw, formatText } from '../format.ts'
+import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
 import { readSenders, SenderFilter, trustOfNode } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
@@ -35,6 +35,7 @@ interface Options extends CommonOptions {
   readonly cursor?: string
   readonly items?: true
   readonly raw?: true
+  readonly date?: true
   readonly evidence: string
 }
 
@@ -81,6 +82,7 @@ export function addFollowCommand(program: Command, context: Context): void {
       '--raw',
       "print only each message's text, in full; data that is not one line of text is quoted or in hex",
     )
+    .option('--date', 'start each line with the date, not only the time of day')
     .option(
       '--light',
       'run as a light client: trust no node, and verify every block; without --namespace, print blocks',
@@ -122,8 +124,13 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
   const nodes = node ?? [defaultNode(terminal.env)]
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
   const client = new Client({ nodes })
+  const timeOf = options.date ? formatTime : formatClock
   const controller = new AbortController()
   if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
+  const onEmpty = () => {
+    if (namespace !== undefined && !controller.signal.aborted)
+      terminal.note(`The namespace ${formatText(JSON.stringify(namespace))} has no messages in this range.`)
+  }
   if (options.light === true) {
     if (genesisHash !== undefined)
       throw new UsageError('--genesis-hash: with --light, use --genesis to identify the chain')
@@ -151,6 +158,8 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
         cursor,
         items: options.items === true,
         raw,
+        timeOf,
+        onEmpty,
       })
     } finally {
       endNotes()
@@ -183,13 +192,16 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
         if (shown === undefined) continue
         if (raw) terminal.print(formatRaw(shown.content))
         else
-          terminal.print(json ? jsonOf(block, message, shown.fields) : lineOf(block, message, shown.columns))
+          terminal.print(
+            json
+              ? jsonOf(block, message, shown.fields)
+              : `${timeOf(block.time)}  ${lineOf(block, message, shown.columns)}`,
+          )
         left -= 1
         if (left <= 0) return
       }
     }
-    if (isEmpty && namespace !== undefined && !controller.signal.aborted)
-      terminal.note(`The namespace ${formatText(JSON.stringify(namespace))} has no messages in this range.`)
+    if (isEmpty) onEmpty()
   } finally {
     endNotes()
     filter.noteSkipped(terminal)
@@ -224,9 +236,8 @@ async function noteWhereFar(client: Client, from: number, terminal: Terminal): P
 
 type Message = FollowedBlock['messages'][number]
 
-function lineOf({ height, time }: FollowedBlock, { index, namespace }: Message, columns: string): string {
-  const namespaceColumn = formatNamespace(namespace)
-  return `${formatClock(time)}  ${height}/${index}${namespaceColumn}  ${columns}`
+function lineOf({ height }: FollowedBlock, { index, namespace }: Message, columns: string): string {
+  return `${height}/${index}${formatNamespace(namespace)}  ${columns}`
 }
 
 function jsonOf({ height, time, genesisHash }: FollowedBlock, message: Message, sender: object): string {

@@ -1,7 +1,8 @@
 // `diseq proof`: fetches a proof for `diseq verify` or another verifier.
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
-import type { NamespaceProofJson } from '../../proofs/index.ts'
+import { readSentFile } from '../../home/sent-json.ts'
+import { newestHeaderOf } from '../../proofs/attach-sets.ts'
 import {
   type CommonOptions,
   type Context,
@@ -19,6 +20,8 @@ interface Options extends CommonOptions {
   readonly node: string
   readonly trie?: true
   readonly namespace?: string
+  readonly spans?: true
+  readonly checkpoint?: string
   readonly key?: string
   readonly evidence?: number
   readonly headers?: true
@@ -36,6 +39,8 @@ export function addProofCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" can check offline')
   noteIdleOptions(command, context, {
     blocks: ['namespace', 'headers'],
+    spans: ['namespace'],
+    checkpoint: ['spans'],
     from: ['key', 'namespace'],
     to: ['from', 'namespace'],
   })
@@ -44,6 +49,14 @@ export function addProofCommand(program: Command, context: Context): void {
     .addOption(nodeOption())
     .option('--trie', 'with an id: also prove that its data is in the latest trie')
     .option('--namespace <name>', "prove a namespace's complete contents in a block, even if empty")
+    .option(
+      '--spans',
+      'with --namespace: jump over blocks where the chain has protocol 4, for a much smaller proof',
+    )
+    .option(
+      '--checkpoint <file>',
+      "with --spans: end a proof at this checkpoint's block, so that an audit can compare them",
+    )
     .option('--key <hex>', 'prove that a key is present in or absent from the trie')
     .option(
       '--evidence <validator>',
@@ -90,7 +103,7 @@ async function printProof(id: string | undefined, options: Options, { terminal }
   terminal.print(JSON.stringify(proof))
 }
 
-/** One proof covers at most 1,000 blocks, so a long range takes several. */
+/** A node limits the size of a proof, so a long range takes several. */
 async function exportNamespace(
   namespace: string,
   options: Options,
@@ -105,12 +118,35 @@ async function exportNamespace(
   const hint = await unreadyHint(node)
   if (Math.max(first, last) > finalHeight)
     fail(`block ${Math.max(first, last)} is not final at ${node} yet${hint}`)
+  const pinned =
+    options.spans && options.checkpoint !== undefined ? heightOfCheckpoint(options.checkpoint) : 0
   for (let from = first; from <= last; ) {
-    const proof = await client.namespaceProof(namespace, { from, limit: last - from + 1 })
-    from += (proof as NamespaceProofJson | undefined)?.headers?.length || fail(`${node} has no block ${from}`)
+    const to = from <= pinned ? Math.min(pinned, last) : last
+    const proof = await namespaceProofOf(client, namespace, { from, limit: to - from + 1 }, options)
+    const end = newestHeaderOf(proof)?.height ?? 0
+    from = end >= from ? end + 1 : fail(`${node} has no block ${from}`)
     terminal.print(JSON.stringify(proof))
   }
   terminal.note(`Exported block ${first} to block ${last}${hint}.`)
+}
+
+/** The auditor checks the rest of the file. */
+function heightOfCheckpoint(path: string): number {
+  const text = readSentFile(path, 'proof')
+  const height = /"height"\s*:\s*(\d+)/.exec(text)?.[1]
+  if (height !== undefined && text.includes('/checkpoint"')) return Number(height)
+  throw new UsageError(`${path}: expected the output of "diseq checkpoint"`)
+}
+
+function namespaceProofOf(
+  client: Client,
+  namespace: string,
+  { from, limit }: { readonly from: number; readonly limit: number },
+  { spans }: Options,
+): Promise<unknown> {
+  return spans
+    ? client.spanProof(namespace, { from, to: from + limit - 1 })
+    : client.namespaceProof(namespace, { from, limit })
 }
 
 async function fetchProof(id: string | undefined, options: Options): Promise<unknown> {
@@ -141,7 +177,7 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
   const range = { from: height ?? requireHeight(options), limit: blocks ?? 1 }
   const found = await (namespace === undefined
     ? client.headerChain(range)
-    : client.namespaceProof(namespace, range))
+    : namespaceProofOf(client, namespace, range, options))
   return (
     found ?? fail(`block ${height}: ${node} has no final block at this height yet${await unreadyHint(node)}`)
   )

@@ -3,7 +3,14 @@ import { readFileSync } from 'node:fs'
 import type { Command } from 'commander'
 import { originalJson, wrongKindOf } from '../../home/sent-json.ts'
 import { decodeText } from '../../home/text.ts'
-import { isOutgrown, type Refused, type Trust, trustOfProof, verifyProof } from '../../proofs/index.ts'
+import {
+  isOutgrown,
+  type Refused,
+  type Trust,
+  trustOfProof,
+  verifyProof,
+  verifySpans,
+} from '../../proofs/index.ts'
 import { isOtherGenesis, refusalMessages } from '../../proofs/refusal-messages.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { exitCodes } from '../errors.ts'
@@ -15,6 +22,7 @@ import { verdictJson, verdictLines } from './verify/verdict.ts'
 interface Options extends CommonOptions {
   readonly genesis: string
   readonly sets?: readonly string[]
+  readonly spans?: true
 }
 
 export function addVerifyCommand(program: Command, context: Context): void {
@@ -30,10 +38,15 @@ export function addVerifyCommand(program: Command, context: Context): void {
       'a trusted checkpoint, or, for a bare proof, the validator set changes from "diseq proof --sets" (repeatable)',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
+    .option('--spans', 'expect a span proof, from "diseq proof --spans"; without this option one is refused')
     .action((proof: string, options: Options) => verify(proof, options, context))
 }
 
-async function verify(path: string, { genesis, sets = [], json }: Options, context: Context): Promise<void> {
+async function verify(
+  path: string,
+  { genesis, sets = [], spans, json }: Options,
+  context: Context,
+): Promise<void> {
   const { terminal } = context
   const given = addSets(readTrust(genesis), sets)
   if (given.checkpoint !== undefined)
@@ -44,7 +57,7 @@ async function verify(path: string, { genesis, sets = [], json }: Options, conte
   const carried = typeof proof === 'string' ? trustOfProof({ trust: given, proof }) : proof
   const trust = carried.ok ? carried.trust : given
   if (isOutgrown(trust)) terminal.note(`diseq: ${outgrownWarning}`)
-  const verdict = carried.ok ? verifyProof({ trust, proof }) : carried
+  const verdict = carried.ok ? (spans ? verifySpans : verifyProof)({ trust, proof }) : carried
   if (verdict.ok) {
     if (json) terminal.print(verdictJson(verdict, trust))
     else for (const line of verdictLines(verdict, trust)) terminal.print(line)
@@ -76,7 +89,7 @@ function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; g
 function proofTextOf(bytes: Uint8Array): string | Refused {
   const text = decodeText(bytes)
   if (!text.ok) return malformed(text.reason)
-  if (/^\{"type":"diseq\/1\/namespace-proof".*\}\s+\{"type"/s.test(text.value))
+  if (/^\{"type":"diseq\/1\/(namespace|span)-proof".*\}\s+\{"type"/s.test(text.value))
     return malformed('it holds several proofs; check an export with "diseq-verify audit"')
   const wrongKind = wrongKindOf(text.value, 'proof')
   return wrongKind === undefined ? originalJson(text.value) : malformed(wrongKind)

@@ -1,7 +1,9 @@
 // Reads namespaces: from the node's index, which is unverified, or with a completeness proof for a range of blocks.
 import { fromBase64, type Senders, senderAt } from '../../client/index.ts'
 import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
-import type { ProvenNamespace, Verdict } from '../../proofs/index.ts'
+import { asSpans, type ProvenNamespace, type ProvenSpans, type Verdict } from '../../proofs/index.ts'
+import { eraLeadBlocks } from '../../sequencing/history.ts'
+import { protocolOfSpans } from '../../sequencing/spans.ts'
 import { client, getJson } from './api.ts'
 import { verify } from './verifier.ts'
 import { loadSummaries } from './blocks.ts'
@@ -11,6 +13,8 @@ const rowsMax = 50
 /** A page of the namespace view ends after reading this many messages, even if it has fewer rows. */
 const readMax = 5_000
 const blocksMax = 100
+/** With span proofs, a range extends over about this many messages of the namespace, however many blocks that is. */
+const entriesMax = 200
 /** Bounds the messages (of all namespaces) in one range, unless it is a single block: a busy chain produces megabytes
  *  per second. */
 const messagesMax = 2_000
@@ -97,39 +101,60 @@ async function isFrom({ senders, name }: SenderFilter, message: IndexedMessage):
 
 export interface VerifiedNamespace {
   readonly proof: unknown
-  readonly verdict: Verdict<ProvenNamespace>
+  readonly kind: 'namespace' | 'spans'
+  readonly verdict: Verdict<Omit<ProvenSpans, 'kind'>>
+}
+
+interface Range {
+  readonly from?: number | undefined
+  readonly to: number
 }
 
 /** Loads the blocks starting at `from`, or else ending at `to`. Undefined if there are none yet. */
 export async function loadNamespaceProof(
   namespace: string,
-  range: { readonly from?: number | undefined; readonly to: number },
+  range: Range,
 ): Promise<VerifiedNamespace | undefined> {
-  let limit = await blocksToRequest(range)
+  const status = await client.status()
+  const kind = (status.rules ?? 1) >= protocolOfSpans ? 'spans' : 'namespace'
+  let limit = await (kind === 'spans' ? blocksToSpan(namespace, range, status) : blocksToRequest(range))
   for (;;) {
     const from = range.from ?? range.to - limit + 1
-    const proof = await client.namespaceProof(namespace, { from, limit })
+    const proof = await (kind === 'spans'
+      ? client.spanProof(namespace, { from, to: from + limit - 1 })
+      : client.namespaceProof(namespace, { from, limit }))
     if (proof === undefined) return undefined
-    const verdict = (await verify({
-      kind: 'proof',
-      proof,
-      subject: { kind: 'namespace', namespace },
-    })) as Verdict<ProvenNamespace>
-    const count = verdict.ok ? verdict.blocks.length : limit
+    const verdict = (await verify({ kind: 'proof', proof, subject: { kind, namespace } })) as Verdict<
+      ProvenNamespace | ProvenSpans
+    >
+    if (!verdict.ok) return { proof, kind, verdict }
+    const count = verdict.block.header.height - from + 1
     // The node truncates a large proof at the end, but the user asked for the last blocks: retry with a shorter range.
-    if (range.from !== undefined || count >= limit) return { proof, verdict }
+    if (range.from !== undefined || count >= limit || count < 1)
+      return { proof, kind, verdict: { ok: true, ...asSpans(verdict) } }
     limit = count
   }
 }
 
-/** Number of blocks to request. */
-async function blocksToRequest({
-  from,
-  to,
-}: {
-  readonly from?: number | undefined
-  readonly to: number
-}): Promise<number> {
+/** Number of blocks to request in a span proof. */
+async function blocksToSpan(
+  namespace: string,
+  { from, to }: Range,
+  { firstHeight = 1, finalHeight }: Awaited<ReturnType<typeof client.status>>,
+): Promise<number> {
+  const start = from === undefined ? { order: 'desc', from: `${to}/0` } : { from: `${from}/0` }
+  const { messages } = await readMessages(namespace, { ...start, limit: String(entriesMax) })
+  const end = messages[entriesMax - 1]?.height
+  // A pruning node cannot prove a namespace in the blocks that lead up to its first era.
+  const oldest = firstHeight > 1 ? firstHeight + eraLeadBlocks : 1
+  return Math.max(
+    1,
+    from === undefined ? to - Math.max(end ?? 1, oldest) + 1 : (end ?? finalHeight) - from + 1,
+  )
+}
+
+/** Number of blocks to request in a namespace proof. */
+async function blocksToRequest({ from, to }: Range): Promise<number> {
   const first = from ?? Math.max(1, to - blocksMax + 1)
   const limit = from === undefined ? to - first + 1 : blocksMax
   const heights = await loadSummaries(first, limit)

@@ -3,11 +3,13 @@
 import type { Trust } from '../../proofs/index.ts'
 import {
   type Proven,
+  type ProvenSpans,
   type TrustedBlock,
   trustGenesis,
   verifyHeaders,
   verifyProof,
   verifySets,
+  verifySpans,
 } from '../../proofs/index.ts'
 import { thresholdsOf } from '../../quorum/index.ts'
 import type { Message } from '../../types/index.ts'
@@ -63,7 +65,7 @@ export interface VerifiedHeader {
 export interface Results {
   readonly trust: { readonly ok: true; readonly info: GenesisInfo } | Rejection
   readonly headers: { readonly ok: true; readonly headers: readonly VerifiedHeader[] } | Rejection
-  readonly proof: ({ readonly ok: true } & Proven) | Rejection
+  readonly proof: ({ readonly ok: true } & (Proven | ProvenSpans)) | Rejection
   readonly content: Content
   readonly opening: Opening
   readonly block: VerifiedBlock
@@ -106,7 +108,7 @@ function run(job: Job): Results[Job['kind']] {
 }
 
 function verifyProofOf(trust: Trust, { proof, subject }: Job & { readonly kind: 'proof' }): Results['proof'] {
-  const verdict = verifyProof({ trust, proof })
+  const verdict = (subject.kind === 'spans' ? verifySpans : verifyProof)({ trust, proof })
   const mismatch = Object.keys(subject).find((name) => Reflect.get(verdict, name) !== subject[name])
   return !verdict.ok || mismatch === undefined
     ? verdict

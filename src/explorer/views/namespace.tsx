@@ -1,6 +1,6 @@
 // One namespace: its whole log from the node's index, or a range of blocks with a proof that no message is missing.
 import { useMemo } from 'preact/hooks'
-import type { ProvenNamespace } from '../../proofs/index.ts'
+import type { ProvenSpans } from '../../proofs/index.ts'
 import {
   Card,
   countOf,
@@ -123,14 +123,14 @@ export function CompletenessView({
     () => loadNamespaceProof(namespace, { from, to: Math.max(1, to) }),
     [namespace, from, to],
   )
-  const { proof, verdict } = loaded.value ?? {}
-  const heights = verdict?.ok ? verdict.blocks.map(({ header }) => header.height) : []
+  const { proof, kind, verdict } = loaded.value ?? {}
+  const heights = verdict?.ok ? verdict.headers.map(({ header }) => header.height) : []
   const [first = 0, last = 0] = [heights[0], heights.at(-1)]
   const actions = (
     <>
       <LinkButton to={{ view: 'namespace', namespace }}>All messages</LinkButton>
       {verdict?.ok && (
-        <Download name="namespace-proof.json" value={proof}>
+        <Download name={kind === 'spans' ? 'span-proof.json' : 'namespace-proof.json'} value={proof}>
           Download proof
         </Download>
       )}
@@ -155,8 +155,8 @@ export function CompletenessView({
   )
 }
 
-function Proven({ blocks, range }: Pick<ProvenNamespace, 'blocks'> & { range: string }) {
-  const rows = blocks.flatMap(({ header: { height, time }, messages }) =>
+function Proven({ blocks, range }: Pick<ProvenSpans, 'blocks'> & { range: string }) {
+  const rows = blocks.flatMap(({ height, time, messages }) =>
     messages.map(({ id, index, message }) => ({ height, time, id, index, ...message })),
   )
   if (rows.length === 0)

@@ -3,7 +3,23 @@ import type { Mutant } from '../index.ts'
 
 const resumes = 'a consumer that resumes from any cursor yields exactly the items after it'
 
+const vectors = 'every span vector is accepted or refused as it says'
+
 export default [
+  {
+    name: 'jump-crosses-set-change',
+    patch: {
+      file: 'proofs/anchor.ts',
+      from: 'isOneTerm && first.nextValidatorsHash === next.validatorsHash',
+      to: 'true',
+    },
+    killedBy: vectors,
+  },
+  {
+    name: 'jump-covers-checkpoint',
+    patch: { file: 'proofs/anchor.ts', from: 'pinned < first.height || pinned >= next.height', to: 'true' },
+    killedBy: vectors,
+  },
   {
     name: 'cursor-passes-unread-messages',
     patch: { file: 'light/consume.ts', from: 'entry === messages.at(-1)', to: 'true' },

@@ -59,6 +59,7 @@ export function makeGenesisVectors(): readonly GenesisVector[] {
   add(true, 'of the synchronous model with the greatest commitment', entries(1_600))
   add(true, 'with the least commitment', limits({ maxCommitmentEntries: 2 }))
   add(true, 'of protocol 3', top({ protocol: 3 }))
+  add(true, 'of protocol 4', top({ protocol: 4 }))
   add(true, 'of protocol 3 in the synchronous model', top({ ...synchronous, protocol: 3 }))
   add(true, 'with the shortest eras', top({ protocol: 3, eraBlocks: 8_192 }))
   add(true, 'with the longest eras', top({ protocol: 3, eraBlocks: 2 ** 31 - 1 }))

@@ -170,6 +170,13 @@ test('diseq follow --raw prints one full line per message, and an empty result g
   )
 })
 
+test('diseq follow --date starts each line with the date', async (t) => {
+  const args = ['follow', '--node', await (await aServer(t)).listen(), '--namespace', 'a', '--to', '1']
+  const [plain, dated] = [await diseq(args), await diseq([...args, '--date'])]
+  assert.match(plain.out, /^[\d:.]{12} {2}1\/0 .*\n[\d:.]{12} {2}1\/2 /)
+  assert.equal(dated.out.replace(/^2023-11-1[45] (?=\d)/gm, '+'), plain.out.replace(/^(?=.)/gm, '+'))
+})
+
 test('diseq follow stops at a height or at the latest block, and starts at the oldest or at a time', async (t) => {
   const { listen, builder } = await aServer(t)
   const node = await listen()

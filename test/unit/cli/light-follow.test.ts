@@ -42,6 +42,15 @@ test('a cursor file resumes within a block, and a checkpoint file repeats a part
   assert.deepEqual(places, ['1/0', '1/0,1/2', '3/0', '3/0,3/1,3/2,5/0', ''])
 })
 
+test('a namespace without messages gets a note, but a cursor without new ones does not', async (t) => {
+  assert.match(
+    (await follow(t, ['--namespace', 'lgo'])).err,
+    /The namespace "lgo" has no messages in this range/,
+  )
+  for (const to of ['5', '7'])
+    assert.doesNotMatch((await follow(t, ['--cursor', file('quiet'), '--to', to])).err, /no messages/)
+})
+
 test('a checkpoint file with only a block still resumes after it', async (t) => {
   await follow(t, ['--checkpoint', file('old'), '--count', '2'])
   const { height, id, time } = JSON.parse(readFileSync(file('old'), 'utf8'))

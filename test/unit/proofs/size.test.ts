@@ -7,9 +7,9 @@ import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 
-const maxGzippedBytes = 29 * 1024
+const maxGzippedBytes = 30 * 1024
 
-test('the verifier as browsers load it is below 29 KiB gzipped', async () => {
+test('the verifier as browsers load it is below 30 KiB gzipped', async () => {
   const entry = fileURLToPath(new URL('../../../src/proofs/index.ts', import.meta.url))
   const { outputFiles } = await build({
     entryPoints: [entry],

@@ -179,11 +179,11 @@ test('a bid that is replayed in a later era counts once', async () => {
   const world = await World.make()
   const message = await world.bid('yes')
   await world.block(message)
-  const { header, id } = world.blocks[0]?.final.block ?? assert.fail()
+  const { header } = world.blocks[0]?.final.block ?? assert.fail()
   const messages = [{ index: 0, id: messageIdOf(message, sha256), message }] as NamespaceBlock['messages']
   const auctions = new Auctions({ counts: () => true }, 0)
   for (const height of [1, 20_000])
-    auctions.add(world.chain.trust, { id, header: { ...header, height }, messages }, 0)
+    auctions.add(world.chain.trust, { height, time: header.time, messages }, 0)
   assert.deepEqual(
     auctions.first?.bids.map(({ height }) => height),
     [1],

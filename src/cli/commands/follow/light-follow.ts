@@ -5,7 +5,7 @@ import { consume, ForkError, type Item, LightClient } from '../../../light/index
 import { isOutgrown, type ProvenHeader, type Trust } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
-import { formatClock, formatNamespace, formatRaw, formatText, plural } from '../../format.ts'
+import { formatNamespace, formatRaw, formatText, plural } from '../../format.ts'
 import { outgrownWarning, readTrust } from '../../genesis-trust.ts'
 import { type SenderFilter, shownOf } from '../../senders.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -31,6 +31,10 @@ export interface LightFollowOptions {
   /** Prints every item of the consumer, with its cursor. */
   readonly items: boolean
   readonly raw: boolean
+  /** Formats the first column of a line. */
+  readonly timeOf: (timeMs: number) => string
+  /** Called if the range ends, and the namespace has had no message since numbering began. */
+  readonly onEmpty: () => void
   readonly signal: AbortSignal
   readonly terminal: Terminal
 }
@@ -93,7 +97,7 @@ async function printBlocks(session: Session): Promise<void> {
     session.onTrust(light.trust)
     const { height, time } = block.header
     if (height >= from && time >= since) {
-      terminal.print(blockLine(block, session.json))
+      terminal.print(blockLine(block, session))
       left -= 1
     }
     await file.advance(light.checkpoint)
@@ -101,11 +105,10 @@ async function printBlocks(session: Session): Promise<void> {
   }
 }
 
-function blockLine({ id, header }: ProvenHeader, isJson: boolean): string {
+function blockLine({ id, header }: ProvenHeader, { json, timeOf }: Session): string {
   const { height, time, messageCount, namespaceCount, stateHeight, stateRoot } = header
-  if (isJson)
-    return JSON.stringify({ height, id, time, messageCount, namespaceCount, stateHeight, stateRoot })
-  return `${formatClock(time)}  ${height}  ${id}  ${plural(messageCount, 'message')}`
+  if (json) return JSON.stringify({ height, id, time, messageCount, namespaceCount, stateHeight, stateRoot })
+  return `${timeOf(time)}  ${height}  ${id}  ${plural(messageCount, 'message')}`
 }
 
 async function printMessages(session: Session, namespace: string): Promise<void> {
@@ -116,6 +119,7 @@ async function printMessages(session: Session, namespace: string): Promise<void>
   const from = hasCursor ? session.from : Math.max(session.from, (trust.checkpoint?.height ?? 0) + 1)
   const { senders } = filter
   let left = session.count
+  let isEmpty = false
   for await (const item of consume({
     nodes,
     trust,
@@ -128,6 +132,7 @@ async function printMessages(session: Session, namespace: string): Promise<void>
     onFailure,
     onTrust,
   })) {
+    isEmpty = item.cursor.number === 1
     if (item.kind === 'skipped') filter.skip(item.reason)
     else if (left <= 0) return
     const isShown = item.kind === 'message' ? item.time >= session.since : session.items
@@ -137,6 +142,7 @@ async function printMessages(session: Session, namespace: string): Promise<void>
     // A checkpoint can only name a whole block, so read on while the rest of this one is skipped.
     if (left <= 0 && (hasCursor || item.cursor.next.index === 0)) return
   }
+  if (isEmpty) session.onEmpty()
 }
 
 /** A file from release 0.1.0 lacks the validator set after its block, which the next block's proof supplies. Undefined
@@ -150,7 +156,7 @@ async function trustAtBlock({ start, nodes, onFailure, to, signal }: Session): P
   return undefined
 }
 
-function itemLine(item: Item, trust: Trust, { json, items, raw, cursor: path }: Session): string {
+function itemLine(item: Item, trust: Trust, { json, items, raw, timeOf, cursor: path }: Session): string {
   if (item.kind !== 'message') return JSON.stringify(item)
   const { kind, number, cursor, sender, senderName, content, ...message } = item
   const { height, time, index, namespace, data } = message
@@ -172,5 +178,5 @@ function itemLine(item: Item, trust: Trust, { json, items, raw, cursor: path }: 
     sender && content
       ? ({ ok: true, sender, content, senderName } as const)
       : verifySignedMessage({ trust, message, height })
-  return `${formatClock(time)}  ${height}/${index}${formatNamespace(namespace)}  ${shownOf(data, verdict).columns}`
+  return `${timeOf(time)}  ${height}/${index}${formatNamespace(namespace)}  ${shownOf(data, verdict).columns}`
 }

@@ -1,10 +1,18 @@
 // Formats the result of proof verification: the proven fact, its signers, height and time.
 import { type SenderVerdict, verifySignedMessage } from '../../../client/index.ts'
 import { senderTrustOf } from '../../../home/senders.ts'
-import type { FinalBlockHeader, Proven, Trust } from '../../../proofs/index.ts'
+import {
+  asSpans,
+  type FinalBlockHeader,
+  type Proven as OfAnyType,
+  type ProvenSpans,
+  type Trust,
+} from '../../../proofs/index.ts'
 import type { Message } from '../../../types/index.ts'
 import { formatData, formatText, formatTime, plural, table } from '../../format.ts'
 import { senderColumns, senderFields, senderRows } from '../../senders.ts'
+
+type Proven = OfAnyType | ProvenSpans
 
 /** Maximum number of a namespace's messages to list. `--json` lists all. */
 const listedMax = 20
@@ -27,11 +35,11 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       rows.push(...senderRows(senderOf(trust, message, block.header.height)))
       return [table(rows)]
     }
-    case 'namespace': {
-      const messages = proven.blocks.flatMap((block) =>
-        block.messages.map((message) => ({ ...message, height: block.header.height })),
-      )
-      const from = proven.blocks[0]?.header.height ?? 0
+    case 'namespace':
+    case 'spans': {
+      const { headers, blocks } = asSpans(proven)
+      const messages = blocks.flatMap(({ height, messages }) => messages.map((each) => ({ ...each, height })))
+      const from = headers[0]?.header.height ?? 0
       const to = proven.block.header.height
       const where = from === to ? `block ${to}` : `blocks ${from} to ${to}`
       const what = messages.length === 0 ? 'nothing' : `${plural(messages.length, 'message')}, none missing`
@@ -127,11 +135,14 @@ export function verdictJson(proven: Proven, trust: Trust): string {
 function withSenders(proven: Proven, trust: Trust): object {
   const fieldsOf = (message: Message, height: number) => senderFields(senderOf(trust, message, height), 'hex')
   if (proven.kind === 'finality') return fieldsOf(proven.message, proven.block.header.height)
-  if (proven.kind !== 'namespace') return {}
-  const blocks = proven.blocks.map((block) => ({
-    ...block,
-    messages: block.messages.map((each) => ({ ...each, ...fieldsOf(each.message, block.header.height) })),
-  }))
+  if (proven.kind !== 'namespace' && proven.kind !== 'spans') return {}
+  const blocks = proven.blocks.map((block) => {
+    const { height } = 'header' in block ? block.header : block
+    return {
+      ...block,
+      messages: block.messages.map((each) => ({ ...each, ...fieldsOf(each.message, height) })),
+    }
+  })
   return { blocks }
 }
 
