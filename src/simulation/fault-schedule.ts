@@ -15,6 +15,7 @@ export const faultGroups = [
   'validators',
   'seams',
   'former-keys',
+  'upgrade',
 ] as const
 export type FaultGroup = (typeof faultGroups)[number]
 
@@ -85,6 +86,7 @@ const faultMakers: Readonly<Record<FaultGroup, readonly MakeFault[]>> = {
   validators: [],
   seams: [],
   'former-keys': [],
+  upgrade: [],
   crash: [crash, crash, crash, blackout],
   network: [
     ({ random, nodes, atMs, forMs }) => {

@@ -53,7 +53,10 @@ export function generateScenario(options: GenerateOptions): Scenario {
   const { seed, faults, lies } = options
   const plain = plainScenarioOf(options)
   const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
-  const scenario = withNewestProtocol(hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain)
+  const scenario = withNewestProtocol(
+    hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain,
+    options,
+  )
   const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
   const canChange =
     takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
@@ -61,19 +64,21 @@ export function generateScenario(options: GenerateOptions): Scenario {
 }
 
 /** Replaces the default protocol with the newest. A chain that starts with the default and has change requests mostly
- *  switches with one of them. */
-function withNewestProtocol(scenario: Scenario): Scenario {
-  const { seed, genesisRules, plannedChanges = [] } = scenario
+ *  switches with one of them. If the caller names the group `upgrade`, every chain with change requests switches. */
+function withNewestProtocol(scenario: Scenario, { seed, faults }: GenerateOptions): Scenario {
+  const { genesisRules, plannedChanges = [] } = scenario
   const random = Random.stream(seed, 'newest protocol')
-  if (seed < newestProtocolFromSeed || !random.chance(newestProtocolShare)) return scenario
+  const isNamed = faults?.includes('upgrade') === true
+  if (!isNamed && (seed < newestProtocolFromSeed || !random.chance(newestProtocolShare))) return scenario
   const newest = { protocol: protocolNumber }
-  const switches = plannedChanges.some(({ protocol }) => protocol !== undefined) && random.chance(0.8)
+  const requested = plannedChanges.findIndex(({ protocol }) => protocol !== undefined)
+  const from = isNamed ? Math.max(0, requested) : requested
+  const plans = plannedChanges.map((plan, at) => (from >= 0 && at >= from ? { ...plan, ...newest } : plan))
+  const switches = plans[from] !== undefined && (isNamed || random.chance(0.8))
   return {
     ...scenario,
     genesisRules: genesisRules === undefined || switches ? genesisRules : { ...genesisRules, ...newest },
-    plannedChanges: plannedChanges.map((plan) =>
-      plan.protocol === undefined ? plan : { ...plan, ...newest },
-    ),
+    plannedChanges: plans,
   }
 }
 
@@ -112,7 +117,9 @@ function plainScenarioOf(options: GenerateOptions): Scenario {
   // A separate random stream, so that it does not perturb the rest of the run.
   const changing = Random.stream(seed, 'validator sets')
   const hasChanges =
-    groups.includes('validators') && takesRequests(faultModel) && changing.chance(changesShare)
+    takesRequests(faultModel) &&
+    ((groups.includes('validators') && changing.chance(changesShare)) ||
+      options.faults?.includes('upgrade') === true)
   const incoming = hasChanges ? changing.between(0, 3) : 0
   const firstLimits =
     hasChanges || options.faults?.includes('former-keys') ? { ...limits, ...requestLimits } : limits

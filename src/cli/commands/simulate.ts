@@ -24,7 +24,7 @@ interface Options extends CommonOptions {
 }
 
 /** The simulator's fault groups, duplicated here so that `--help` need not load the simulator. */
-const groups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams', 'former-keys']
+const groups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams', 'former-keys', 'upgrade']
 const shrinkRunsMax = 400
 /** After this many seeds, the search fails if some rare code path was never reached. A run with `--longer 3` counts as
  *  three. */

@@ -71,8 +71,11 @@ const changes: Record<string, (value: Uint8Array) => Uint8Array> = {
 describe('checkDatabase', () => {
   it('finds nothing wrong in a store that has every kind of key', async () => {
     const found = new Set((await entriesOf(full)).map(([key]) => kindOf(key)))
-    // A chain with eras has two more: era-join.test.ts. Only older formats have keys for messages.
-    const due = Object.keys(kinds).filter((kind) => !/^(blockIds|setLink|message|namespace)/.test(kind))
+    // A chain with eras has two more: era-join.test.ts. Protocol 4 has one: summaries.test.ts.
+    // Only older formats have keys for messages.
+    const due = Object.keys(kinds).filter(
+      (kind) => !/^(blockIds|setLink|summary|message|namespace)/.test(kind),
+    )
     assert.deepEqual([...found].sort(), due.sort())
     assert.equal((await oneOfEachKind()).length, due.length - 1 + 9)
 

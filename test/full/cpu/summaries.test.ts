@@ -1,16 +1,20 @@
-// Namespace summaries in a node: what blocks commit to, and what survives restarts, damage and pruning.
+// Namespace summaries in a node: what blocks commit to, what survives restarts, damage and pruning, and the proofs
+// that it serves.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkDatabase } from '../../../src/check/check.ts'
+import { verifyNamespace, verifySpans } from '../../../src/proofs/index.ts'
 import { type FinalEvent, StoredSummaries } from '../../../src/replica/index.ts'
 import { keptFrom } from '../../../src/sequencing/index.ts'
 import { SetTracker } from '../../../src/simulation/checks/set-tracker.ts'
 import { SummariesCheck } from '../../../src/simulation/checks/summaries.ts'
+import { NamespaceIndex } from '../../../src/storage/index.ts'
 import { allOf, heightOfKey, summaryKey } from '../../../src/storage/keys.ts'
 import type { Genesis } from '../../../src/types/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
-import { aSummaryChain, firstEra } from '../../support/chains/summary-chain.ts'
+import { aSummaryChain, firstEra, names } from '../../support/chains/summary-chain.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
+import { assertProven, type ProvenChain, provenChain, spanProofOf } from '../../support/proven-chain.ts'
 
 const recordsIn = (disk: MemoryStore) => Array.fromAsync(disk.iterate(allOf('summary')))
 
@@ -111,4 +115,83 @@ test('NS3: an overflow survives a restart, and ends with its span', async () => 
   }
   assert.equal(confirmedSpans(builder.genesis, events), 1)
   assert.equal((await new StoredSummaries(builder.store).ofNextBlock()).open[1], 'overflow')
+})
+
+/** Verifies the pages of a span proof. @returns their messages, the number of pages and that of all steps. */
+async function readSpans(
+  { trust, maker }: ProvenChain,
+  namespace: string,
+  range: { from: number; to: number },
+  pageOf: (range: { from: number; to: number }) => Promise<object | undefined>,
+) {
+  const read = { ids: [] as string[], pages: 0, steps: 0 }
+  const sets = (await maker.sets(0))?.links
+  for (let { from, to } = range; from <= to; read.pages++) {
+    const proof = { ...(await pageOf({ from, to })), ...(sets && { sets }) }
+    const page = verifySpans({ trust, proof, namespace, from })
+    assertProven(page)
+    read.ids.push(...page.blocks.flatMap(({ messages }) => messages.map(({ id }) => id)))
+    read.steps += page.headers.length
+    from = page.block.header.height + 1
+    assert.ok(from <= to + 1)
+  }
+  return read
+}
+
+test('NS8, NS9: span proofs yield the same messages as namespace proofs', async (t) => {
+  const chain = await aSummaryChain({ eras: false })
+  const { trust, maker, builder } = chain
+  const spansOf = (namespace: string, range: { from: number; to: number }) =>
+    readSpans(chain, namespace, range, (page) => spanProofOf(chain, namespace, page))
+  async function idsOf(namespace: string, { from, to }: { from: number; to: number }) {
+    const sets = (await maker.sets(0))?.links
+    const proof = { ...(await maker.namespace(namespace, { from, count: to - from + 1 })), sets }
+    const proven = verifyNamespace({ trust, proof, namespace, from, to })
+    assertProven(proven)
+    return proven.blocks.flatMap(({ messages }) => messages.map(({ id }) => id))
+  }
+  // The node has served a proof before the next change of validators.
+  await chain.growTo(60)
+  await spansOf('rare', { from: 50, to: 60 })
+  await chain.growTo(340)
+
+  await t.test('for any name and range', async () => {
+    const ranges = [
+      [50, 340],
+      [1, 340],
+      [3, 32],
+      [17, 256],
+      [256, 257],
+      [300, 304],
+    ] as const
+    for (const namespace of [...names, 'diseq/validators', 'absent'])
+      for (const [from, to] of ranges)
+        assert.deepEqual((await spansOf(namespace, { from, to })).ids, await idsOf(namespace, { from, to }))
+  })
+
+  await t.test('with the longest jumps', async () => {
+    // Jumps to 300, 304, 320 and 336, and the blocks 300 and 336 to 340.
+    assert.equal((await spansOf('rare', { from: 50, to: 340 })).steps, 10)
+  })
+
+  await t.test('from an index that lags', async () => {
+    const index = new NamespaceIndex(new MemoryStore(), builder.store)
+    while (index.height < 100) await index.step()
+    const range = { from: 50, to: 340 }
+    const { ids, steps } = await readSpans(chain, 'some', range, (page) => maker.spans('some', page, index))
+    assert.deepEqual(ids, await idsOf('some', range))
+    assert.ok(steps > 200 && steps < 250, `${steps} steps`)
+  })
+})
+
+test('NS8: a page ends when its messages exceed the read budget', async () => {
+  const chain = await provenChain({ validatorCount: 1, rules: { protocol: 4 } })
+  const due: string[] = []
+  for (let height = 1; height <= 64; height++) {
+    const messages = [{ namespace: 'large', data: new Uint8Array(140_000), timestamp: height }]
+    due.push(...(await chain.builder.addBlock({ messages })).messageIds)
+  }
+  const range = { from: 1, to: 64 }
+  const { ids, pages } = await readSpans(chain, 'large', range, (page) => spanProofOf(chain, 'large', page))
+  assert.deepEqual([ids, pages], [due, 3])
 })

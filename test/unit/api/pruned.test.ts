@@ -23,6 +23,7 @@ test('410 with the first height that there is, for everything that is older', as
     '/v1/headers?from=1',
     '/v1/namespaces/a/blocks/3',
     '/v1/namespaces/a/blocks?from=3',
+    '/v1/span-proofs?namespace=a&from=3',
     '/v1/stream?from=3',
     '/v1/stream?from=0&namespace=a',
     `/v1/messages/${'ab'.repeat(32)}?height=3`,
@@ -39,6 +40,14 @@ test('410 with the first height that there is, for everything that is older', as
     [original.statusCode, original.headers['content-type']],
     [410, 'text/plain; charset=utf-8'],
   )
+})
+
+test('proofs of a namespace may start later than the blocks', async (t) => {
+  const node = await aNode()
+  node.firstNamespaceHeight = async () => 6
+  const { get } = callsTo(t, {}, node)
+  for (const path of ['/v1/span-proofs?namespace=a&from=3', '/v1/namespace-proofs?namespace=a&from=5'])
+    assert.equal((await get(path)).json().firstHeight, 6, path)
 })
 
 test('the others as ever, and genesis', async (t) => {

@@ -1,7 +1,7 @@
 // Generated scenarios must be feasible: the run of an impossible change request reports a false liveness violation.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { generateScenario } from '../../../src/simulation/generate.ts'
+import { type GenerateOptions, generateScenario } from '../../../src/simulation/generate.ts'
 
 test('no scenario requests another era length than that of its genesis', () => {
   for (let seed = 1; seed <= 700; seed += 1) {
@@ -10,4 +10,15 @@ test('no scenario requests another era length than that of its genesis', () => {
     if (length === undefined) continue
     for (const { eraBlocks = length } of plannedChanges) assert.equal(eraBlocks, length, `seed ${seed}`)
   }
+})
+
+test('many runs switch to protocol 4, and nearly all in the group "upgrade", but no low seed does by itself', () => {
+  const switching = (first: number, options: Partial<GenerateOptions> = {}) =>
+    Array.from({ length: 100 }, (_, at) => generateScenario({ seed: first + at, ...options })).filter(
+      ({ genesisRules, plannedChanges }) =>
+        genesisRules?.protocol !== 4 && plannedChanges?.some(({ protocol }) => protocol === 4),
+    ).length
+  assert.equal(switching(1), 0)
+  assert.ok(switching(1_000) >= 15)
+  assert.ok(switching(1, { faults: ['upgrade'] }) >= 90)
 })

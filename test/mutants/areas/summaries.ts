@@ -1,0 +1,34 @@
+// Namespace summaries (protocol 3.11).
+import type { Mutant } from '../index.ts'
+
+const summaries = 'chain/summaries.ts'
+const stored = 'replica/blocks/stored-summaries.ts'
+const inNode = 'NS1 to NS6: summaries across the switch'
+
+export default [
+  {
+    name: 'span-crosses-a-period',
+    patch: { file: summaries, from: 'next === undefined || next.first > height', to: 'next === undefined' },
+    killedBy: inNode,
+  },
+  {
+    name: 'full-table-overflows',
+    patch: { file: summaries, from: 'rows.length > maxSpanRows', to: 'rows.length >= maxSpanRows' },
+    killedBy: 'NS3: 16,384 namespaces have a table',
+  },
+  {
+    name: 'restart-drops-an-overflow',
+    patch: { file: stored, from: "read) : 'overflow'", to: 'read) : this.#spanOfBlock(height)' },
+    killedBy: 'NS3: an overflow survives a restart',
+  },
+  {
+    name: 'recomputed-summary-unchecked',
+    patch: { file: stored, from: '.root !== header.namespacesRoot', to: '.root === undefined' },
+    killedBy: inNode,
+  },
+  {
+    name: 'jump-trusts-the-index',
+    patch: { file: 'proofs/make.ts', from: 'nested?.digest !== row.root', to: 'nested === undefined' },
+    killedBy: 'NS8, NS9: span proofs yield',
+  },
+] satisfies Mutant[]
