@@ -21,7 +21,8 @@ export function enableEras(
   { powers, genesisRules }: Scenario,
   eraBlocks: number,
 ): Pick<Scenario, 'plannedChanges' | 'genesisRules'> {
+  const protocol = genesisRules?.protocol ?? defaultProtocol
   return genesisRules?.eraBlocks === undefined
-    ? { plannedChanges: [{ atMs: 100, powers: [...powers, 0], protocol: defaultProtocol, eraBlocks }] }
+    ? { plannedChanges: [{ atMs: 100, powers: [...powers, 0], protocol, eraBlocks }] }
     : { plannedChanges: [], genesisRules: { ...genesisRules, eraBlocks } }
 }

@@ -1,6 +1,7 @@
 // Generated scenarios must be feasible: the run of an impossible change request reports a false liveness violation.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { enableEras } from '../../../src/simulation/combined-scenarios/combined-scenario.ts'
 import { type GenerateOptions, generateScenario } from '../../../src/simulation/generate.ts'
 
 test('no scenario requests another era length than that of its genesis', () => {
@@ -21,4 +22,9 @@ test('many runs switch to protocol 4, and nearly all in the group "upgrade", but
   assert.equal(switching(1), 0)
   assert.ok(switching(1_000) >= 15)
   assert.ok(switching(1, { faults: ['upgrade'] }) >= 90)
+})
+
+test('a request that enables eras does not lower the protocol of genesis', () => {
+  const scenario = { ...generateScenario({ seed: 1 }), genesisRules: { protocol: 4 } }
+  assert.equal(enableEras(scenario, 7).plannedChanges?.[0]?.protocol, 4)
 })
