@@ -87,7 +87,9 @@ test('a quiet namespace among 2,000 blocks', async (t) => {
   await t.test('the explorer verifies all of it at once', { skip: noBrowser }, async (t) => {
     const page = await (await aBrowser(t)).newPage()
     await page.goto(`${url}/#/namespace/quiet`)
-    await page.getByRole('link', { name: 'Verify completeness' }).click()
+    await page.locator('a[href$="to=2000"]', { hasText: 'Verify completeness' }).click()
+    await page.getByText('this namespace has exactly 10 messages in blocks 1 to 2,000').waitFor()
+    await page.goto(`${url}/#/namespace/quiet?to=1900`)
     await page.getByText('this namespace has exactly 10 messages in blocks 1 to 1,900').waitFor()
     await page.getByRole('link', { name: '← Newer' }).click()
     await page.getByText('No messages in blocks 1,901 to 2,000').waitFor()

@@ -126,5 +126,9 @@ function Row({
 
 function Age({ time }: { time: number | undefined }) {
   const now = useNow()
-  return <td class="extra number quiet">{time === undefined ? '–' : ageOf(time, now)}</td>
+  return (
+    <td class="extra number quiet" title={time === undefined ? undefined : new Date(time).toLocaleString()}>
+      {time === undefined ? '–' : ageOf(time, now)}
+    </td>
+  )
 }

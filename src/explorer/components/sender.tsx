@@ -16,7 +16,7 @@ function listingOf(key: string, height: number): { name?: string; flaw?: string 
   if (list === undefined) return {}
   const name = senderAt(list, key, height)?.name
   if (name !== undefined) return { name: visibleName(name) }
-  return { flaw: list.has(key) ? 'key not valid here' : 'unlisted key' }
+  return { flaw: list.has(key) ? 'key not valid at this height' : 'unlisted key' }
 }
 
 /** Nobody signs the protocol's own messages, so they are not marked as unsigned. */

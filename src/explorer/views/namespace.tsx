@@ -1,6 +1,7 @@
 // One namespace: its whole log from the node's index, or a range of blocks with a proof that no message is missing.
 import { useMemo } from 'preact/hooks'
 import type { ProvenSpans } from '../../proofs/index.ts'
+import { protocolOfSpans } from '../../sequencing/spans.ts'
 import {
   Card,
   countOf,
@@ -13,7 +14,7 @@ import {
 } from '../components/common.tsx'
 import { useAsync, useFrozenWhileInUse } from '../components/hooks.ts'
 import { NamespaceTable } from '../components/message-table.tsx'
-import { hasBlock } from '../data/feed.ts'
+import { hasBlock, live, status } from '../data/feed.ts'
 import { loadNamespaceProof, watchNamespace } from '../data/namespaces.ts'
 import { senders } from '../data/senders.ts'
 import { visibleName } from '../logic/names.ts'
@@ -33,11 +34,14 @@ export function NamespaceView(route: NamespaceRoute) {
   const loaded = useAsync(load, [load], { pollMs: () => (start === undefined ? 5_000 : undefined) })
   const { value: { summary, page } = {}, holder } = useFrozenWhileInUse(loaded.value)
   const newest = page?.messages[0]
+  // A span proof can afford to go on to the latest block, which shows that no newer message is hidden either.
+  const isToLatest = start === undefined && (status.value?.rules ?? 1) >= protocolOfSpans
+  const to = Math.max(newest?.height ?? 0, isToLatest ? (live.value?.finalHeight ?? 0) : 0)
   const next = page?.next ?? null
   const actions = (
     <>
       <SenderChoice {...route} />
-      <LinkButton to={newest !== undefined && { view: 'completeness', namespace, to: newest.height }}>
+      <LinkButton to={newest !== undefined && { view: 'completeness', namespace, to }}>
         Verify completeness
       </LinkButton>
     </>

@@ -88,7 +88,9 @@ test('Python yields the same items and cursors, from the start and from every cu
 test('Python leaves nodes that are frozen, omit a message, send junk or have pruned', { skip }, async (t) => {
   const { items, err } = await follow(t, ['frozen', 'omitting', 'junk', 'pruned', 'good'])
   assert.deepEqual(items, await expected())
-  assert.match(err, /omitting: not-in-namespaces\n.*junk: malformed.*\n.*pruned: pruned: /)
+  // A node that takes over a second is asked along with the next, so the order varies.
+  for (const cause of [/omitting: not-in-namespaces\n/, /junk: malformed/, /pruned: pruned: /])
+    assert.match(err, cause)
 })
 
 test('before a trusted checkpoint, Python yields only blocks that lead to it', { skip }, async (t) => {

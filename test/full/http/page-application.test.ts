@@ -71,7 +71,7 @@ test('the explorer shows applications', { skip: noBrowser }, async (t) => {
       await go('namespace/audit')
       await page.reload()
       const named = ['✓ Acme: order 17', '✓ Bolt <b> Ltd: shipped']
-      await expectRows(...named, ...flawed, 'unlisted key: paid', 'key not valid here: recalled')
+      await expectRows(...named, ...flawed, 'unlisted key: paid', 'key not valid at this height: recalled')
 
       await page.getByLabel('Filter by sender').selectOption('From listed senders')
       await expectRows(...named)
