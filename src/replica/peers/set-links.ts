@@ -30,7 +30,8 @@ export interface SetLinksOptions {
 const knownAhead = 2
 /** Minimum interval between requests, unless the last one returned new links. */
 const pauseMs = 2_000
-const otherValidators = 'its header is of other validators'
+/** No proof of a fault if the newest set rests on a link: former validators may have forged that one. */
+export const otherValidators = 'its header is of other validators'
 
 export class SetLinks {
   readonly #options: SetLinksOptions
@@ -113,7 +114,6 @@ export class SetLinks {
       const { newest, newestFrom } = sets
       const read = readLink(link, { newest, newestFrom })
       if (read === 'known') continue
-      // Former validators may have forged the link to the newest set, so a peer that contradicts it may be honest.
       if (read === otherValidators && sets.validatorPeers.provenFrom !== undefined) return undefined
       if (typeof read === 'string') return read
       const verified = verifier.verifyCertificateBy(read.finalization, newest)

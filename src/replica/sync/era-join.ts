@@ -41,7 +41,7 @@ import { OtherHistory, requireWhole, WrongAnswer } from '../peers/asking.ts'
 import { Anchor } from './anchor.ts'
 import { nextTerms, type OwnChain, type Term } from './own-chain.ts'
 import { PeerSource, SourceEnded } from './peer-source.ts'
-import { readLink } from '../peers/set-links.ts'
+import { otherValidators, readLink } from '../peers/set-links.ts'
 
 export interface EraJoinOptions {
   readonly genesis: Genesis
@@ -183,6 +183,7 @@ export class EraJoin {
         const rules = rulesOfSet(newest().set, genesis.faultModel)
         const read = readLink(link, { newest: rules, newestFrom: newest().from })
         if (read === 'known') continue
+        if (read === otherValidators && newest().link !== undefined) return
         if (typeof read === 'string') throw new WrongAnswer(read)
         const verified = verifier.verifyCertificateBy(read.finalization, rules)
         if (!verified.ok) throw new WrongAnswer(verified.detail)

@@ -236,6 +236,21 @@ test('peers that are behind, or keep changes of the validators back, neither sto
   }
 })
 
+test('a link that contradicts genesis is a fault, and one that contradicts another link is not', async () => {
+  const chain = await aChain(firstEra + eraBlocks + 2)
+  const faultsWithout = async (leftOut: number) => {
+    const { faults } = await joined(chain, (all) => ({
+      async sets(peer) {
+        const { firstBlock, links } = await all.sets(peer, 0)
+        return { firstBlock, links: links.toSpliced(leftOut, 1) }
+      },
+    }))
+    return faults.filter((fault) => fault.includes('other validators'))
+  }
+  assert.notDeepEqual(await faultsWithout(0), [])
+  assert.deepEqual(await faultsWithout(1), [])
+})
+
 test('nobody is blamed for a block whose validators no peer tells of', async () => {
   const chain = await aChain(firstEra + 2)
   const { base, faults } = await joined(chain, (all) => ({

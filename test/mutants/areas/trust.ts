@@ -97,4 +97,9 @@ export default [
     patch: { file: 'replica/peers/set-links.ts', from: 'read === otherValidators &&', to: 'false &&' },
     killedBy: 'a peer that contradicts a set known only from a link is not reported',
   },
+  {
+    name: 'forged-link-blames-honest-peer-in-state-sync',
+    patch: { file: eraJoin, from: 'read === otherValidators &&', to: 'false &&' },
+    killedBy: 'a link that contradicts genesis is a fault',
+  },
 ] satisfies Mutant[]
