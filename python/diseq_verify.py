@@ -743,7 +743,7 @@ def demand_absent(tree, namespace, content):
 
 def read_jump(trust, namespace, header, following, content):
     """The jump's own block, and the later ones before `following` that have messages."""
-    row, blocks = dict(content), []
+    row, blocks = dict(content), [Block(header['height'], header['time'], [], header)]
     level, size, root, position, path = fields(row.pop('summary'), ['level', 'size', 'root', 'position', 'path'])
     table = {'namespaceCount': integer_of(size), 'namespacesRoot': hex_of(root, 32)}
     link = H(header['id'] + struct.pack('>I', size) + table['namespacesRoot'])
@@ -762,13 +762,14 @@ def read_jump(trust, namespace, header, following, content):
     if 'entries' in row:
         position, path, entries = fields(row, ['position', 'path', 'entries'])
         leaf = leaf_of(namespace, 0, digest_of(entries, 5))
-        order = [(header['height'] - 1, header['time'] - 1), *blocks, (following['height'], following['time'])]
+        if blocks[1][:2] == blocks[0][:2]:
+            blocks[:2] = [blocks[1]._replace(header=header)]
+        order = [*blocks, (following['height'], following['time'])]
         demand(all(a[0] < b[0] and a[1] < b[1] for a, b in zip(order, order[1:])), 'out-of-order')
         demand(has_leaves(table, [leaf], position, path), 'not-in-namespaces')
     else:
         demand_absent(table, namespace, row)
-    own = blocks.pop(0).messages if blocks and blocks[0].height == header['height'] else []
-    return [Block(header['height'], header['time'], own, header), *blocks]
+    return blocks
 
 
 def verify_trie(trust, proof):
@@ -1371,6 +1372,7 @@ class Node:
         headers = [decode_header(base64_of(each)) for each in list_of(headers, 10_000)]
         is_asked = kind == wanted and name == namespace and headers and headers[0]['height'] == first
         demand(is_asked and headers[-1]['height'] <= last, 'other-range', 'it is not the proof that was requested')
+        demand(first > trust.checkpoint['height'] + 1 or headers[0]['time'] > trust.checkpoint['time'], 'time-goes-back')
         end = headers[-1]
         while trust.newest.hash != end['nextValidatorsHash'] or any(
             each['validatorsHash'] != trust.set_at(max(first, each['height'])).hash for each in headers

@@ -95,8 +95,9 @@ function readJump(scope: Scope, own: ProvenHeader, next: ProvenHeader, value: un
   const fields = fieldsOf(row, ['position', 'path', 'entries'], at)
   const blocks: SpanBlock[] = []
   const root = readEntries({ ...scope, at: `${at}.entries` }, fields.entries, spanLengths.length, blocks)
-  let before = { height: own.header.height - 1, time: own.header.time - 1 }
-  for (const block of [...blocks, next.header]) {
+  let before: Pick<SpanBlock, 'height' | 'time'> = own.header
+  const isOwnFirst = blocks[0]?.height === before.height && blocks[0].time === before.time
+  for (const block of [...blocks.slice(isOwnFirst ? 1 : 0), next.header]) {
     ensure(block.height > before.height && block.time > before.time, 'out-of-order', `${at}.entries`)
     before = block
   }

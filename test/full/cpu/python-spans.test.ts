@@ -14,8 +14,13 @@ import { spanHistory, without } from '../../support/vectors/span-vectors.ts'
 
 const skip = lacksPython()
 const [real, forged] = [new SpanChain(spanHistory), new SpanChain(without(270))]
+/** Its block 257 has the time of block 256. */
+const early = new SpanChain({
+  ...spanHistory,
+  changeOf: (height) => (height === 257 ? { time: 13_800 } : undefined),
+})
 const server = createServer(async ({ url }, response) => {
-  const reply = (url.startsWith('/forged') ? forged : real).respond(`http://node${url}`)
+  const reply = ({ forged, early }[url.split('/')[1]] ?? real).respond(`http://node${url}`)
   response.writeHead(reply.status, { 'content-type': 'application/json' }).end(await reply.text())
 }).listen(0, '127.0.0.1')
 await once(server, 'listening')
@@ -52,6 +57,13 @@ test('Python yields the same items and cursors from span proofs', { skip }, asyn
     await follow('--checkpoint', checkpoint, '--node', `${node}/forged`),
     await expected({ trust: trustCheckpoint({ trust, checkpoint: real.checkpoint(300) }).trust }),
   )
+})
+
+test('Python refuses a page whose time does not follow the previous page', { skip }, async (t) => {
+  const start = ['--checkpoint', file('start', real.checkpoint(256)), '--from', '257', '--to', '257']
+  const { lines, err } = await python(t, 'follow', ...start, '--node', `${node}/early`, '--node', node)
+  assert.match(err, /early: time-goes-back/)
+  assert.deepEqual(lines.at(-1).cursor.checkpoint, real.checkpoint(257))
 })
 
 test('an audit takes any mix of both proofs, but no gap and no jump over its checkpoint', {

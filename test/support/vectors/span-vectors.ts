@@ -105,6 +105,15 @@ export function makeSpanVectors() {
   signed("a signed entry at the next header's height", 'out-of-order', claiming(270, { height: 272 }))
   signed('signed entries at one height', 'out-of-order', claiming(261, { height: 260 }))
   signed('a signed entry from before the jump', 'out-of-order', claiming(256, { time: 13_799 }))
+  signed(
+    "a signed entry with another time than its header's",
+    'out-of-order',
+    claiming(256, { time: 13_807 }),
+  )
+  signed("a signed later entry at the jump's time", 'out-of-order', {
+    ...without(256),
+    ...claiming(260, { time: 13_800 }),
+  })
   signed("a signed entry at the next header's time", 'out-of-order', claiming(270, { time: 14_600 }))
   const changing = (at: number, change: object) => ({
     changeOf: (height: number) => (height === at ? change : undefined),
