@@ -82,7 +82,7 @@ export async function loadChain(options: {
 }
 
 /** Replays the blocks since the trie's checkpoint and compares each root with its header. A mismatch means that the
- *  database is corrupt: LevelDB silently drops damaged records, even from the middle of its write-ahead log. */
+ *  database is damaged: LevelDB silently drops damaged records, even from the middle of its write-ahead log. */
 async function catchUpTrie(genesis: Genesis, store: ChainStore, trie: StateTrie): Promise<void> {
   const { tip } = store
   if (trie.height > tip.height)

@@ -82,7 +82,7 @@ class Audit {
     const { key, stored } = entry
     const fault = this.#faultOf(entry, kindOf(key))
     if (fault !== undefined) this.#options.onProblem(`${describeKey(key)}: ${fault}`)
-    // A corrupt entry still occupies its number in the refusal order, so remember the number even after a fault.
+    // A damaged entry still occupies its number in the refusal order, so remember the number even after a fault.
     if (stored !== undefined && kindOf(key) === 'refusalOrder')
       this.#lastRefusal = numberOfRefusalOrderKey(key)
   }
@@ -294,7 +294,7 @@ function faultOfKey(key: Uint8Array, due: Uint8Array): string | undefined {
   return isEqual(key, due) ? undefined : `its value belongs to ${describeKey(due)}`
 }
 
-/** A corrupt value is reported under its own key, not again under entries that refer to it. */
+/** A damaged value is reported under its own key, not again under entries that refer to it. */
 const asDamaged = () => 'damaged' as const
 
 function describeChange(stored: Uint8Array, rebuilt: Uint8Array): string {

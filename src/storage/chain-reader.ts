@@ -100,7 +100,7 @@ export class ChainReader {
     const bytes = await this.readWhole(height)
     if (bytes === undefined) return undefined
     const final = expect(`block ${height}`, decodeFinalBlock(bytes, this.context))
-    // Corrupt bytes may still decode, but never to the same ids.
+    // Damaged bytes may still decode, but never to the same ids.
     const includedAt = await this.batchHeights(final.batches.map(({ id }) => id))
     if (
       this.heightOfBlock(final.block.id) !== height ||
@@ -231,7 +231,7 @@ export class ChainReader {
   }
 
   /** The id of the block at a height, by whichever of its records is left: its header, its child's header, or the
-   *  tip. Undefined if none is. Blocks from before checksums may have a corrupt header, so the index decides if the
+   *  tip. Undefined if none is. Blocks from before checksums may have a damaged header, so the index decides if the
    *  records differ. */
   recordedIdAt(height: Height): BlockId | undefined {
     const parentOf = (bytes?: Uint8Array) => bytes && expect('header', decodeHeader(bytes)).previousBlockId
@@ -275,7 +275,7 @@ export class ChainReader {
     }
   }
 
-  /** If the header entry is corrupt, falls back to the copy in the block. */
+  /** If the header entry is damaged, falls back to the copy in the block. */
   #headerAt(height: Height): Uint8Array | undefined {
     try {
       return this.store.get(heightKey('header', height))
@@ -328,7 +328,7 @@ export class ChainReader {
     return span && this.#messageIn(this.#batchAt(height, span.position), span)
   }
 
-  /** Like `messageAt`, but verifies the enclosing batch, and refetches it from peers if it is corrupt. The position may
+  /** Like `messageAt`, but verifies the enclosing batch, and refetches it from peers if it is damaged. The position may
    *  be untrusted. Returns undefined if the message does not exist or was pruned. */
   async checkedMessageAt({ height, index }: MessagePosition): Promise<Message | undefined> {
     return (await this.checkedMessagesAt(height, [index]))?.messages[0]
@@ -437,7 +437,7 @@ function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height
 }
 
-/** Undefined if the data is corrupt or unreadable, or the database is closed. */
+/** Undefined if the data is damaged or unreadable, or the database is closed. */
 function ifReadable<T>(read: () => T): T | undefined {
   try {
     return read()

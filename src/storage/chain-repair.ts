@@ -19,7 +19,7 @@ const indexKinds: readonly (number | undefined)[] = [kinds.indexPage, kinds.batc
 
 export abstract class RepairingChain extends ChainReader {
   readonly repairs: Repairs
-  /** Refetches a corrupt block from peers, or the ids of a pruned one, and returns true on success. */
+  /** Refetches a damaged block from peers, or the ids of a pruned one, and returns true on success. */
   repair: ((height: Height) => Promise<boolean>) | undefined
   /** Called for damage that only a new database repairs. */
   onLost: ((error: StorageError) => void) | undefined
@@ -103,9 +103,9 @@ export abstract class RepairingChain extends ChainReader {
     })
   }
 
-  /** Rewrites a block's entries from the block itself. @returns false if that is corrupt. */
+  /** Rewrites a block's entries from the block itself. @returns false if that is damaged. */
   async #rebuild(height: Height): Promise<boolean> {
-    // Without checksums, the block itself may be the corrupt part.
+    // Without checksums, the block itself may be the damaged part.
     if (!this.store.isCheckedAt(height)) return false
     try {
       const bytes = await this.readWhole(height)
@@ -124,7 +124,7 @@ export abstract class RepairingChain extends ChainReader {
     else if (!indexKinds.includes(key[0])) this.onLost?.(error)
   }
 
-  /** Rewrites the entries of a corrupt block. The caller has tied the block to the tip by hash links.
+  /** Rewrites the entries of a damaged block. The caller has tied the block to the tip by hash links.
    *  @returns false if it is unknown which messages the block skips. */
   async restoreBlock(final: FinalBlock): Promise<boolean> {
     const { height, messageCount } = final.block.header

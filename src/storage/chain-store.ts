@@ -141,7 +141,7 @@ export class ChainStore extends RepairingChain {
     return chain
   }
 
-  /** Deletes corrupt records that the node can do without: it fetches pending batches and votes from its peers again,
+  /** Deletes damaged records that the node can do without: it fetches pending batches and votes from its peers again,
    *  and rebuilds the trie from the blocks. */
   async #discardCorrupt(): Promise<void> {
     const { trieCheckpoint } = metaKeys

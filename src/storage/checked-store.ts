@@ -73,7 +73,7 @@ export function checked(store: KeyValueStore): CheckedStore {
 
 export class CheckedStore implements KeyValueStore {
   readonly pages: PageLog
-  /** Called for each corrupt value that is read, before the read fails. */
+  /** Called for each damaged value that is read, before the read fails. */
   onDamage: ((key: Uint8Array, error: StorageError) => void) | undefined
   /** Whether an entry of a block must exist, so that reading it fails if it does not (expected.ts). */
   isExpected: (key: Uint8Array) => boolean = () => false
@@ -121,12 +121,12 @@ export class CheckedStore implements KeyValueStore {
     return this.raw.close()
   }
 
-  /** Whether the key exists, even if its value is corrupt. */
+  /** Whether the key exists, even if its value is damaged. */
   has(key: Uint8Array): boolean {
     return this.raw.get(key) !== undefined
   }
 
-  /** Whether all of a block's entries have checksums, so that corruption is always detected. */
+  /** Whether all of a block's entries have checksums, so that damage is always detected. */
   isCheckedAt(height: Height): boolean {
     return height >= this.#checkedFrom()
   }
@@ -174,7 +174,7 @@ export class CheckedStore implements KeyValueStore {
   }
 
   /** Marks the height at which checksums begin, and raises the format version. Older releases, which would mistake the
-   *  checksums for corruption, then refuse the database. */
+   *  checksums for damage, then refuse the database. */
   *#beginChecksums(): Generator<WriteOperation, void> {
     const tip = this.raw.get(metaKeys.tip)
     const from = tip === undefined ? 0 : heightOfKey(Uint8Array.of(0, ...tip)) + 1
@@ -188,7 +188,7 @@ export class CheckedStore implements KeyValueStore {
   #checkedFrom(): Height {
     if (this.#from !== undefined) return this.#from
     const checksummed = this.raw.get(metaKeys.checkedFrom)
-    // If the marker is corrupt, any block may have the legacy form. The next write restores the marker.
+    // If the marker is damaged, any block may have the legacy form. The next write restores the marker.
     if (checksummed === undefined || checksumFault(metaKeys.checkedFrom, checksummed) !== undefined)
       return Number.POSITIVE_INFINITY
     this.#from = heightOfKey(Uint8Array.of(0, ...checksummed))

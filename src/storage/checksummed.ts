@@ -1,5 +1,5 @@
 // Checksums for the node's own values, such as sequence numbers, receive times and refusal reasons. Nothing else would
-// detect their corruption. Chain data can instead be rebuilt from the signed blocks (`diseq check`).
+// detect their damage. Chain data can instead be rebuilt from the signed blocks (`diseq check`).
 import { crc32 } from 'node:zlib'
 import { sha256 } from '../crypto/native/index.ts'
 import { corrupted } from './errors.ts'
@@ -10,7 +10,7 @@ export const checksumBytes = 4
  *  values. */
 const fewBytes = 128
 
-/** Stands in for a value that cannot be read. It fails its checksum, and is repaired like any other corruption. */
+/** Stands in for a value that cannot be read. It fails its checksum, and is repaired like any other damage. */
 export const lostValue: Uint8Array = Uint8Array.of(0)
 
 /** A u32 that depends on every bit of the key and the value. */

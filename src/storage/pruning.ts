@@ -140,7 +140,7 @@ async function* operationsToDelete(
   for await (const key of store.keys(range)) yield [{ type: 'del', key }]
 }
 
-/** Reads a corrupt entry as absent, and does not have it repaired. */
+/** Reads a damaged entry as absent, and does not have it repaired. */
 function intact(store: CheckedStore): Pick<KeyValueStore, 'get'> {
   return {
     get: (key) => {

@@ -53,7 +53,7 @@ export class Repairs {
     return [...this.#unrepaired.keys()]
   }
 
-  /** Repairs a part, or joins its repair in progress. @throws the remedy's errors, other than corruption. */
+  /** Repairs a part, or joins its repair in progress. @throws the remedy's errors, other than damage. */
   run(damage: Damage, remedy: Remedy): Promise<boolean> {
     const known = this.#underWay.get(damage.part)
     if (known !== undefined) return known

@@ -1,6 +1,6 @@
 // The repairs that need the node stopped, for damage to no part that a running node repairs alone. All trie pages are
-// rebuilt from the blocks, or LevelDB's tables are repaired in place. For any other corruption, a new database is built
-// from the old one's blocks, each verified as if received from a peer; only corrupted blocks are fetched from peers.
+// rebuilt from the blocks, or LevelDB's tables are repaired in place. For any other damage, a new database is built
+// from the old one's blocks, each verified as if received from a peer; only damaged blocks are fetched from peers.
 // The signing record is never touched.
 import { existsSync } from 'node:fs'
 import { rename, rm, statfs } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { type ChainStore, findingsIn, OldDatabase, pagesDirectory } from '../../
 import { sizeOfFolder } from '../metrics/node-metrics.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 
-/** Storage and trie error codes that indicate corruption. The signing record uses different codes. */
+/** Storage and trie error codes that indicate damage. The signing record uses different codes. */
 const damageCodes: readonly unknown[] = [
   'corrupted',
   'missing-page',
@@ -22,7 +22,7 @@ const damageCodes: readonly unknown[] = [
 ]
 
 /** Prepares a stopped node's home for repair on the next start.
- *  @returns false if the error is not corruption, or if repair needs the operator, in which case the reason is
+ *  @returns false if the error is not damage, or if repair needs the operator, in which case the reason is
  *  logged. */
 export async function prepareRepair({
   home,

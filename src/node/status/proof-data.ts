@@ -1,5 +1,5 @@
 // Reads the parts of a proof from the chain and checks each against the hash that references it, since a proof with a
-// corrupted part would not verify. The store refetches corrupted blocks from peers.
+// damaged part would not verify. The store refetches damaged blocks from peers.
 import type { Sha256 } from '../../codec/index.ts'
 import { type ChainReader, corrupted } from '../../storage/index.ts'
 import { keyOf, type LeafNode } from '../../trie/index.ts'
@@ -47,7 +47,7 @@ export async function headersAt(
   const found = await store.readHeaders(from, count).catch(() => [])
   const isLinked = found.every(({ id }, at) => id === (found[at + 1]?.header.previousBlockId ?? blockId))
   if (found.length === count && isLinked) return found.map(({ header }) => header)
-  // Read one at a time to find the corrupted ones.
+  // Read one at a time to find the damaged ones.
   const headers: Header[] = []
   for (let height = last; height >= from; height--) {
     const header = await headerOf(store, height, blockId)

@@ -223,7 +223,7 @@ function markerOf(isComplete: boolean): WriteOperation {
   return isComplete ? { type: 'put', key: prefix, value: prefix } : { type: 'del', key: prefix }
 }
 
-/** The value in a copy; `lostValue` if it is corrupt. */
+/** The value in a copy; `lostValue` if it is damaged. */
 function valueIn([key, , copy]: Pair): Uint8Array | undefined {
   if (copy === undefined) return undefined
   return checksumFault(copyKeyOf(key), copy) === undefined ? copy.subarray(0, -checksumBytes) : lostValue

@@ -1,5 +1,5 @@
 // Verifies and repairs LevelDB's own files. LevelDB checksums them all, but its binding never verifies a table, and
-// recovery skips a corrupt or missing log without an error. It also maps tables into memory, so an unreadable sector
+// recovery skips a damaged or missing log without an error. It also maps tables into memory, so an unreadable sector
 // kills the process unless a plain read finds it first, and it aborts if a compaction meets keys out of order.
 import { type FileHandle, open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
