@@ -1,5 +1,5 @@
 // The table of peer-to-peer request kinds (protocol §4). Each row defines a request's encoding, limits and timeouts.
-// All types derive from the rows, and network/requests/asking.ts uses them to send and serve requests. Each row needs
+// All types derive from the rows, and network/requests/endpoints.ts uses them to send and serve requests. Each row needs
 // one handler in `Answers`.
 import type { BatchId, Genesis, PeerId } from '../types/index.ts'
 import { bytesToHex } from '../util/hex.ts'

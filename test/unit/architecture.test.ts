@@ -34,7 +34,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   trie: /^(verify|stored-trie)\.ts$/,
   sequencing: /^(eras|evidence|header|history|merkle|order|roots|spans)\.ts$/,
   proofs: /^(anchor|attach-sets|make|refusal-messages)\.ts$/,
-  network: /^(inbound|frames\/verify|peers\/address|requests\/asking)\.ts$/,
+  network: /^(inbound|frames\/verify|peers\/address|requests\/endpoints)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
 }
 /** Interfaces are declared by the module that needs them. */

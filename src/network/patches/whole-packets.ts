@@ -10,7 +10,7 @@ export const wholeBytesMax = 256 * 1024
 
 /** Patches a stream to send each packet in one write.
  *  @param onPacket called for each packet. */
-export function sendingWhole<Stream extends { send(data: Packet): boolean }>(
+export function sendWholePackets<Stream extends { send(data: Packet): boolean }>(
   stream: Stream,
   onPacket: () => void = () => undefined,
 ): Stream {

@@ -31,7 +31,7 @@ export class KnownAddresses {
   /** @param addresses the most likely first. @returns whether any was new. */
   learn(addresses: readonly string[], origin: AddressOrigin): boolean {
     const before = new Set(this.all())
-    if (origin === 'pex') for (const address of addresses) this.#hear(address)
+    if (origin === 'pex') for (const address of addresses) this.#addSecondHand(address)
     else this.#kept[origin] = [...new Set([...addresses, ...this.#kept[origin]])].slice(0, keptMax[origin])
     return this.all().some((address) => !before.has(address))
   }
@@ -73,7 +73,7 @@ export class KnownAddresses {
   }
 
   /** Adds a second-hand address. If the list is full, it replaces the oldest one that failed, or is dropped. */
-  #hear(address: string): void {
+  #addSecondHand(address: string): void {
     const { pex } = this.#kept
     if (this.all().includes(address)) return
     if (pex.length >= keptMax.pex) {

@@ -1,5 +1,5 @@
 // Request/response transport (protocol §4): one stream per request, with one request record and any number of reply
-// records. This file handles streams, limits and timeouts; asking.ts and protocols.ts define the content.
+// records. This file handles streams, limits and timeouts; endpoints.ts and protocols.ts define the content.
 import type { Connection, Stream } from '@libp2p/interface'
 import type { RequestLimits } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'

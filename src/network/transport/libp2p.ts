@@ -19,7 +19,7 @@ import { noiseCrypto } from '../patches/noise-crypto.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
 import { ignoreStreamProtocols } from '../patches/stream-protocols.ts'
 import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
-import { sendingWhole } from '../patches/whole-packets.ts'
+import { sendWholePackets } from '../patches/whole-packets.ts'
 
 export interface NodeServices extends Record<string, unknown> {
   identify: Identify
@@ -119,7 +119,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     transports: [listening.transport()],
     connectionEncrypters: [
       withStreams(noise({ crypto: noiseCrypto }), {
-        raw: (stream) => sendingWhole(stream, options.onPacket),
+        raw: (stream) => sendWholePackets(stream, options.onPacket),
         secured: readingQuietly,
       }),
     ],

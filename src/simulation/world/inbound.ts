@@ -22,7 +22,7 @@ import {
   RequestSlots,
 } from '../../network/inbound.ts'
 import type { NetworkOptions } from '../../network/ports.ts'
-import { type AskingRules, createResponder } from '../../network/requests/asking.ts'
+import { type AskingRules, createResponder } from '../../network/requests/endpoints.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
 import { listOf } from './wire.ts'

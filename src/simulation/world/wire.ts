@@ -1,7 +1,7 @@
 // The transport of one simulated process. Frames and requests cross the simulated network as bytes, and the receiver
 // admits them as on a real connection (inbound.ts). A crashed process receives nothing.
 import type { Frame, RequestName } from '../../codec/index.ts'
-import { type AskingRules, createRequester, type Carrier } from '../../network/requests/asking.ts'
+import { type AskingRules, createRequester, type Carrier } from '../../network/requests/endpoints.ts'
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 

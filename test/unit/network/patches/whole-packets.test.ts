@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Socket } from 'node:net'
 import { mock, test } from 'node:test'
-import { sendingWhole, wholeBytesMax } from '../../../../src/network/patches/whole-packets.ts'
+import { sendWholePackets, wholeBytesMax } from '../../../../src/network/patches/whole-packets.ts'
 import { withTwoNodes } from '../two-nodes.ts'
 
 /** Like the library's list of bytes. */
@@ -25,7 +25,7 @@ class List {
 function aConnection() {
   const sent: number[][] = []
   const bytes: Uint8Array[] = []
-  const connection = sendingWhole({
+  const connection = sendWholePackets({
     send: (data: Uint8Array | List) => {
       const pieces = data instanceof Uint8Array ? [data] : data.pieces
       sent.push(pieces.map(({ length }) => length))

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/codec/index.ts'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
-import { createResponder, createRequester } from '../../../../src/network/requests/asking.ts'
+import { createResponder, createRequester } from '../../../../src/network/requests/endpoints.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { aChain } from '../signed-frames.ts'
