@@ -14,7 +14,7 @@ interface Watched {
 }
 
 const tickMs = 1_000
-/** Added to the ping interval, to tolerate a process that stalls for a few seconds. */
+/** Added to the ping or heartbeat interval, to tolerate a process that stalls for a few seconds. */
 const silenceGraceMs = 15_000
 /** Nodes send their status or a heartbeat periodically, so a live peer is never silent for more than three such
  *  intervals or this long, whichever is longer. */
@@ -23,7 +23,7 @@ const responsiveMinMs = 6_000
 const blockedMaxMs = 60_000
 
 export class Activity {
-  readonly #silentMaxMs: number
+  readonly #silentMaxMs: () => number
   readonly #responsiveMs: () => number
   readonly #peers = new Map<PeerId, Map<WatchedConnection, Watched>>()
   #timer: NodeJS.Timeout | undefined
@@ -32,7 +32,7 @@ export class Activity {
     settings: Pick<NetworkSettings, 'pingIntervalMs' | 'statusIntervalMs'>,
     heartbeatIntervalMs: () => number = () => 0,
   ) {
-    this.#silentMaxMs = settings.pingIntervalMs + silenceGraceMs
+    this.#silentMaxMs = () => Math.max(settings.pingIntervalMs, heartbeatIntervalMs()) + silenceGraceMs
     this.#responsiveMs = () =>
       Math.max(responsiveMinMs, 3 * settings.statusIntervalMs, 3 * heartbeatIntervalMs())
   }
@@ -67,7 +67,7 @@ export class Activity {
       for (const [connection, watched] of connections) {
         watched.silentMs += tickMs
         watched.blockedMs = connection.writableNeedsDrain ? watched.blockedMs + tickMs : 0
-        if (watched.silentMs > this.#silentMaxMs) connection.abort(new Error('the peer is silent'))
+        if (watched.silentMs > this.#silentMaxMs()) connection.abort(new Error('the peer is silent'))
         else if (watched.blockedMs > blockedMaxMs) connection.abort(new Error('the peer does not read'))
       }
   }

@@ -30,6 +30,8 @@ const firstWait = { ms: 1_000, blocks: 4 } as const
 /** Also the initial wait for other nodes' batches while blocks are full: every node has those, and they are merely
  *  queued. */
 const longestWaitMs = 10_000
+/** A batch is offered this often to a few validators, which may all be Byzantine, and from then on to all. */
+const offersToFew = 2
 /** Maximum number of non-validator peers that get an offer. */
 const otherPeersMax = 8
 
@@ -95,8 +97,9 @@ export class Handover {
       ...(self === undefined ? [] : [self]),
     ])
     if (isQuorum(thresholds, powerOf(powers, reached))) {
-      // A few validators are enough, because the others fetch what one of them lists.
-      this.#offer(own, inTurn(validators, validatorsPerRound, this.#roundCount))
+      // One honest validator is enough, because the others fetch what it lists.
+      const isStuck = own.some(({ id }) => (this.#waits.get(id)?.offers ?? 0) >= offersToFew)
+      this.#offer(own, isStuck ? validators : inTurn(validators, validatorsPerRound, this.#roundCount))
       if (self === undefined) this.#offer(foreign, inTurn(validators, 1, this.#roundCount))
     } else {
       const others = peers.filter(({ validator }) => validator === null)

@@ -5,9 +5,9 @@ import type { PeerId } from '../../../../src/types/index.ts'
 
 const peer = 'peer' as PeerId
 
-function aConnection(t: TestContext) {
+function aConnection(t: TestContext, heartbeatMs = 2_000) {
   t.mock.timers.enable({ apis: ['setInterval'] })
-  const activity = new Activity({ pingIntervalMs: 10_000, statusIntervalMs: 2_000 })
+  const activity = new Activity({ pingIntervalMs: 10_000, statusIntervalMs: 2_000 }, () => heartbeatMs)
   const connection = Object.assign(new EventTarget(), {
     writableNeedsDrain: false,
     failure: '',
@@ -40,6 +40,12 @@ test('a peer counts as silent after 6 s without a byte, and is disconnected afte
   assert.equal(connection.failure, '')
   pass(1)
   assert.deepEqual([connection.failure, activity.receivedBytes(peer)], ['the peer is silent', 0])
+})
+
+test('in a large network, a validator that sends only heartbeats stays connected and responsive', (t) => {
+  const { activity, connection, pass } = aConnection(t, 25_600)
+  pass(26)
+  assert.deepEqual([connection.failure, activity.isSilent(peer)], ['', false])
 })
 
 test('a peer that reads slowly stays connected, and one that reads nothing does not', (t) => {

@@ -55,13 +55,15 @@ test('an own batch goes to every validator, however many older ones of other nod
   assert.deepEqual([peersOf(own), peersOf(foreign)], [[1, 2, 3], []])
 })
 
-test('an own batch goes to four of many validators at a time', async () => {
+test('an own batch goes to four of many validators twice, and then to all', async () => {
   const { hold, pass, peersOf } = aNode({ peers: [0, 1, 2, 3, 4, 5, 6, 7] })
   const id = hold([aMessage('own')], true)
   await pass(2_000)
   assert.deepEqual(peersOf(id), [4, 5, 6, 7])
   await pass(2_000)
   assert.deepEqual(peersOf(id).slice(4), [0, 1, 2, 3])
+  await pass(4_000)
+  assert.deepEqual(peersOf(id).slice(8), [0, 1, 2, 3, 4, 5, 6, 7])
 })
 
 test('nothing is offered while a height to which a quorum has committed is being decided', async () => {
