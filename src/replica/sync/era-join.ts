@@ -195,11 +195,14 @@ export class EraJoin {
     }
   }
 
-  /** Whether the sets have every known term, and their links are among the headers tied so far. */
+  /** Whether the sets have every known term, and no link contradicts a block id that this node has tied or trusts. */
   #agrees(tied?: Pick<EraBase, 'blockIdAt'>): boolean {
+    const { own, checkpoint } = this.#options
     const isTied = ({ from, link }: KnownSet) => {
-      const id = tied?.blockIdAt(from - 1)
-      return link === undefined || id === undefined || (sha256Hex(link.header) as string) === id
+      if (link === undefined) return true
+      const ofCheckpoint = checkpoint?.height === from - 1 ? checkpoint.blockId : undefined
+      const id = tied?.blockIdAt(from - 1) ?? own?.recordedIdAt(from - 1) ?? ofCheckpoint
+      return id === undefined || (sha256Hex(link.header) as string) === id
     }
     return this.#terms.every((term) => hasTerm(this.#sets, term)) && this.#sets.every(isTied)
   }

@@ -215,6 +215,28 @@ test('a history whose validator sets stop short of the checkpoint is rejected, a
   }
 })
 
+test('a forged link to the real set does not replace the block of the checkpoint', async () => {
+  const withChange = async (first: string) => {
+    const chain = await ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
+    await chain.addBlock({ messages: [aMessage(first, { lastHeight: 50 })] })
+    await chain.addBlock({ messages: [powerChange(chain, [2, 1, 1, 1])] })
+    await chain.addBlock({ messages: [] })
+    return chain
+  }
+  const [real, forged] = [await withChange('real'), await withChange('forged')]
+  assert.equal(forged.state.set.hash, real.state.set.hash)
+  const checkpoint = { height: 3, blockId: real.state.blockId, from: 4, set: real.state.set }
+  while (real.state.height < 2 * eraBlocks) await real.addBlock({ messages: [] })
+  const forger = withDisk(forged.store, { onFault: assert.fail })
+  const withForger = (all: RepliesTo) => ({
+    peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
+    sets: (peer, after) => (peer === 'forger' ? forger.ask(peer, 'sets', after) : all.sets(peer, after)),
+  })
+  const { disk } = await joined(real, withForger, checkpoint)
+  const store = await ChainStore.open({ store: disk, genesis: real.genesis })
+  assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+})
+
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {
   const chain = await aChain(firstEra + 2)
   const [behind, whole] = ['behind', 'whole'] as PeerId[]

@@ -102,4 +102,9 @@ export default [
     patch: { file: eraJoin, from: 'read === otherValidators &&', to: 'false &&' },
     killedBy: 'a link that contradicts genesis is a fault',
   },
+  {
+    name: 'link-contradicts-checkpoint',
+    patch: { file: eraJoin, from: ' ?? ofCheckpoint', to: '' },
+    killedBy: 'a forged link to the real set does not replace the block of the checkpoint',
+  },
 ] satisfies Mutant[]
