@@ -275,6 +275,7 @@ class Run {
       events: {
         onBroadcast: (frame) => {
           if (!node.isByzantine) this.#checks.onSent(frame, node)
+          if (frame.kind === 'pool-commitment') this.#changes.onCommitmentSent(frame.commitment)
           this.#links.broadcast(node, frame)
         },
         peers: () => this.#links.peersOf(node),

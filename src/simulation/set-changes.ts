@@ -34,6 +34,8 @@ export class SetChanges {
   #attempts = 0
   /** For the current change. */
   #tries = 0
+  /** The highest height for which each validator has sent a commitment. */
+  readonly #committed = new Map<number, number>()
 
   constructor(options: SetChangesOptions) {
     this.#options = options
@@ -52,6 +54,10 @@ export class SetChanges {
     return this.#options.plans
       .slice(Math.max(0, this.#doneCount - 1))
       .some(({ powers }) => (powers[node] ?? 0) > 0)
+  }
+
+  onCommitmentSent({ validator, height }: { readonly validator: number; readonly height: number }): void {
+    this.#committed.set(validator, Math.max(height, this.#committed.get(validator) ?? 0))
   }
 
   start(): void {
@@ -104,15 +110,18 @@ export class SetChanges {
     const change = this.#changeOf(request, set)
     this.#attempts += 1
     if (isReady(change, set)) this.#submit(to, messageOfSetChange(change, this.#attempts))
-    const halting = this.#haltingChange(set)
+    const halting = this.#haltingChange(set, heightOf(to))
     if (halting !== undefined) this.#submit(to, messageOfSetChange(halting, this.#attempts))
   }
 
   /** A request that would halt the chain permanently by giving dead nodes half of the voting power. All validators
-   *  approve it, but no block may accept it. Undefined while all nodes are alive. */
-  #haltingChange(set: ValidatorSet): SetChange | undefined {
+   *  approve it, but no block may accept it. Undefined while all nodes are alive, or a block after `final` could
+   *  still attach a dead node's commitment, which counts as a sign of life (protocol S5). */
+  #haltingChange(set: ValidatorSet, final: number): SetChange | undefined {
     const { nodes, isGone } = this.#options
-    if (!nodes.some(isGone)) return undefined
+    const dead = nodes.filter(isGone)
+    if (dead.length === 0 || dead.some(({ number }) => (this.#committed.get(number) ?? 0) > final))
+      return undefined
     const living = nodes.map((node, index) => (isGone(node) ? 0 : (set.validators[index]?.power ?? 0)))
     const sum = living.reduce((total, power) => total + power, 0)
     const powers = nodes.map((node, index) => (isGone(node) ? sum : (living[index] ?? 0)))
