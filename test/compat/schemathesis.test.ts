@@ -86,11 +86,16 @@ include-path = "/v1/trie/{key}/range-proof"
 checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
 
 [[operations]]
+include-path = "/v1/span-proofs"
+parameters = { "query.namespace" = "found" }
+checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
+
+[[operations]]
 include-path-regex = "^/v1/namespaces/.*/blocks"
 parameters = { "path.namespace" = "found", "path.height" = "${height}" }
 
 [[operations]]
-include-path-regex = "^/v1/(namespace|span)-proofs"
+include-path-regex = "^/v1/namespace-proofs"
 parameters = { "query.namespace" = "found", "path.height" = "${height}" }
 
 # No schema can say which dates exist.
