@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process'
 import { Failure } from '../../src/cli/errors.ts'
 
-const marker = 'DISEQ_BENCH_WRITES_DELAYED'
+/** Nodes inherit it, and refuse an unknown variable with their own prefix. */
+const marker = 'BENCH_WRITES_DELAYED'
 
 export function areWritesDelayed(): boolean {
   return process.env[marker] !== undefined
