@@ -8,6 +8,13 @@ import { currentNode, root } from './paths.mjs'
 import { Progress } from './progress.mjs'
 
 const reporter = new URL('./test-reporter.mjs', import.meta.url).href
+/** Node's flags for a test process. Tests allocate much and keep little, and no core is idle for GC threads. */
+export const testFlags = [
+  `--import=${new URL('./test-preload.mjs', import.meta.url)}`,
+  '--single-threaded-gc',
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+]
 /** Compiled sources, which all test processes share: without them each takes three times as long to start. */
 const compileCache = join(root, 'node_modules', '.cache', 'compiled')
 /** Leaves three quarters of a core to a competing process. A lower priority would starve on a loaded machine. */
@@ -95,7 +102,8 @@ export class TestRun {
     const startedAt = performance.now()
     this.#startedCount += 1
     const summaryFile = join(this.scratch, `summary-${this.#startedCount}.json`)
-    const testArgs = ['--test', `--test-timeout=${this.#timeoutMs}`, `--test-reporter=${reporter}`, file]
+    // With `--test`, Node would start a second process for the file.
+    const testArgs = [...testFlags, `--test-timeout=${this.#timeoutMs}`, `--test-reporter=${reporter}`, file]
     const { problem, output, cpuSeconds } = await this.#spawn(name, args ?? testArgs, {
       summaryFile,
       isBackground,

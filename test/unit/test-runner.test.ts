@@ -46,6 +46,20 @@ test('a failed test, a failed suite, a crash and an empty file each fail, and hi
   assert.match(out, /^failed: empty: no test ran$/m)
 })
 
+test('an uncaught error or rejection fails its file, with its stack, although the test passes', async (t) => {
+  const after = (mistake: string) =>
+    `test('passes', async () => { await null; ${mistake}; await new Promise((done) => setTimeout(done, 5)) })`
+  const { code, out } = await runFiles(t, {
+    thrown: after(`setTimeout(function timer() { throw new Error('thrown') })`),
+    rejected: after(`Promise.reject(new Error('rejected'))`),
+  })
+  assert.equal(code, 1, out)
+  for (const name of ['thrown', 'rejected']) {
+    assert.match(out, new RegExp(`^Error: ${name}\\n +at `, 'm'))
+    assert.match(out, new RegExp(`^FAILED .* ${name}$`, 'm'))
+  }
+})
+
 test('a file that never exits is stopped, and fails', async (t) => {
   const { code, lastLine } = await runFiles(t, { hanging: 'setTimeout(() => {}, 60_000)' }, 250)
   assert.deepEqual([code, lastLine], [1, '0 passed, 1 failed, 0 skipped'])

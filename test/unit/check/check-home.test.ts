@@ -15,7 +15,7 @@ import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { tempDir } from '../../support/scope.ts'
 import { aFullStore, entriesOf, placesIn } from '../replica/full-store.ts'
 
-describe('checkHome', async () => {
+describe('checkHome', () => {
   const parent = tempDir()
   let count = 0
 
