@@ -1,7 +1,7 @@
 // Collects pool commitments, each validator's signed list of its pending batches, and decides when this validator
 // issues its own (protocol K1, K3). The consensus core only requests a commitment; the driver, which executes the
 // core's outputs, signs it.
-import { exceedsByzantine, powerOf } from '../quorum/index.ts'
+import { exceedsByzantine, isQuorum, powerOf } from '../quorum/index.ts'
 import type { PoolCommitment, Verified } from '../types/index.ts'
 import { equalBytes } from '../util/bytes.ts'
 import type { Output } from './output.ts'
@@ -45,6 +45,12 @@ export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment):
 export function isHeightStarted({ context, heardFrom }: Pick<CoreState, 'context' | 'heardFrom'>): boolean {
   const { powers, thresholds } = context.voters
   return exceedsByzantine(thresholds, powerOf(powers, heardFrom))
+}
+
+/** Whether the height has enough pool commitments for a block, which no further batch can then change. */
+export function hasQuorumCommitted({ context, commitments }: Pick<CoreState, 'context' | 'commitments'>): boolean {
+  const { powers, thresholds } = context.voters
+  return isQuorum(thresholds, powerOf(powers, new Set(commitments.keys())))
 }
 
 /** K1, K3: issues one pool commitment per height, once the pool has work, other validators have started the height, or

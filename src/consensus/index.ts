@@ -1,5 +1,5 @@
 // The BFT consensus core, a pure state machine. See step.ts.
-export { isHeightStarted } from './collecting.ts'
+export { hasQuorumCommitted, isHeightStarted } from './collecting.ts'
 export type * from './input.ts'
 export { leaderOf, leaderOrder } from './leader.ts'
 export type * from './output.ts'

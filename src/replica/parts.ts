@@ -2,7 +2,7 @@
 // component depends only on those above it in this file. Calls in the other direction go through `Arrivals`, which
 // replica.ts implements.
 import type { VerifiedFrame } from '../codec/index.ts'
-import { createState } from '../consensus/index.ts'
+import { createState, hasQuorumCommitted } from '../consensus/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { StateTrie } from '../trie/index.ts'
 import type { Batch, BlockId, Height } from '../types/index.ts'
@@ -136,7 +136,8 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
-  const own = new OwnBatches({ keys, mempool, lease, head, clock, transport })
+  const isBlockComing = () => hasQuorumCommitted(core)
+  const own = new OwnBatches({ keys, mempool, lease, head, clock, transport, isBlockComing })
   const renewal = new Renewal({ head, store, mempool, admission, own, lease })
   const submissions = new Submissions({
     ...validation,

@@ -1,7 +1,7 @@
 // Handover: retransmits overdue batches to this node's peers, because gossip may have lost them (protocol K4). Every
 // node does so for every batch in its pool, so a batch reaches the validators over any number of hops.
 import { encodeFrame } from '../../codec/index.ts'
-import type { CoreState } from '../../consensus/index.ts'
+import { type CoreState, hasQuorumCommitted } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { inTurn, validatorsPerRound } from '../../util/in-turn.ts'
@@ -111,11 +111,10 @@ export class Handover {
   /** Whether the last round's height is still being decided although a quorum has committed. No offer can change its
    *  block, and offers would only add to the load that is slowing it. */
   #isHeightSlow(): boolean {
-    const { context, commitments } = this.#options.core
-    const { powers, thresholds } = context.voters
-    const isSame = context.height === this.#height
-    this.#height = context.height
-    return isSame && isQuorum(thresholds, powerOf(powers, new Set(commitments.keys())))
+    const { core } = this.#options
+    const isSame = core.context.height === this.#height
+    this.#height = core.context.height
+    return isSame && hasQuorumCommitted(core)
   }
 
   /** Oldest first. */

@@ -5,7 +5,7 @@
 import { decodeBatch, encodeBatchBody, predecessorsOf, releaseOf, trailerOf } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
-import type { Batch, BatchId, Message, ProtocolLimits } from '../../types/index.ts'
+import type { Batch, BatchId, Height, Message, ProtocolLimits } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Keys, Transport } from '../ports.ts'
 import type { Lease } from './lease.ts'
@@ -19,16 +19,21 @@ export interface OwnBatchesOptions {
   readonly head: Pick<ChainHead, 'state'>
   readonly clock: Clock
   readonly transport: Pick<Transport, 'publish'>
+  /** Whether a quorum has committed to the next block. */
+  readonly isBlockComing: () => boolean
 }
 
 const releaseEveryMs = 500
+/** The commitments for the next block may be older than a batch, so only the block after it must include the batch. */
+const usualWaitBlocks = 2
 
 export class OwnBatches {
   readonly shares = new WaitingShares()
   readonly #options: OwnBatchesOptions
   readonly #withheld = new Set<BatchId>()
-  /** Batches that had no pending predecessor at the last timer tick. */
-  #lastHeads: ReadonlySet<BatchId> = new Set()
+  /** Batches that had no pending predecessor at the last timer tick, with the final height at which each was first
+   *  seen so, or last released. */
+  #waitingSince: ReadonlyMap<BatchId, Height> = new Map()
   #nonce: number
   #cancelTimer: (() => void) | undefined
   #isStopped = false
@@ -95,17 +100,30 @@ export class OwnBatches {
       .map(({ batch }) => batch)
   }
 
-  /** Releases every batch that has had no pending predecessor for two consecutive ticks. */
   #startTimer(): void {
     const { clock, mempool } = this.#options
     if (this.#cancelTimer !== undefined || this.#isStopped || mempool.pinnedBytes === 0) return
     this.#cancelTimer = clock.schedule(releaseEveryMs, () => {
       this.#cancelTimer = undefined
-      const heads = this.#heads()
-      this.#release(heads.filter(({ id }) => this.#lastHeads.has(id)))
-      this.#lastHeads = new Set(heads.map(({ id }) => id))
+      this.#release(this.#takeOverdue())
       this.#startTimer()
     })
+  }
+
+  /** The batches that have had no pending predecessor for two consecutive ticks. While blocks are coming, a batch is
+   *  overdue only once they have passed it over. Otherwise slow blocks would make every node send releases to all
+   *  others, which would slow the blocks further. */
+  #takeOverdue(): Batch[] {
+    const { head, isBlockComing } = this.#options
+    const { height } = head.state
+    const waitBlocks = isBlockComing() ? usualWaitBlocks : 0
+    const before = this.#waitingSince
+    const isOverdue = ({ id }: Batch) => height - (before.get(id) ?? Infinity) >= waitBlocks
+    const heads = this.#heads()
+    this.#waitingSince = new Map(
+      heads.map((batch) => [batch.id, isOverdue(batch) ? height : (before.get(batch.id) ?? height)]),
+    )
+    return heads.filter(isOverdue)
   }
 
   /** O4: tells other nodes to stop waiting for these batches' predecessors. Without a release, those nodes might never

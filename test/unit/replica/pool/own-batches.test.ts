@@ -149,6 +149,23 @@ describe('releases', () => {
     )
   })
 
+  test('a slow block causes no release; two blocks that pass a batch over do, and so does a halt', async () => {
+    let isComing = true
+    const node = await aPoolNode({ isBlockComing: () => isComing })
+    await send(node, aMessage('1'))
+    await send(node, aMessage('2'))
+    const counts = []
+    for (const data of ['1', 'a', 'b', 'c', 'd']) {
+      await node.finalize({ messages: [aMessage(data)] })
+      await node.clock.pass(10_000)
+      counts.push(releasesOf(node).length)
+    }
+    assert.deepEqual(counts, [0, 0, 1, 1, 2])
+    isComing = false
+    await node.clock.pass(500)
+    assert.equal(releasesOf(node).length, 3)
+  })
+
   test('an expired batch in the middle of a chain does not release the next', async () => {
     const node = await aPoolNode()
     const first = await send(node, aMessage('1'))
