@@ -84,37 +84,44 @@ export class CometbftTarget extends HttpTarget {
   }
 
   follow(onFinal: (block: FinalMessages) => void, onLost: (error: Error) => void): Promise<() => void> {
-    const socket = new WebSocket(`${this.reader.replace('http', 'ws')}/websocket`)
     const blocks = new BlockLine(this.reader, onFinal)
     let isEnded = false
     return new Promise((resolve, reject) => {
+      let socket: WebSocket
+      const end = () => {
+        isEnded = true
+        socket.close()
+        this.closePools()
+      }
       const lost = (reason: string) => {
         if (isEnded) return
-        isEnded = true
+        end()
         const error = new Error(reason)
         reject(error)
         onLost(error)
       }
-      socket.addEventListener('open', () => {
-        const params = { query: "tm.event='NewBlock'" }
-        socket.send(JSON.stringify({ jsonrpc: '2.0', id: 0, method: 'subscribe', params }))
-      })
-      socket.addEventListener('error', () => lost('the subscription failed'))
-      socket.addEventListener('close', () => lost('the subscription ended'))
-      socket.addEventListener('message', ({ data }) => {
-        const event = JSON.parse(String(data)) as BlockEvent
-        if (event.error !== undefined) lost(event.error.message)
-        const block = event.result?.data?.value.block
-        if (block !== undefined) {
-          blocks.take(block).catch((error: unknown) => lost(String(error)))
-          return
-        }
-        resolve(() => {
-          isEnded = true
-          socket.close()
-          this.closePools()
+      const subscribe = () => {
+        let isSubscribed = false
+        socket = new WebSocket(`${this.reader.replace('http', 'ws')}/websocket`)
+        socket.addEventListener('open', () => {
+          const params = { query: "tm.event='NewBlock'" }
+          socket.send(JSON.stringify({ jsonrpc: '2.0', id: 0, method: 'subscribe', params }))
         })
-      })
+        // A node that is short of CPU time misses the deadlines of its own connections, and closes them.
+        socket.addEventListener('close', () => {
+          if (isSubscribed && !isEnded) subscribe()
+          else lost('the subscription failed')
+        })
+        socket.addEventListener('message', ({ data }) => {
+          const event = JSON.parse(String(data)) as BlockEvent
+          if (event.error !== undefined) return lost(event.error.message)
+          isSubscribed = true
+          resolve(end)
+          const block = event.result?.data?.value.block
+          if (block !== undefined) blocks.take(block).catch((error: unknown) => lost(String(error)))
+        })
+      }
+      subscribe()
     })
   }
 }

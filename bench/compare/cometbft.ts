@@ -19,10 +19,15 @@ export function findCometbft(program: string, validators: number): Found {
   return {
     contender: {
       name: 'cometbft',
-      description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, p2p rates raised, packets sent within 10 ms, gossip sleep 5 ms)`,
+      description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, transactions gossiped to three peers, p2p rates raised, packets sent within 10 ms, gossip sleep ${gossipSleepMs(validators)} ms)`,
       start: (portTo) => startNetwork(program, validators, portTo),
     },
   }
+}
+
+/** A node polls for each of its peers, so the pause grows with their number, up to the default. */
+function gossipSleepMs(validators: number): number {
+  return Math.round(Math.min(100, 5 * Math.max(1, (validators - 1) / 3)))
 }
 
 /** Changes to the configuration that `cometbft testnet` writes. */
@@ -32,6 +37,8 @@ export function cometbftChanges(node: {
   /** `id@host:port` of all other nodes. */
   readonly peers: readonly string[]
 }): TomlChanges {
+  // As for DISEQ, the timeout grows with the number of validators that share the cores.
+  const share = Math.max(1, (node.peers.length + 1) / 4)
   return {
     '': { proxy_app: '"kvstore"', log_level: '"error"' },
     rpc: {
@@ -53,11 +60,16 @@ export function cometbftChanges(node: {
       // Releases up to 0.38 hold small packets back for 100 ms.
       flush_throttle_timeout: '"10ms"',
     },
-    mempool: { recheck: 'false' },
+    mempool: {
+      recheck: 'false',
+      // Otherwise each transaction crosses every connection.
+      experimental_max_gossip_connections_to_persistent_peers: '3',
+    },
     consensus: {
       timeout_commit: '"0s"',
       create_empty_blocks: 'false',
-      peer_gossip_sleep_duration: '"5ms"',
+      peer_gossip_sleep_duration: `"${gossipSleepMs(node.peers.length + 1)}ms"`,
+      timeout_propose: `"${Math.round(3_000 * share)}ms"`,
     },
     tx_index: { indexer: '"null"' },
   }

@@ -65,7 +65,13 @@ test('the network is tuned, and stays on loopback', () => {
     timeout_commit: '"0s"',
     create_empty_blocks: 'false',
     peer_gossip_sleep_duration: '"5ms"',
+    timeout_propose: '"3000ms"',
   })
-  assert.deepEqual(changes.mempool, { recheck: 'false' })
+  assert.equal(changes.mempool?.recheck, 'false')
   assert.deepEqual(changes.tx_index, { indexer: '"null"' })
+})
+
+test('sixteen validators on one machine poll less often, and wait longer for a proposal', () => {
+  const { consensus } = cometbftChanges({ rpcPort: 1, p2pPort: 2, peers: Array(15).fill('a@127.0.0.1:3') })
+  assert.deepEqual([consensus?.peer_gossip_sleep_duration, consensus?.timeout_propose], ['"25ms"', '"12000ms"'])
 })
