@@ -48,7 +48,10 @@ export function isHeightStarted({ context, heardFrom }: Pick<CoreState, 'context
 }
 
 /** Whether the height has enough pool commitments for a block, which no further batch can then change. */
-export function hasQuorumCommitted({ context, commitments }: Pick<CoreState, 'context' | 'commitments'>): boolean {
+export function hasQuorumCommitted({
+  context,
+  commitments,
+}: Pick<CoreState, 'context' | 'commitments'>): boolean {
   const { powers, thresholds } = context.voters
   return isQuorum(thresholds, powerOf(powers, new Set(commitments.keys())))
 }

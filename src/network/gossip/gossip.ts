@@ -16,7 +16,7 @@ export interface GossipOptions {
   readonly counters: Counters
   readonly connections: () => readonly Connection[]
   readonly isValidator: (peer: PeerId) => boolean
-  /** Whether this node reaches every other validator directly, so that their messages need no forwarding. */
+  /** Whether this node reaches every online validator directly, so that their messages need no forwarding. */
   readonly isCovered: () => boolean
 }
 

@@ -34,6 +34,8 @@ const ageMaxMs = 60_000
 /** Maximum heartbeats per validator and interval: two from each of five nodes, the validator's own and four
  *  standbys. */
 const perValidatorMax = 10
+/** A validator's node counts as offline after this many intervals without a heartbeat. */
+const offlineAfterIntervals = 4
 
 /** The interval between heartbeats. It grows with the network, so that all validators together send at most 10
  *  heartbeats/s. */
@@ -43,8 +45,8 @@ export function heartbeatIntervalMs(validatorCount: number): number {
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions
-  /** Timestamp of the latest heartbeat from each validator node. */
-  readonly #newest = new Map<PeerId, TimeMs>()
+  /** The latest heartbeat from each validator node: its timestamp, and the local time of its arrival. */
+  readonly #newest = new Map<PeerId, { readonly time: TimeMs; readonly arrivedAt: TimeMs }>()
   /** Local times at which each validator's recent heartbeats were accepted. */
   readonly #acceptedAt = new Map<ValidatorIndex, readonly TimeMs[]>()
   #timer: NodeJS.Timeout | undefined
@@ -78,6 +80,13 @@ export class Heartbeats {
     clearTimeout(this.#timer)
   }
 
+  /** Whether a validator's node has sent a heartbeat lately, on any path. */
+  isOnline(peer: PeerId): boolean {
+    const { sets, nowMs } = this.#options
+    const arrivedAt = this.#newest.get(peer)?.arrivedAt ?? Number.NEGATIVE_INFINITY
+    return Math.abs(nowMs() - arrivedAt) < offlineAfterIntervals * heartbeatIntervalMs(sets.members.size)
+  }
+
   /** This node's heartbeat; undefined unless it is a validator's node. */
   make(): Uint8Array | undefined {
     const { sets, signer, handler, nowMs } = this.#options
@@ -99,14 +108,14 @@ export class Heartbeats {
     const validator = sets.members.get(peer)
     if (validator === undefined || Math.abs(nowMs() - time) > ageMaxMs) return TopicValidatorResult.Ignore
     const intervalMs = heartbeatIntervalMs(sets.members.size)
-    if (time < (this.#newest.get(peer) ?? 0) + intervalMs / 2) return TopicValidatorResult.Ignore
+    if (time < (this.#newest.get(peer)?.time ?? 0) + intervalMs / 2) return TopicValidatorResult.Ignore
     // A Byzantine validator picks its own timestamps and can delegate to any number of nodes. Forwarding all their
     // heartbeats would exhaust the rate limit that peers apply to this node's votes.
     const recent = (this.#acceptedAt.get(validator) ?? []).filter((at) => Math.abs(nowMs() - at) < intervalMs)
     if (recent.length >= perValidatorMax) return TopicValidatorResult.Ignore
     if (!verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature }))
       return this.#reject(from, 'invalid signature')
-    this.#newest.set(peer, time)
+    this.#newest.set(peer, { time, arrivedAt: nowMs() })
     this.#acceptedAt.set(validator, [...recent, nowMs()])
     counters.add('heartbeats_in')
     // In a separate microtask, because gossipsub swallows exceptions.

@@ -16,7 +16,7 @@ export interface OutgoingOptions {
   readonly directBatches: DirectStreams
   readonly admission: Admission
   readonly counters: Counters
-  /** Number of validators besides this node. */
+  /** Number of other validators that need this node's frames: all but those known to be offline. */
   readonly otherValidators: () => number
   /** Connected peers that are not validators. */
   readonly followers: () => readonly PeerId[]
@@ -33,8 +33,8 @@ export interface OutgoingOptions {
 export type SentFrame = Exclude<Frame, { readonly kind: 'block' }>
 
 /** How long gossip buffers frames.
- *  - `uncovered`: direct streams do not reach every validator, so some validators depend on forwarding.
- *  - `covered`: direct streams reach every validator, so only followers depend on gossip.
+ *  - `uncovered`: direct streams do not reach every online validator, so some depend on forwarding.
+ *  - `covered`: direct streams reach every online validator, so only followers depend on gossip.
  *  - `followers`: for the followers' topic. A follower needs a batch only once the batch's block is final, a few
  *  packets later. */
 const gossipDelayMs = { uncovered: 4, covered: 40, followers: 10 } as const
@@ -115,7 +115,7 @@ export class Outgoing {
     return height === final + 1 ? leaderOf?.(0) : undefined
   }
 
-  /** Whether direct streams reach all other validators. */
+  /** Whether direct streams reach all online validators. */
   get #isCovered(): boolean {
     return this.#options.direct.openCount >= this.#options.otherValidators()
   }

@@ -73,5 +73,8 @@ test('the network is tuned, and stays on loopback', () => {
 
 test('sixteen validators on one machine poll less often, and wait longer for a proposal', () => {
   const { consensus } = cometbftChanges({ rpcPort: 1, p2pPort: 2, peers: Array(15).fill('a@127.0.0.1:3') })
-  assert.deepEqual([consensus?.peer_gossip_sleep_duration, consensus?.timeout_propose], ['"25ms"', '"12000ms"'])
+  assert.deepEqual(
+    [consensus?.peer_gossip_sleep_duration, consensus?.timeout_propose],
+    ['"25ms"', '"12000ms"'],
+  )
 })
