@@ -1,6 +1,6 @@
 // The blob API server: JSON-RPC over HTTP POST and WebSocket on any path, as Celestia clients expect. It has no
 // request rate limit. On a node with accounts, a client needs some right to connect; methods.ts checks the rest.
-import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { Accounts, type Caller } from '../accounts/index.ts'
@@ -12,6 +12,9 @@ import { LargeRequest } from './large-request.ts'
 import { errorText, noId, type OnFailure, parseRequests, respondToAll } from './rpc.ts'
 import { ClientSocket } from './socket.ts'
 import { Turns } from './turns.ts'
+
+// Not imported, for the reason in api/errors.ts.
+const { createServer, STATUS_CODES } = process.getBuiltinModule('node:http')
 
 /** Fits the largest blob, 8 MiB, encoded as base64. */
 export const blobRequestBytes = 12_000_000

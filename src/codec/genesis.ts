@@ -9,6 +9,7 @@ import type {
   Validator,
   VrfPublicKey,
 } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
 import { bytesToHex, hexToBytes, isHexOf } from '../util/hex.ts'
 import { parseStrictJson } from './json-text.ts'
 import {
@@ -61,13 +62,20 @@ export const highestLimits = Object.fromEntries(
   limitNames.map((name) => [name, limitBounds[name][1]]),
 ) as unknown as ProtocolLimits
 
+/** A node needs the peer id of each batch's author several times, and base58 is slow. */
+const peerIds = /* @__PURE__ */ new BoundedMap<PublicKey, PeerId>(1_024)
+
 /** The libp2p peer id of an Ed25519 key: base58 of the identity multihash of its protobuf form. */
 export function peerIdOf(nodeKey: PublicKey): PeerId {
+  const known = peerIds.get(nodeKey)
+  if (known !== undefined) return known
   const bytes = Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20, ...hexToBytes(nodeKey))
   let value = BigInt(`0x${bytesToHex(bytes)}`)
   let text = ''
   for (; value > 0n; value /= 58n) text = base58Digits.charAt(Number(value % 58n)) + text
-  return `1${text}` as PeerId
+  const peerId = `1${text}` as PeerId
+  peerIds.set(nodeKey, peerId)
+  return peerId
 }
 
 /** Parses a genesis file. Refuses unknown and duplicate fields, never coerces types, and names the invalid field. */

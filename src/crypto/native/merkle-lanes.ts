@@ -18,6 +18,8 @@ export function merkleRootOfIds(ids: readonly string[]): Uint8Array {
       throw new RangeError('an id has 64 hex digits')
     end += hashBytes
   }
+  leaves ??= lanesFor(leafTag, hashBytes)
+  nodes ??= lanesFor(nodeTag, 2 * hashBytes)
   hashRows(leaves, level, { count: ids.length, rowBytes: hashBytes })
   // Pairs neighbours on every level and moves an odd last node up.
   for (let count = ids.length; count > 1; ) {
@@ -29,8 +31,9 @@ export function merkleRootOfIds(ids: readonly string[]): Uint8Array {
   return new Uint8Array(level.subarray(0, hashBytes))
 }
 
-const leaves = lanesFor(leafTag, hashBytes)
-const nodes = lanesFor(nodeTag, 2 * hashBytes)
+/** Created on first use, because generating their code is a tenth of a command's startup time. */
+let leaves: Sha256Lanes | undefined
+let nodes: Sha256Lanes | undefined
 
 /** Creates lanes for inputs of one tag byte plus `rowBytes` bytes. */
 function lanesFor(tag: number, rowBytes: number): Sha256Lanes {
