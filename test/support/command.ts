@@ -8,3 +8,5 @@ if (!isBuilt()) await build()
 export const commandFile = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 /** For tests that patch the sources in the child process. */
 export const sourceCommandFile = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url))
+/** A flag for Node that makes either start faster. */
+export const quickImports = `--import=${new URL('../../scripts/test-resolve.mjs', import.meta.url)}`

@@ -5,7 +5,7 @@ import type { NodeConfig } from '../../src/home/config.ts'
 import { makeHome } from '../../src/home/home.ts'
 import { publicKeysOf } from '../../src/home/keys.ts'
 import type { Genesis } from '../../src/types/index.ts'
-import { commandFile, sourceCommandFile } from './command.ts'
+import { commandFile, quickImports, sourceCommandFile } from './command.ts'
 import { freePorts } from './free-ports.ts'
 import { NodeHttp } from './node-http.ts'
 import { defer, type TestScope } from './scope.ts'
@@ -94,7 +94,7 @@ export class NodeProcess extends NodeHttp {
     if (this.#child !== undefined) throw new Error(`${this.name} runs already`)
     const flags = ['--home', this.home, '--log-format', 'json', '--log-level', this.#logLevel]
     // The channel closes when this process ends, in whatever way, and then the node stops by itself.
-    const [command, ...before] = [...this.#launcher, process.execPath]
+    const [command, ...before] = [...this.#launcher, process.execPath, quickImports]
     const child = spawn(command ?? '', [...before, this.program, 'start', ...flags, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: this.#environment,

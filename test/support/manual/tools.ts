@@ -2,7 +2,7 @@
 // the other machines by their names.
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { commandFile } from '../command.ts'
+import { commandFile, quickImports } from '../command.ts'
 import { pythonVerifier } from '../python.ts'
 
 /** `folder`: holds a folder for each machine. `preload`: a module that `diseq` imports first. Returns the folder of the
@@ -17,6 +17,7 @@ export function installTools(folder: string, preload?: URL): string {
   unset DISEQ_HTTP DISEQ_P2P
   set -- "$@" --base-http-port "$MANUAL_PORT" --base-p2p-port $((MANUAL_PORT + 4))
 fi
+export NODE_OPTIONS="$NODE_OPTIONS "'${quickImports}'
 [ ! -e .release ] || exec node .release/src/cli/main.ts "$@"
 exec node ${preload === undefined ? '' : `--import '${preload.href}'`} '${commandFile}' "$@"`,
     'diseq-verify': `exec '${pythonVerifier}' "$@"`,

@@ -11,6 +11,12 @@ const SMALL =
   '[true,{"Branch":{"key":[7],"hash":null,"left":[],"right":[255]}}],' +
   '[false,{"Leaf":{"prefix":null,"key":[0,1],"hash":[3],"data":[4]}}]]}'
 
+/** Any code point. For `unit: 'binary'`, fast-check spends seconds on a table of them all. */
+const codePoint = fc.nat(0x10ffff).map(
+  (code) => String.fromCodePoint(code),
+  (text) => (typeof text === 'string' && [...text].length === 1 && text.codePointAt(0)) || assert.fail(),
+)
+
 describe('reading the JSON of a proof', () => {
   for (const { name, text, seedReads } of forged.jsonTexts) {
     // Only written forms: nobody writes these two, although the original reads them.
@@ -147,7 +153,7 @@ describe('reading the JSON of a proof', () => {
       }),
     )
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), (text) => assert.equal(parseProofJson(text).ok, false)),
+      fc.property(fc.string({ unit: codePoint }), (text) => assert.equal(parseProofJson(text).ok, false)),
     )
   })
 
