@@ -2,10 +2,12 @@
 // encoded identically in gossip, on direct streams and in replies. Each channel decides which tags it accepts.
 import type {
   Batch,
+  BatchId,
   Block,
   Certificate,
   Evidence,
   Finalization,
+  Hash,
   Height,
   ProtocolLimits,
   PublicKey,
@@ -25,7 +27,7 @@ import {
   encodeProposal,
   encodeVote,
 } from './consensus.ts'
-import { maxConfigurableBytes, signatureBytes } from './limits.ts'
+import { hashBytes, maxConfigurableBytes, signatureBytes } from './limits.ts'
 import { decodeBatch, decodePoolCommitment, type Sha256, type Sha256Hex } from './message.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll, unwrap } from './reader.ts'
 import { ByteWriter } from './writer.ts'
@@ -132,12 +134,32 @@ export function messageCountOf(bytes: Uint8Array): number {
   return new DataView(bytes.buffer, bytes.byteOffset + at, 4).getUint32(0)
 }
 
-/** Decodes a well-formed frame. Verifies no signatures, so the content is still untrusted. */
-export function decodeFrame(bytes: Uint8Array, context: FrameContext): Decoded<Frame> {
+/** A hash of a frame's bytes, for deduplication. A batch's signed bytes enter it through their own hash, which is the
+ *  batch's id if the frame is well-formed, so they are hashed only once.
+ *  @param knownId the id of the batch that the frame was encoded from. */
+export function hashFrame(
+  bytes: Uint8Array,
+  sha256Hex: (bytes: Uint8Array) => Hash,
+  knownId?: BatchId,
+): { readonly hash: Hash; readonly batchId?: BatchId } {
+  // After the tag and the length of the signed bytes.
+  const [start, end] = [5, bytes.length - signatureBytes]
+  if (bytes[0] !== frameTags.batch || end < start) return { hash: sha256Hex(bytes) }
+  const batchId = knownId ?? (sha256Hex(bytes.subarray(start, end)) as string as BatchId)
+  const outline = new ByteWriter()
+    .raw(bytes.subarray(0, start))
+    .hex(batchId, hashBytes)
+    .raw(bytes.subarray(end))
+  return { hash: sha256Hex(outline.finish()), batchId }
+}
+
+/** Decodes a well-formed frame. Verifies no signatures, so the content is still untrusted.
+ *  @param batchId from `hashFrame` of the same bytes. */
+export function decodeFrame(bytes: Uint8Array, context: FrameContext, batchId?: BatchId): Decoded<Frame> {
   const rest = bytes.subarray(1)
   switch (frameKindOf(bytes)) {
     case 'batch':
-      return decodeAll(rest, (reader) => ({ kind: 'batch', batch: readBatch(reader, context) }))
+      return decodeAll(rest, (reader) => ({ kind: 'batch', batch: readBatch(reader, context, batchId) }))
     case 'pool-commitment':
       return decodeAll(rest, (reader) => {
         const validator = reader.u16()
@@ -194,9 +216,9 @@ export function decodeFinalBlock(bytes: Uint8Array, context: FrameContext): Deco
   })
 }
 
-function readBatch(reader: ByteReader, context: FrameContext): Batch {
+function readBatch(reader: ByteReader, context: FrameContext, id?: BatchId): Batch {
   const bytes = reader.bytes(context.limits.maxBatchBytes)
-  return unwrap(decodeBatch({ bytes, signature: reader.raw(signatureBytes) }, context))
+  return unwrap(decodeBatch({ bytes, signature: reader.raw(signatureBytes), id }, context))
 }
 
 function wrap<T, R>(decoded: Decoded<T>, make: (value: T) => R): Decoded<R> {

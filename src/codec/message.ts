@@ -89,9 +89,10 @@ export function encodeBatchBody(
   return bytes
 }
 
-/** Decodes a batch from its signed bytes. Keeps the signature without checking it. */
+/** Decodes a batch from its signed bytes. Keeps the signature without checking it.
+ *  @param signed includes the id if the caller has already hashed the bytes. */
 export function decodeBatch(
-  signed: { bytes: Uint8Array; signature: Uint8Array },
+  signed: { bytes: Uint8Array; signature: Uint8Array; id?: BatchId | undefined },
   context: { limits: ProtocolLimits; sha256: Sha256; sha256Hex?: Sha256Hex },
 ): Decoded<Batch> {
   const { limits, sha256 } = context
@@ -116,7 +117,7 @@ export function decodeBatch(
     // Validating a reserved message takes signature checks, and without this limit a batch could hold thousands.
     if (messages.filter(isReserved).length > 1)
       throw new DecodeError('more than one reserved message in a batch')
-    const id = hashHex(bytes) as BatchId
+    const id = signed.id ?? (hashHex(bytes) as BatchId)
     return { id, author, messages, messageIds, bytes, signature }
   })
 }

@@ -9,11 +9,11 @@ interface Scratch {
 }
 
 /** A pool of reusable buffers, because allocating one takes longer than writing most values. Writers nest only a few
- *  levels deep, and large buffers are not worth pooling. */
+ *  levels deep. The largest pooled buffer fits a batch of the default size. */
 const scratches: Scratch[] = []
 const scratchesMax = 8
 const scratchBytes = 4096
-const keptBytesMax = 64 * 1024
+const keptBytesMax = 1024 * 1024
 
 export class ByteWriter {
   #scratch: Scratch

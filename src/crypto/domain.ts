@@ -32,18 +32,18 @@ const utf8 = new TextEncoder()
 
 /** `"diseq/1/" + kind ‖ 0x00 ‖ genesis hash ‖ bytes`: the signing input for that kind (protocol §2). The zero byte
  *  terminates the kind, which makes the encoding unambiguous.
+ *  @param allocate provides the result's memory.
  *  @throws RangeError unless the genesis hash is 32 bytes of lower-case hex. */
-export function signingInput({
-  kind,
-  genesisHash,
-  bytes,
-}: {
-  readonly kind: SigningKind
-  readonly genesisHash: Hash
-  readonly bytes: Uint8Array
-}): Uint8Array {
+export function signingInput(
+  {
+    kind,
+    genesisHash,
+    bytes,
+  }: { readonly kind: SigningKind; readonly genesisHash: Hash; readonly bytes: Uint8Array },
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
   const prefix = prefixOf(kind, genesisHash)
-  const input = new Uint8Array(prefix.length + bytes.length)
+  const input = allocate(prefix.length + bytes.length)
   input.set(prefix)
   input.set(bytes, prefix.length)
   return input

@@ -144,8 +144,14 @@ export function putSummaries(height: Height, records: readonly Uint8Array[]): Wr
   return records.map((record, level) => putChecksummed(summaryKey(height, level), record))
 }
 
-/** Encodes a batch as in a final block: length, signed bytes, signature. */
+/** Encodes a batch as in a final block: length, signed bytes, signature. A batch that was decoded from a frame or a
+ *  block is already laid out like that, and is not copied. */
 export function encodeStoredBatch({ bytes, signature }: Pick<Batch, 'bytes' | 'signature'>): Uint8Array {
+  const { buffer, byteOffset, length } = bytes
+  const start = byteOffset - lengthBytes
+  const isLaidOut = signature.buffer === buffer && signature.byteOffset === byteOffset + length && start >= 0
+  if (isLaidOut && signature.length === signatureSize && new DataView(buffer).getUint32(start) === length)
+    return new Uint8Array(buffer, start, lengthBytes + length + signatureSize)
   const stored = new Uint8Array(lengthBytes + bytes.length + signatureSize)
   new DataView(stored.buffer).setUint32(0, bytes.length)
   stored.set(bytes, lengthBytes)
@@ -187,17 +193,9 @@ export function batchCountOf(head: Uint8Array): number {
 }
 
 function cutFinalBlock(final: FinalBlock): { head: Uint8Array; batches: Uint8Array[] } {
-  const bytes = encodeFinalBlock(final)
-  let at = encodeFinalBlock({ ...final, batches: [] }).length
-  const head = bytes.subarray(0, at)
-  const batches = final.batches.map((batch) => {
-    const start = at
-    at += lengthBytes + batch.bytes.length + signatureSize
-    return bytes.subarray(start, at)
-  })
-  assert.equal(at, bytes.length, 'the batches are not the end of a final block')
-  assert.equal(batchCountOf(head), batches.length, 'their number does not stand before them')
-  return { head, batches }
+  const head = encodeFinalBlock({ ...final, batches: [] })
+  new DataView(head.buffer, head.byteOffset).setUint32(head.length - lengthBytes, final.batches.length)
+  return { head, batches: final.batches.map(encodeStoredBatch) }
 }
 
 /** Ids of the sequenced messages in order, and their encoded spans (byte ranges within the batches). */

@@ -26,7 +26,7 @@ import {
 } from './block-records.ts'
 import { RepairingChain } from './chain-repair.ts'
 import { checked, putFormat } from './checked-store.ts'
-import { checksumFault, putChecksummed, stripChecksum } from './checksummed.ts'
+import { checksumFault, putChecksummed, putJoined, stripChecksum } from './checksummed.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { begin, checkFormat, checkGenesis, readFormat } from './format.ts'
 import { FrameIndex, type HeightFrame, openFrame, putFrame } from './frames.ts'
@@ -42,7 +42,7 @@ import {
   decodeNumber,
   decodePoolBatch,
   encodeNumber,
-  encodePoolBatch,
+  encodePoolHead,
   encodeTip,
   type MessagePosition,
   type Refusal,
@@ -174,8 +174,8 @@ export class ChainStore extends RepairingChain {
   async saveStep(step: Step): Promise<void> {
     const operations: WriteOperation[] = []
     for (const { batch, receivedAt, pinned } of step.batches ?? []) {
-      const value = encodePoolBatch({ receivedAt, pinned }, encodeStoredBatch(batch))
-      operations.push(putChecksummed(poolBatchKey(batch.id), value))
+      const head = encodePoolHead({ receivedAt, pinned })
+      operations.push(putJoined(poolBatchKey(batch.id), head, encodeStoredBatch(batch)))
     }
     for (const id of step.removedPoolBatches ?? []) operations.push({ type: 'del', key: poolBatchKey(id) })
     const frames = (step.frames ?? []).map(putFrame)

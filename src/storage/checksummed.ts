@@ -25,9 +25,13 @@ export function appendChecksum(
 ): Uint8Array {
   const checksummed = new Uint8Array(value.length + checksumBytes)
   checksummed.set(value)
-  const sum = checksum(key, value)
+  return endingWith(checksum(key, value), checksummed)
+}
+
+function endingWith(sum: number, checksummed: Uint8Array): Uint8Array {
+  const end = checksummed.length - checksumBytes
   // Creating a DataView would double the cost.
-  for (let at = 0; at < checksumBytes; at += 1) checksummed[value.length + at] = sum >>> (24 - 8 * at)
+  for (let at = 0; at < checksumBytes; at += 1) checksummed[end + at] = sum >>> (24 - 8 * at)
   return checksummed
 }
 
@@ -60,6 +64,14 @@ export function checksumFault(
 /** A put operation that stores the value with its checksum. */
 export function putChecksummed(key: Uint8Array, value: Uint8Array): WriteOperation {
   return { type: 'put', key, value: appendChecksum(key, value) }
+}
+
+/** Like `putChecksummed` for a head followed by a large body, which is copied only once. */
+export function putJoined(key: Uint8Array, head: Uint8Array, body: Uint8Array): WriteOperation {
+  const value = new Uint8Array(head.length + body.length + checksumBytes)
+  value.set(head)
+  value.set(body, head.length)
+  return { type: 'put', key, value: endingWith(checksumOf(key, value.subarray(0, -checksumBytes)), value) }
 }
 
 /** The CRC-32 of the value and then the key. */

@@ -155,11 +155,10 @@ export interface PoolBatchHead {
 
 const poolHeadBytes = 9
 
-export function encodePoolBatch({ receivedAt, pinned }: PoolBatchHead, batch: Uint8Array): Uint8Array {
-  return new ByteWriter(poolHeadBytes + batch.length)
+export function encodePoolHead({ receivedAt, pinned }: PoolBatchHead): Uint8Array {
+  return new ByteWriter(poolHeadBytes)
     .u64(receivedAt)
     .u8(pinned ? 1 : 0)
-    .raw(batch)
     .finish()
 }
 

@@ -101,7 +101,7 @@ function eventOf(view: BlockView, height: Height, namespaces: Namespaces): Strea
 }
 
 /** Characters that some languages treat as line terminators. JSON already escapes the others. */
-const foreignLineEnds = /[\u0085\u2028\u2029]/g
+const foreignLineEnds = ['\u0085', '\u2028', '\u2029']
 
 function encode(height: Height, event: string, json: string): Buffer {
   return encodeEvent(event, json, `id: ${height}\n`)
@@ -109,7 +109,10 @@ function encode(height: Height, event: string, json: string): Buffer {
 
 /** Keeps the JSON on one `data` line, whatever the client treats as a line terminator. */
 export function encodeEvent(event: string, json: string, id = ''): Buffer {
-  const line = json.replace(foreignLineEnds, (end) => `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  let line = json
+  // A regular expression would take longer than serializing the block.
+  for (const end of foreignLineEnds)
+    line = line.replaceAll(end, `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`)
   return Buffer.from(`${id}event: ${event}\ndata: ${line}\n\n`)
 }
 

@@ -1,7 +1,7 @@
 // Native Ed25519 under the validity rule of protocol §2 (spelled out in portable/ed25519.ts): identical results, many
-// times faster. libsodium signs and verifies in half of OpenSSL's time; OpenSSL is the fallback if libsodium cannot be
-// loaded. Both check S < L and compare encodings of R, without the cofactor. This file adds the checks that they, or
-// some versions of them, lack:
+// times faster. libsodium signs and verifies in half of OpenSSL's time; OpenSSL takes long messages, and is the
+// fallback if libsodium cannot be loaded. Both check S < L and compare encodings of R, without the cofactor. This file
+// adds the checks that they, or some versions of them, lack:
 // - OpenSSL accepts small-order and non-canonical keys. They are rejected here, once per key.
 // - Small-order R: some Node releases let the equation decide, as the rule requires. Others (24.21, but not 20) and
 // libsodium reject such an R outright. Nodes could then disagree about a vote signed with nonce 0, so these rare
@@ -38,6 +38,9 @@ type Equation = (message: Uint8Array, signature: Uint8Array) => boolean
 // Key cache size. Creating an OpenSSL key object takes 20 µs, a verification 80 µs. There are far fewer validators and
 // batch authors than this. An attacker's stream of new keys costs 20 µs each and no extra memory.
 const keysMax = 1024
+
+/** From this length on, OpenSSL's faster SHA-512 outweighs its slower curve arithmetic (measured). */
+const longMessageBytes = 64 * 1024
 
 /** Encoding of the identity element: y = 1. */
 const neutral = Uint8Array.of(1, ...new Uint8Array(pointBytes - 1))
@@ -91,7 +94,8 @@ function verifyByGroup({ publicKey, message, signature }: SignedBytes): boolean 
 }
 
 function bySodium({ crypto_sign_verify_detached: verify }: Sodium): (key: Buffer) => Equation {
-  return (key) => (message, signature) => verify(signature, message, key)
+  return (key) => (message, signature) =>
+    message.length < longMessageBytes ? verify(signature, message, key) : bySsl(key)(message, signature)
 }
 
 function bySsl(bytes: Buffer): Equation {
@@ -120,7 +124,10 @@ export function sign({
 export function createSigner(seed: Uint8Array): Signer {
   const key = privateKeyOf(seed)
   const publicKey = publicHalfOf(key)
-  return { publicKey, sign: sodium ? signingBySodium(sodium, seed) : (message) => signatureOf(message, key) }
+  const signShort = sodium && signingBySodium(sodium, seed)
+  const sign: Signer['sign'] = (message) =>
+    signShort && message.length < longMessageBytes ? signShort(message) : signatureOf(message, key)
+  return { publicKey, sign }
 }
 
 function signingBySodium(library: Sodium, seed: Uint8Array): Signer['sign'] {

@@ -95,12 +95,13 @@ export class SignatureChecks {
     const key = `${kind}/${publicKey}/${latin1(signature)}/${this.#textOf(signed)}`
     if (good.has(key)) return undefined
 
-    const message = signingInput({ kind, genesisHash, bytes })
     if (this.#collecting !== undefined) {
+      const message = signingInput({ kind, genesisHash, bytes })
       this.#collecting.push({ key, signed: { publicKey, message, signature } })
       return undefined
     }
     this.#verifications += 1
+    const message = signingInput({ kind, genesisHash, bytes }, scratchOf)
     if (!crypto.verifySignature({ publicKey, message, signature }))
       return fault('bad-signature', `of ${kind}`)
     good.add(key)
@@ -111,6 +112,14 @@ export class SignatureChecks {
     if (digest !== undefined) return digest
     return bytes.length <= shortBytes ? latin1(bytes) : this.#options.crypto.sha256Hex(bytes)
   }
+}
+
+/** Reused for each signing input, which for a batch is a copy of the whole batch. Bounded by the size of a frame. */
+let scratch = new Uint8Array(0)
+
+function scratchOf(length: number): Uint8Array {
+  if (length > scratch.length) scratch = new Uint8Array(2 * length)
+  return scratch.subarray(0, length)
 }
 
 function latin1(bytes: Uint8Array): string {

@@ -3,10 +3,7 @@
 // two bytes (measured: half of all segments between validators).
 
 /** Bytes, or the library's list of them (`uint8arraylist`). */
-type Packet = Uint8Array | { readonly byteLength: number; subarray(): Uint8Array }
-
-/** Larger packets are written in pieces, because copying them would cost as much as it saves. */
-export const wholeBytesMax = 256 * 1024
+type Packet = Uint8Array | { subarray(): Uint8Array }
 
 /** Patches a stream to send each packet in one write.
  *  @param onPacket called for each packet. */
@@ -17,7 +14,7 @@ export function sendWholePackets<Stream extends { send(data: Packet): boolean }>
   const send = stream.send.bind(stream)
   stream.send = (data) => {
     onPacket()
-    return send(data instanceof Uint8Array || data.byteLength > wholeBytesMax ? data : data.subarray())
+    return send(data instanceof Uint8Array ? data : data.subarray())
   }
   return stream
 }

@@ -15,7 +15,7 @@ import type { Libp2pMetrics } from '../ports.ts'
 import { withStreams } from '../patches/encrypter.ts'
 import { Listening } from './listening.ts'
 import { quietYamux } from '../patches/muxer.ts'
-import { noiseCrypto } from '../patches/noise-crypto.ts'
+import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
 import { ignoreStreamProtocols } from '../patches/stream-protocols.ts'
 import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
@@ -120,7 +120,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     connectionEncrypters: [
       withStreams(noise({ crypto: noiseCrypto }), {
         raw: (stream) => sendWholePackets(stream, options.onPacket),
-        secured: readingQuietly,
+        secured: (stream) => decryptingJoined(readingQuietly(stream)),
       }),
     ],
     streamMuxers: [

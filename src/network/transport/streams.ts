@@ -63,7 +63,7 @@ async function* recordsOf(
 ): AsyncGenerator<Uint8Array> {
   const parser = new RecordParser(maxBytes)
   for await (const chunk of source) {
-    for (const bytes of buffersOf(chunk)) yield* parser.feed(bytes)
+    yield* parser.feed(chunk)
     if (parser.isTooLong) throw new RecordTooLong(maxBytes)
     onBytes?.(chunk.byteLength)
   }
@@ -77,24 +77,16 @@ function buffersOf(chunk: Chunk): Iterable<Uint8Array> {
 
 /** Sends a record without waiting; it is buffered if the other side is slow. Throws if the stream is closed. */
 export function sendRecord(stream: Stream, record: Uint8Array): void {
-  // By default the library rejects more than 4 MiB. The reader enforces the size limit instead.
-  stream.send(encode.single(record, { maxDataLength: Number.MAX_SAFE_INTEGER }))
+  sendRecords(stream, [record])
 }
 
 /** Like `sendRecord`, for several records in one write. */
-export function sendRecords(stream: Stream, records: readonly Uint8Array[]): void {
-  const [first] = records
-  if (first !== undefined && records.length === 1) {
-    sendRecord(stream, first)
-    return
-  }
-  stream.send(encodeRecords(records))
-}
-
-/** Encodes length-prefixed records, one after another. */
-function encodeRecords(records: readonly Uint8Array[]): Uint8Array {
-  const parts = records.flatMap((record) => [lengthPrefix(record.length), record])
-  return new Uint8Array(Buffer.concat(parts))
+export function sendRecords(stream: Stream, [first, ...others]: readonly Uint8Array[]): void {
+  if (first === undefined) return
+  // By default the library rejects more than 4 MiB. The reader enforces the size limit instead.
+  const list = encode.single(first, { maxDataLength: Number.MAX_SAFE_INTEGER })
+  for (const record of others) list.append(lengthPrefix(record.length), record)
+  stream.send(list)
 }
 
 /** A varint: seven bits per byte, least significant first. */
@@ -140,7 +132,7 @@ export function onRecords(
     handlers.onEnd(failure)
   }
   const onMessage = ({ data }: StreamMessageEvent) => {
-    for (const bytes of buffersOf(data)) for (const record of parser.feed(bytes)) handlers.onRecord(record)
+    for (const record of parser.feed(data)) handlers.onRecord(record)
     if (parser.isTooLong) end(new RecordTooLong(handlers.maxBytes))
   }
   stream.addEventListener('message', onMessage)
@@ -180,8 +172,18 @@ export class RecordParser {
 
   /** Consumes bytes and returns the records that they complete. A record contained entirely in these bytes is returned
    *  as a view. */
-  feed(bytes: Uint8Array): Uint8Array[] {
+  feed(chunk: Chunk): Uint8Array[] {
     const records: Uint8Array[] = []
+    let laterBytes = chunk.byteLength
+    for (const bytes of buffersOf(chunk)) {
+      laterBytes -= bytes.length
+      this.#feed(bytes, laterBytes, records)
+    }
+    return records
+  }
+
+  /** @param laterBytes how many bytes follow in the same chunk. */
+  #feed(bytes: Uint8Array, laterBytes: number, records: Uint8Array[]): void {
     for (let at = 0; at < bytes.length && !this.#isTooLong; ) {
       if (this.#length === undefined) {
         this.#length = this.#lengthAfter(bytes[at] ?? 0)
@@ -190,14 +192,13 @@ export class RecordParser {
       }
       const part = bytes.subarray(at, at + this.#length - this.#filledBytes)
       at += part.length
-      const record = this.#recordWith(part, this.#length)
+      const record = this.#recordWith(part, this.#length, laterBytes)
       if (record === undefined) continue
       records.push(record)
       this.#length = undefined
       this.#filledBytes = 0
       this.#buffer = new Uint8Array(0)
     }
-    return records
   }
 
   /** Adds one byte of a prefix, and returns the length when it is complete. */
@@ -218,11 +219,13 @@ export class RecordParser {
   }
 
   /** Adds a part of a record, and returns the record if it is complete. */
-  #recordWith(part: Uint8Array, length: number): Uint8Array | undefined {
+  #recordWith(part: Uint8Array, length: number, laterBytes: number): Uint8Array | undefined {
     if (part.length === length) return part
     const filledBytes = this.#filledBytes + part.length
     if (filledBytes > this.#buffer.length) {
-      const larger = new Uint8Array(Math.min(length, Math.max(bufferMinBytes, 2 * filledBytes)))
+      const larger = new Uint8Array(
+        Math.min(length, Math.max(bufferMinBytes, 2 * (filledBytes + laterBytes))),
+      )
       larger.set(this.#buffer.subarray(0, this.#filledBytes))
       this.#buffer = larger
     }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { describe, test } from 'node:test'
 import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js'
 import * as portable from '../../../src/crypto/index.ts'
@@ -167,6 +168,33 @@ for (const [half, crypto] of Object.entries({
 
 describe('native and portable Ed25519', () => {
   const signers = [0, 1, 2].map((fill) => portable.createSigner(new Uint8Array(32).fill(fill)))
+
+  test('agree on both sides of the length at which OpenSSL takes over, also for keys with a torsion part', () => {
+    const { Point, utils } = ed25519
+    const { scalar, point } = utils.getExtendedPublicKey(seed)
+    const verdicts = new Set<boolean>()
+    for (const length of [65_535, 65_536]) {
+      const long = new Uint8Array(length).fill(7)
+      assert.deepEqual(native.createSigner(seed).sign(long), portable.sign({ seed, message: long }))
+      for (const torsion of ED25519_TORSION_SUBGROUP) {
+        const key = point.add(Point.fromHex(torsion)).toBytes()
+        const nonce = Point.BASE.multiply(5n).toBytes()
+        const challenge = createHash('sha512').update(nonce).update(key).update(long).digest()
+        const s = Point.Fn.create(5n + BigInt(`0x${toHex(challenge.reverse())}`) * scalar)
+        const signature = Uint8Array.of(...nonce, ...Point.Fn.toBytes(s))
+        const signed = { publicKey: toHex(key) as PublicKey, message: long, signature }
+        const verdict = portable.verifySignature(signed)
+        assert.equal(native.verifySignature(signed), verdict, `${length} bytes, torsion ${torsion}`)
+        verdicts.add(verdict)
+      }
+      const offCurve = { publicKey: '02'.padEnd(64, '0') as PublicKey, message: long }
+      assert.equal(
+        native.verifySignature({ ...offCurve, signature: native.sign({ seed, message: long }) }),
+        false,
+      )
+    }
+    assert.equal(verdicts.size, 2)
+  })
 
   test('agree on signatures changed at random', () => {
     const anyMutation = fc.record({

@@ -115,4 +115,18 @@ export default [
     patch: { file: 'network/frames/batch-budget.ts', from: 'this.#validatorsBatchMs = this.#now()', to: '' },
     killedBy: 'untrusted peers add a fixed rate',
   },
+  {
+    name: 'frame-hash-omits-batch-length',
+    patch: { file: 'codec/frames.ts', from: '.raw(bytes.subarray(0, start))', to: '' },
+    killedBy: 'a batch frame that differs in any part from an accepted one is no duplicate',
+  },
+  {
+    name: 'batch-hashed-again',
+    patch: {
+      file: 'network/frames/admission.ts',
+      from: 'verifier.context, batchId)',
+      to: 'verifier.context)',
+    },
+    killedBy: 'a received batch is hashed twice',
+  },
 ] satisfies readonly Mutant[]

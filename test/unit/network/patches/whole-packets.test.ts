@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Socket } from 'node:net'
 import { mock, test } from 'node:test'
-import { sendWholePackets, wholeBytesMax } from '../../../../src/network/patches/whole-packets.ts'
+import { sendWholePackets } from '../../../../src/network/patches/whole-packets.ts'
 import { withTwoNodes } from '../two-nodes.ts'
 
 /** Like the library's list of bytes. */
@@ -10,10 +10,6 @@ class List {
 
   constructor(...pieces: Uint8Array[]) {
     this.pieces = pieces
-  }
-
-  get byteLength(): number {
-    return this.pieces.reduce((sum, { length }) => sum + length, 0)
   }
 
   subarray(): Uint8Array {
@@ -44,12 +40,11 @@ test('a packet of several pieces is sent as one, with the same bytes, and its an
   assert.deepEqual([...received()], [0, 3, 7, 8, 9, 0, 1, 5])
 })
 
-test('a single piece, and more than it pays to copy, are sent as they came', () => {
+test('a single piece is sent as it came, and many large ones in one write', () => {
   const { connection, sent } = aConnection()
   connection.send(Uint8Array.of(1, 2))
-  connection.send(new List(new Uint8Array(wholeBytesMax), new Uint8Array(1)))
-  connection.send(new List(new Uint8Array(wholeBytesMax - 1), new Uint8Array(1)))
-  assert.deepEqual(sent, [[2], [wholeBytesMax, 1], [wholeBytesMax]])
+  connection.send(new List(new Uint8Array(500_000), new Uint8Array(1)))
+  assert.deepEqual(sent, [[2], [500_001]])
 })
 
 test('between two nodes no length of a packet is written by itself', async () => {
