@@ -26,6 +26,8 @@ export interface OwnBatchesOptions {
 const releaseEveryMs = 500
 /** The commitments for the next block may be older than a batch, so only the block after it must include the batch. */
 const usualWaitBlocks = 2
+/** How long a coming block may hold releases back. A node that cannot fetch the block would otherwise never send one. */
+const longestWaitTicks = 20
 
 export class OwnBatches {
   readonly shares = new WaitingShares()
@@ -34,6 +36,7 @@ export class OwnBatches {
   /** Batches that had no pending predecessor at the last timer tick, with the final height at which each was first
    *  seen so, or last released. */
   #waitingSince: ReadonlyMap<BatchId, Height> = new Map()
+  #ticksSinceFinal = 0
   #nonce: number
   #cancelTimer: (() => void) | undefined
   #isStopped = false
@@ -78,6 +81,7 @@ export class OwnBatches {
   /** Call when a block is final and its batches have left the pool. */
   onFinal(): void {
     const { mempool } = this.#options
+    this.#ticksSinceFinal = 0
     this.shares.settle((id) => mempool.isPinned(id))
     for (const id of this.#withheld) {
       if (mempool.isWithheld(id)) continue
@@ -116,7 +120,9 @@ export class OwnBatches {
   #takeOverdue(): Batch[] {
     const { head, isBlockComing } = this.#options
     const { height } = head.state
-    const waitBlocks = isBlockComing() ? usualWaitBlocks : 0
+    this.#ticksSinceFinal += 1
+    const isBlockLate = this.#ticksSinceFinal % longestWaitTicks === 0
+    const waitBlocks = isBlockComing() && !isBlockLate ? usualWaitBlocks : 0
     const before = this.#waitingSince
     const isOverdue = ({ id }: Batch) => height - (before.get(id) ?? Infinity) >= waitBlocks
     const heads = this.#heads()

@@ -57,6 +57,24 @@ export default [
     killedBy: 'a batch is released once its predecessor has left',
   },
   {
+    name: 'no-release-while-blocks-come',
+    patch: {
+      file: 'replica/pool/own-batches.ts',
+      from: '? usualWaitBlocks : 0',
+      to: '? Infinity : 0',
+    },
+    killedBy: 'two blocks that pass a batch over do',
+  },
+  {
+    name: 'no-release-from-a-stuck-node',
+    patch: {
+      file: 'replica/pool/own-batches.ts',
+      from: 'isBlockComing() && !isBlockLate',
+      to: 'isBlockComing()',
+    },
+    killedBy: 'a node that never gets the coming block',
+  },
+  {
     name: 'gap-in-a-chain',
     patch: {
       file: 'mempool/mempool.ts',

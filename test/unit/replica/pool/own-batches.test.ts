@@ -157,13 +157,22 @@ describe('releases', () => {
     const counts = []
     for (const data of ['1', 'a', 'b', 'c', 'd']) {
       await node.finalize({ messages: [aMessage(data)] })
-      await node.clock.pass(10_000)
+      await node.clock.pass(9_000)
       counts.push(releasesOf(node).length)
     }
     assert.deepEqual(counts, [0, 0, 1, 1, 2])
     isComing = false
     await node.clock.pass(500)
     assert.equal(releasesOf(node).length, 3)
+  })
+
+  test('a node that never gets the coming block still sends a release every ten seconds', async () => {
+    const node = await aPoolNode({ isBlockComing: () => true })
+    await send(node, aMessage('1'))
+    const second = await send(node, aMessage('2'))
+    await node.finalize({ messages: [aMessage('1')] })
+    await node.clock.pass(25_000)
+    assert.deepEqual(releasesOf(node), [[second.id], [second.id]])
   })
 
   test('an expired batch in the middle of a chain does not release the next', async () => {
