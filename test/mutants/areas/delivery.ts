@@ -12,6 +12,24 @@ export default [
     killedBy: 'the chain halts instead of forking',
   },
   {
+    name: 'no-gossip-without-a-quorum',
+    patch: {
+      file: 'network/gossip/online-validators.ts',
+      from: ' && reachesQuorum()',
+      to: '',
+    },
+    killedBy: 'an offline validator needs no frames, unless',
+  },
+  {
+    name: 'online-by-heartbeats-alone',
+    patch: {
+      file: 'network/gossip/online-validators.ts',
+      from: ' || this.#isRelayed(validator)',
+      to: '',
+    },
+    killedBy: 'whose commitments come through a relay is online',
+  },
+  {
     name: 'batches-not-chained',
     patch: {
       file: 'replica/pool/pool-admission.ts',
