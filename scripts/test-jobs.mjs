@@ -8,9 +8,10 @@ import { currentNode, root } from './paths.mjs'
 import { Progress } from './progress.mjs'
 
 const reporter = new URL('./test-reporter.mjs', import.meta.url).href
+const preload = `--import=${new URL('./test-preload.mjs', import.meta.url)}`
 /** Node's flags for a test process. Tests allocate much and keep little, and no core is idle for GC threads. */
 export const testFlags = [
-  `--import=${new URL('./test-preload.mjs', import.meta.url)}`,
+  `--import=${new URL('./test-resolve.mjs', import.meta.url)}`,
   '--single-threaded-gc',
   '--min-semi-space-size=32',
   '--max-semi-space-size=64',
@@ -103,7 +104,13 @@ export class TestRun {
     this.#startedCount += 1
     const summaryFile = join(this.scratch, `summary-${this.#startedCount}.json`)
     // With `--test`, Node would start a second process for the file.
-    const testArgs = [...testFlags, `--test-timeout=${this.#timeoutMs}`, `--test-reporter=${reporter}`, file]
+    const testArgs = [
+      ...testFlags,
+      preload,
+      `--test-timeout=${this.#timeoutMs}`,
+      `--test-reporter=${reporter}`,
+      file,
+    ]
     const { problem, output, cpuSeconds } = await this.#spawn(name, args ?? testArgs, {
       summaryFile,
       isBackground,

@@ -5,7 +5,6 @@
 // belong to the file, not to the current suite or test. So does an uncaught error, of which node:test prints no stack.
 import { createHook } from 'node:async_hooks'
 import { isMainThread } from 'node:worker_threads'
-import './test-resolve.mjs'
 
 const untracked = createHook({ trackPromises: false })
 const flag = Object.getOwnPropertySymbols(untracked).find((symbol) => untracked[symbol] === true)

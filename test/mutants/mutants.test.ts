@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
+import { testFlags } from '../../scripts/test-jobs.mjs'
 import { isLong } from '../support/extent.ts'
 import { mutants, testFileOf } from './index.ts'
 import { patchedEnvironment } from './patch.ts'
@@ -15,7 +16,9 @@ interface Results {
 /** Runs the tests of a file whose titles contain one of `titles`. */
 function runTests(file: string, titles: readonly string[], environment: NodeJS.ProcessEnv = {}): Results {
   const patterns = titles.map((title) => `--test-name-pattern=${RegExp.escape(title)}`)
-  const { stdout, stderr } = spawnSync(process.execPath, ['--test-reporter=tap', ...patterns, file], {
+  // Without the runner's preload, because an assertion that fails in a callback must fail its test.
+  const args = [...testFlags, '--test-reporter=tap', ...patterns, file]
+  const { stdout, stderr } = spawnSync(process.execPath, args, {
     encoding: 'utf8',
     // Only against a hang. The runner gives this file a low priority, so a few seconds of CPU time can take minutes.
     timeout: 900_000,
