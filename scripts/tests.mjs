@@ -5,6 +5,7 @@ import { join, posix, sep } from 'node:path'
 import { root, toolPath } from './paths.mjs'
 import { inGroups } from './test-groups.mjs'
 import { TestRun } from './test-jobs.mjs'
+import { variesWithRun } from './test-variation.mjs'
 
 const minuteMs = 60_000
 const biome = toolPath('@biomejs', 'biome', 'bin', 'biome')
@@ -21,7 +22,7 @@ const checks = [
 const quickFolders = ['unit', 'protocol', 'simulation', 'e2e']
 const fullFolders = ['mutants', 'full']
 /** These take minutes each. They start first, so that no core is idle at the end of a run. */
-const longJobs = /^test\/(mutants\/|full\/(procedures\/|manual\.))/
+const longJobs = /^test\/(mutants\/|(full|soak)\/(procedures\/|manual\.)|soak\/(damage|hostile|simulation\/))/
 /** By the name of the npm script. */
 const tiers = {
   unit: { folders: ['unit', 'protocol'], isQuick: true },
@@ -42,7 +43,9 @@ export async function runTests(script, prefixes) {
     console.error(`"npm run ${script}" has no test file whose path starts with ${unknown}.`)
     return 2
   }
-  const chosen = files.filter((file) => wanted.length === 0 || wanted.some((each) => file.startsWith(each)))
+  const isInTier = (file) => !isLong || file.startsWith('test/soak/') || variesWithRun(file)
+  const isWanted = (file) => wanted.some((each) => file.startsWith(each))
+  const chosen = files.filter(wanted.length === 0 ? isInTier : isWanted)
 
   // Without the variable, test/support/seed.ts uses a fixed seed.
   const seed = process.env.TEST_SEED ?? (isLong ? String(randomInt(2 ** 31)) : undefined)

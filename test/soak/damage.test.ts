@@ -1,14 +1,20 @@
 // The table in docs/reliability.md, cell by cell, and crashes while a trie closes and while runs merge.
+// A soak run takes the quarter of the cells that its seed selects. For all: node --test test/soak/damage.test.ts
 // To run a part: node --test --test-name-pattern='index run' test/soak/damage.test.ts
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { crashes, survivesCrash } from '../support/damage/crashes.ts'
 import { documentedCells, Table, titleOf } from '../support/damage/table.ts'
+import { isLong } from '../support/extent.ts'
+import { Random } from '../support/random.ts'
+import { testSeed } from '../support/seed.ts'
 
 const table = new Table({ after })
+const all = documentedCells()
+const cells = isLong ? new Random(testSeed).shuffled(all).slice(0, Math.ceil(all.length / 4)) : all
 
 describe('damage', { concurrency: 3 }, () => {
-  for (const cell of documentedCells())
+  for (const cell of cells)
     it(titleOf(cell), async (t) => assert.equal(await table.run(t, cell), cell.outcome))
 })
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { variesWithRun } from '../../scripts/test-variation.mjs'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
 
@@ -63,4 +64,12 @@ test('an uncaught error or rejection fails its file, with its stack, although th
 test('a file that never exits is stopped, and fails', async (t) => {
   const { code, lastLine } = await runFiles(t, { hanging: 'setTimeout(() => {}, 60_000)' }, 250)
   assert.deepEqual([code, lastLine], [1, '0 passed, 1 failed, 0 skipped'])
+})
+
+test('a soak run repeats a test of the gate only if the seed or the extent reaches it', () => {
+  const files = ['full/crashes', 'full/joining', 'simulation/delivery', 'full/manual', 'full/package']
+  assert.deepEqual(
+    files.map((file) => variesWithRun(`test/${file}.test.ts`)),
+    [true, true, true, false, false],
+  )
 })

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { crashes, survivesCrash } from '../../support/damage/crashes.ts'
-import { isLong } from '../../support/extent.ts'
 import { documentedCells, Table, titleOf } from '../../support/damage/table.ts'
 
 const sample = [
@@ -16,7 +15,7 @@ const sample = [
 const table = new Table({ after })
 const cells = documentedCells()
 
-for (const title of isLong ? [] : sample)
+for (const title of sample)
   test(title, async (t) => {
     const cell = cells.find((each) => titleOf(each) === title) ?? assert.fail('no such cell')
     assert.equal(await table.run(t, cell), cell.outcome)

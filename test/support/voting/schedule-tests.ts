@@ -1,4 +1,4 @@
-// Registers a test of random schedules. `npm test` runs some of them, `npm run test:full` ten times as many.
+// Registers a test of random schedules. `npm test` runs some of them, `npm run test:long` ten times as many.
 // To repeat one schedule: SCHEDULE=17 node --test test/protocol/random-schedules.test.ts
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
