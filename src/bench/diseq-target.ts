@@ -88,8 +88,8 @@ export class DiseqTarget implements Target {
   /** Metrics summed over all nodes that report them. */
   async counters(): Promise<Record<string, number>> {
     const sums: Record<string, number> = {}
-    for (const pool of this.#pools) {
-      const reply = await pool.request('/metrics')
+    // Together, so that busy nodes do not lengthen a stage one after another.
+    for (const reply of await Promise.all(this.#pools.map((pool) => pool.request('/metrics')))) {
       if (reply.status !== 200) continue
       for (const line of reply.body.toString().split('\n')) {
         const [, name, value] = /^([a-z][a-z0-9_]*(?:\{[^}]*\})?) ([0-9.e+]+)$/.exec(line) ?? []

@@ -63,7 +63,7 @@ export function addBenchCommand(program: Command, context: Context): void {
   noteIdleOptions(command, context, { validators: ['network'], profile: ['network'] })
   command
     .addOption(new Option('--network <kind>', 'local: start validators on this machine').choices(['local']))
-    .option('--validators <n>', 'with --network local: number of validators', count(1, 16), defaultValidators)
+    .option('--validators <n>', 'with --network local: number of validators', count(1, 64), defaultValidators)
     .option('--node <url>', 'a node of the network to benchmark (repeatable)', addNode)
     .addOption(
       new Option('--rate <list>', 'messages/s, one stage per number; max: as fast as nodes accept them')
