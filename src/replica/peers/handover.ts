@@ -50,6 +50,7 @@ export class Handover {
   readonly #unanswered = new Map<PeerId, number>()
   #roundCount = 0
   #height = 0
+  #roundsAtHeight = 0
   #fullBlockMs = Number.NEGATIVE_INFINITY
   /** Whether some overdue batches did not fit in the last round. */
   #hasMore = false
@@ -109,12 +110,13 @@ export class Handover {
   }
 
   /** Whether the last round's height is still being decided although a quorum has committed. No offer can change its
-   *  block, and offers would only add to the load that is slowing it. */
+   *  block, and offers would only add to the load that is slowing it. One round per `longestWaitMs` still runs,
+   *  because this node may be the only one that cannot get the block. */
   #isHeightSlow(): boolean {
     const { core } = this.#options
-    const isSame = core.context.height === this.#height
+    this.#roundsAtHeight = core.context.height === this.#height ? this.#roundsAtHeight + 1 : 0
     this.#height = core.context.height
-    return isSame && hasQuorumCommitted(core)
+    return this.#roundsAtHeight % (longestWaitMs / roundMs) > 0 && hasQuorumCommitted(core)
   }
 
   /** Oldest first. */

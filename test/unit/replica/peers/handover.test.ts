@@ -66,15 +66,17 @@ test('an own batch goes to four of many validators twice, and then to all', asyn
   assert.deepEqual(peersOf(id).slice(8), [0, 1, 2, 3, 4, 5, 6, 7])
 })
 
-test('nothing is offered while a height to which a quorum has committed is being decided', async () => {
+test('a height to which a quorum has committed pauses offers, for up to ten seconds', async () => {
   const { core, hold, pass, offers } = aNode({ peers: [1], self: 0 })
   hold([aMessage('own')], true)
   core.commitments = new Map([0, 1, 2].map((validator) => [validator, {}]))
-  await pass(20_000)
+  await pass(9_500)
   assert.equal(offers.length, 0)
+  await pass(5_500)
+  assert.equal(offers.length, 1)
   core.context.height += 1
   await pass(500)
-  assert.equal(offers.length, 1)
+  assert.equal(offers.length, 2)
 })
 
 test('a follower offers the batch of another node to one validator at a time', async () => {
