@@ -7,6 +7,8 @@ import { type BiasPoint, leaderBias } from './scale/leader-bias.ts'
 import { measureNetwork, type NetworkFigures } from './scale/networks.ts'
 import { plotOf } from './scale/plot.ts'
 import { type ChoicePoint, quorumChoice } from './scale/quorum-choice.ts'
+import { sizingText } from './scale/sizing-text.ts'
+import { table } from './scale/table.ts'
 
 interface Figures {
   readonly networks: readonly NetworkFigures[]
@@ -150,11 +152,6 @@ function unmeasured(): string {
   return missing.length === 0 ? '' : `Not measured: ${missing.join(' and ')} validators down.\n\n`
 }
 
-function table(heads: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  const line = (cells: readonly (string | number)[]) => `| ${cells.join(' | ')} |`
-  return [line(heads), line(heads.map((_, at) => (at === 0 ? '---' : '---:'))), ...rows.map(line)].join('\n')
-}
-
 /** Other placements of the validators give other latencies, so more digits would mean nothing. */
 function roundedMs(ms: number): string {
   const step = ms < 200 ? 10 : 50
@@ -164,7 +161,9 @@ function roundedMs(ms: number): string {
 function text(): string {
   return `# Scalability and leader influence
 
-\`node bench/scale.ts\` generates this page by running real replicas on the [simulated network](reliability.md), with all of the simulator's checks enabled. The replicas run in virtual time, so the figures do not depend on the machine.
+\`node bench/scale.ts\` generates this page. Its first section is based on runs of real processes. The others run real replicas on the [simulated network](reliability.md), with all of the simulator's checks enabled, and in virtual time, so their figures do not depend on the machine.
+
+${sizingText()}
 
 ## Larger networks
 
@@ -242,7 +241,7 @@ ${table(
     gapMs,
     ...choiceValidators.flatMap((n) => {
       const point = choice.find((each) => each.validators === n && each.gapMs === gapMs)
-      return [point?.byChance ?? 0, point?.byChoice ?? 0].map((share) => `${(100 * share).toFixed(1)} %`)
+      return [point?.byChance ?? 0, point?.byChoice ?? 0].map((share) => `${(100 * share).toFixed(0)} %`)
     }),
   ]),
 )}
