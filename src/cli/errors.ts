@@ -58,7 +58,10 @@ export function explain(error: unknown): Explanation {
 /** Formats an error as one line: what went wrong and what to do. */
 export function lineOf(error: unknown): string {
   if (error instanceof Failure) return error.message
-  if (error instanceof ClientError) return `${error.message}${hintFor(error)}`
+  if (error instanceof ClientError) {
+    const hint = hintFor(error)
+    return hint === '' ? error.message : `${error.message.replace(/\.$/, '')}${hint}`
+  }
   const { code, syscall, path, message } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   // Match on the text, because libraries that listen on several addresses wrap the system error.
   const taken = /EADDRINUSE[^\n]*?(\S+:\d+)$/m.exec(message ?? '')
