@@ -22,8 +22,14 @@ function runTests(file: string, titles: readonly string[], environment: NodeJS.P
     encoding: 'utf8',
     // Only against a hang. The runner gives this file a low priority, so a few seconds of CPU time can take minutes.
     timeout: 900_000,
-    // With NODE_TEST_CONTEXT the child would report in the runner's binary format.
-    env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...environment },
+    // With NODE_TEST_CONTEXT the child would report in the runner's binary format. Mutants die by the gate's seed.
+    env: {
+      ...process.env,
+      NODE_TEST_CONTEXT: undefined,
+      TEST_SEED: undefined,
+      TEST_EXTENT: undefined,
+      ...environment,
+    },
   })
   const tests = [...stdout.matchAll(/^( *)(not )?ok \d+ - (.*)\n((?:\1 {2}.*\n)*)/gm)].map(
     ([, , failed, title = '', details = '']): Results['tests'][number] => {
@@ -44,12 +50,13 @@ for (const [file, group] of Map.groupBy(mutants, testFileOf)) {
       )
       assert.deepEqual([...new Set(tests.map(({ outcome }) => outcome))], ['passed'], output)
     })
-  for (const { name, patch, killedBy } of group)
-    test(`${name} is killed by "${killedBy}"`, () => {
-      const mutated = runTests(file, [killedBy], patchedEnvironment(patch))
-      assert.ok(
-        mutated.tests.some(({ outcome }) => outcome === 'assertion'),
-        `no assertion failed:\n${mutated.output}`,
-      )
-    })
+  else
+    for (const { name, patch, killedBy } of group)
+      test(`${name} is killed by "${killedBy}"`, () => {
+        const mutated = runTests(file, [killedBy], patchedEnvironment(patch))
+        assert.ok(
+          mutated.tests.some(({ outcome }) => outcome === 'assertion'),
+          `no assertion failed:\n${mutated.output}`,
+        )
+      })
 }

@@ -19,6 +19,7 @@ const slow = [
   'listed-batch-dropped',
   'incoming-alone-are-alive',
   'set-of-a-notarized-block',
+  'strong-finalize-without-end',
 ]
 
 for (const [name, search] of Object.entries(searches).filter(([name]) => !(isLong && slow.includes(name))))
