@@ -18,9 +18,10 @@ import { join } from 'node:path'
 import { checkHome } from '../../../src/check/check.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
+import { liveFilesOf, repairLog } from '../../../src/storage/leveldb/log.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
 import type { NodeProcess } from '../node-process.ts'
-import { defer, tempDir, type TestScope } from '../scope.ts'
+import { defer, type TestScope, tempDir } from '../scope.ts'
 import { waitFor } from '../wait.ts'
 import {
   ask,
@@ -129,6 +130,16 @@ export const files = {
   'pruning node: index run': { chain: 'pruned', name: /values.7001/, ...entry },
 } satisfies Record<string, Target>
 
+/** If a read is under way when a compaction ends, LevelDB keeps the old tables until the next one, but never opens them. */
+function isObsoleteTable(database: string, name: string): boolean {
+  if (!name.endsWith('.ldb')) return false
+  const read = (file: string) => readFileSync(join(database, file))
+  const steps = repairLog(read(read('CURRENT').toString().trim()))
+  let step = steps.next()
+  while (!step.done) step = steps.next()
+  return !liveFilesOf(step.value).tables.has(Number.parseInt(name, 10))
+}
+
 function inflict(
   { file, damage }: Cell,
   { home, round, badDisk }: { home: string; round: string; badDisk: string },
@@ -138,7 +149,7 @@ function inflict(
   const place = (damage === 'bit in a key' ? target.key : target.value) ?? assert.fail('it has no keys')
   const offsetIn = (path: string) => place(readFileSync(path), round)
   const paths = readdirSync(database, { recursive: true, encoding: 'utf8' })
-    .filter((name) => target.name.test(name))
+    .filter((name) => target.name.test(name) && !isObsoleteTable(database, name))
     .map((name) => join(database, name))
   const path = paths.sort().find((each) => offsetIn(each) >= 0) ?? assert.fail(`no ${file} has the place`)
   const offset = offsetIn(path)
