@@ -57,8 +57,9 @@ test('a replica in SQLite has every message once, although it is killed while no
 
   const firstHeight = async () => (await new Client({ nodes: [pruning[0].url] }).status()).firstHeight ?? 1
   for (let round = 0; round < (isLong ? 30 : 4); round++) {
-    // The writer and the replica prefer the first node.
-    const victim = round < 2 ? network.node(0) : random.pick(network.nodes)
+    // The writer and the replica prefer the first node. The archive node stays up, because the replica falls behind
+    // pruning and would have to wait for it.
+    const victim = round < 2 ? network.node(0) : random.pick(pruning)
     const fault = ['freeze', 'restart', 'none'][round % 3]
     await write()
     if (fault === 'freeze') process.kill(victim.pid, 'SIGSTOP')
@@ -69,8 +70,7 @@ test('a replica in SQLite has every message once, although it is killed while no
     replica.process.stdout.on('data', () => {
       if (replica.out.split('\n').length > lineCount) replica.process.kill('SIGKILL')
     })
-    do await write()
-    while (replica.isRunning)
+    await waitFor('the replica is killed', async () => (await write()) && !replica.isRunning)
     assert.equal(await replica.ended, 'SIGKILL', replica.output)
     if (fault === 'freeze') process.kill(victim.pid, 'SIGCONT')
     if (fault === 'restart') await start(victim)
