@@ -23,6 +23,8 @@ const quickFolders = ['unit', 'protocol', 'simulation', 'e2e']
 const fullFolders = ['mutants', 'full']
 /** These take minutes each. They start first, so that no core is idle at the end of a run. */
 const longJobs = /^test\/(mutants\/|(full|soak)\/(procedures\/|manual\.)|soak\/(damage|hostile|simulation\/))/
+/** This one runs 300 peers on one thread, which needs a core to itself. It runs last, alone. */
+const exclusiveJobs = /^test\/soak\/many-followers\./
 /** By the name of the npm script. */
 const tiers = {
   unit: { folders: ['unit', 'protocol'], isQuick: true },
@@ -60,7 +62,7 @@ export async function runTests(script, prefixes) {
   const jobOf = (file) => ({ name: file, file })
   const isUnit = (file) => file.startsWith('test/unit/')
   await run.runLanes({
-    networks: chosen.filter((file) => !cpuBound.test(file)).map(jobOf),
+    networks: chosen.filter((file) => !cpuBound.test(file) && !exclusiveJobs.test(file)).map(jobOf),
     cpu: [
       ...(wanted.length === 0 ? checks : []),
       ...chosen.filter((file) => cpuBound.test(file) && !isUnit(file)).map(jobOf),
@@ -70,6 +72,7 @@ export async function runTests(script, prefixes) {
     networksAtOnce: 2,
     isCpuInBackground: !isQuick,
   })
+  for (const file of chosen.filter((each) => exclusiveJobs.test(each))) await run.runAlone(jobOf(file))
   return run.finish({
     afterFailure: seed === undefined ? undefined : `To repeat the run, set TEST_SEED=${seed}`,
   })
