@@ -4,7 +4,7 @@
 // state sync and both kinds of repair all ask this file which block belongs at a height.
 import { decodeHeader, maxRequestedBlocks, maxRequestedHeaders, rulesOfSet } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
-import type { BlockId, Checkpoint, Genesis, Height, PeerId } from '../../types/index.ts'
+import type { BlockId, Checkpoint, Genesis, Header, Height, PeerId } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
 import { askForBlock, OtherHistory, WrongAnswer } from '../peers/asking.ts'
@@ -85,6 +85,15 @@ export class Anchor {
     return this.#walks.run(() => this.#walkTo(height))
   }
 
+  /** The anchor's own header, from a peer. @throws SourceEnded */
+  fetchHeader(): Promise<Header> {
+    const [anchor] = this.#known
+    return this.#options.source.ask(`the header of block ${anchor.height}`, async (peer) => {
+      const [bytes] = (await this.#headersFrom(peer, anchor.height, 1)) ?? []
+      return bytes && (await this.#linkedHeader(peer, bytes, anchor))
+    })
+  }
+
   get #lowest(): KnownId {
     return this.#known.at(-1) ?? this.#known[0]
   }
@@ -128,16 +137,19 @@ export class Anchor {
       if (headers === undefined) return undefined
       const ancestors: KnownId[] = []
       for (const bytes of headers) {
-        const { height, blockId } = ancestors.at(-1) ?? top
-        const header = (sha256Hex(bytes) as string) === blockId ? decodeHeader(bytes) : undefined
-        if (header?.ok !== true || header.value.height !== height) {
-          await this.#requireSoundCheckpoint(peer, height)
-          throw new WrongAnswer(`its block ${height} is not the one that this node trusts`)
-        }
-        ancestors.push({ height: height - 1, blockId: header.value.previousBlockId })
+        const { height, previousBlockId } = await this.#linkedHeader(peer, bytes, ancestors.at(-1) ?? top)
+        ancestors.push({ height: height - 1, blockId: previousBlockId })
       }
       return ancestors
     })
+  }
+
+  /** Decodes the header of a block whose id is known. @throws WrongAnswer */
+  async #linkedHeader(peer: PeerId, bytes: Uint8Array, { height, blockId }: KnownId): Promise<Header> {
+    const header = (sha256Hex(bytes) as string) === blockId ? decodeHeader(bytes) : undefined
+    if (header?.ok === true && header.value.height === height) return header.value
+    await this.#requireSoundCheckpoint(peer, height)
+    throw new WrongAnswer(`its block ${height} is not the one that this node trusts`)
   }
 
   /** As many headers as one request allows, in descending order; undefined if the peer lacks any of them. */

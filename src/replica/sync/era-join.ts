@@ -40,7 +40,7 @@ import type { Clock, Log, Transport, Verifier } from '../ports.ts'
 import { OtherHistory, requireWhole, WrongAnswer } from '../peers/asking.ts'
 import { Anchor } from './anchor.ts'
 import { nextTerms, type OwnChain, type Term } from './own-chain.ts'
-import { PeerSource, SourceEnded } from './peer-source.ts'
+import { PeerSource, SourceEnded, unlessEnded } from './peer-source.ts'
 import { otherValidators, readLink } from '../peers/set-links.ts'
 
 export interface EraJoinOptions {
@@ -90,19 +90,18 @@ export class EraJoin {
    *  @returns height of the last block before the era.
    *  @throws SourceEnded if stopped, or if no peer has the blocks any more; OtherHistory; StorageError. */
   async run(store: KeyValueStore): Promise<Height> {
-    const { genesis, checkpoint, own, bestHeight, log, partMessages } = this.#options
+    const { genesis, bestHeight, log, partMessages } = this.#options
     // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
-    if (checkpoint?.height === this.#anchor.height && checkpoint.height > (own?.tip.height ?? 0))
-      this.#terms = [{ from: checkpoint.from, to: checkpoint.height + 1, hash: checkpoint.set.hash }]
-    else if (own !== undefined) this.#terms = await nextTerms(own)
+    this.#terms = await this.#anchorTerms(best)
     const ownSets = await this.#ownSets()
     this.#sets = [...ownSets]
     await this.#learnSets(ownSets, () => this.#agrees())
-    const start = eraStart(this.#newest.set, best + 1)
+    const plan = this.#newest.set
+    const start = eraStart(plan, best + 1)
     if (start === undefined) throw new SourceEnded('the chain has no era yet')
     const baseId = await this.#baseId(start - 1)
-    const kept = keptFrom(this.#newest.set, start)
+    const kept = keptFrom(plan, start)
     log.info(
       { height: start - 1, ids: kept.ids },
       'state sync: joining at the latest era; fetching earlier message ids to prevent duplicates',
@@ -113,6 +112,9 @@ export class EraJoin {
     })
     await this.#learnIds(target, { from: start - 1, id: baseId, to: kept.ids })
     if (!this.#agrees(target)) await this.#learnSets(ownSets, () => this.#agrees(target))
+    const { eraBlocks, firstEra } = this.#setAt(start)
+    if (eraBlocks !== plan.eraBlocks || firstEra !== plan.firstEra)
+      throw new SourceEnded('a forged validator set named other eras than the chain has')
     const base = await this.#learnBlocks(target, { from: kept.whole, to: start - 1 })
     await target.complete({
       base: { height: start - 1, blockId: baseId },
@@ -144,6 +146,23 @@ export class EraJoin {
   #isDueAt(height: Height): (message: Message) => boolean {
     const set = this.#setAt(height)
     return (message) => isInItsTime(set, message, height)
+  }
+
+  /** A block above the anchor is accepted by its signatures, so joining there needs the set that the anchor itself
+   *  names. A damaged database may have lost that header, and the validators of an earlier one may have left since. */
+  async #anchorTerms(best: Height): Promise<Term[]> {
+    const { checkpoint, own } = this.#options
+    const { height } = this.#anchor
+    if (checkpoint !== undefined && checkpoint.height > (own?.tip.height ?? 0))
+      return [{ from: checkpoint.from, to: height + 1, hash: checkpoint.set.hash }]
+    const terms = own === undefined ? [] : await nextTerms(own)
+    if (height === 0 || best <= height || terms[0]?.from === height + 1) return terms
+    const header = await unlessEnded(this.#anchor.fetchHeader())
+    if (header === undefined)
+      throw new SourceEnded(
+        `the header of this node's last block, ${height}, is damaged, and no peer has it; connect to a peer that keeps all blocks, or set a later checkpoint`,
+      )
+    return [...terms, { from: height + 1, to: height + 1, hash: header.nextValidatorsHash }]
   }
 
   /** The sets that the node's own blocks prove, as far as their links are readable. */

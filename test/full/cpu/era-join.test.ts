@@ -44,13 +44,13 @@ async function aChain(height: number, store = new MemoryStore()): Promise<ChainB
   return chain
 }
 
-type RepliesTo = Record<'sets' | 'ids' | 'blocks', (peer: PeerId, request: never) => never>
+type RepliesTo = Record<'sets' | 'headers' | 'ids' | 'blocks', (peer: PeerId, request: never) => never>
 
 /** Joins from the chain's store. @param bend changes what the peer sends. */
 async function joined(
   chain: ChainBuilder,
   bend: (all: RepliesTo) => object = () => ({}),
-  checkpoint?: Checkpoint,
+  anchor: { checkpoint?: Checkpoint; own?: object } = {},
 ) {
   const { genesis } = chain
   const faults: string[] = []
@@ -58,6 +58,7 @@ async function joined(
   const all = {
     sets: (peer, after) => transport.ask(peer, 'sets', after),
     ids: (peer, request) => transport.ask(peer, 'ids', request),
+    headers: (peer, request) => transport.ask(peer, 'headers', request),
     blocks: (peer, request) => transport.ask(peer, 'blocks', request),
   } satisfies RepliesTo
   const bent = bend(all)
@@ -75,7 +76,7 @@ async function joined(
     },
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     roundsMax: 2,
-    checkpoint,
+    ...anchor,
   })
   const disk = new MemoryStore()
   const base = await join.run(disk).catch((error: unknown) => {
@@ -83,6 +84,32 @@ async function joined(
     throw error
   })
   return { disk, base, faults }
+}
+
+const create = () => ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
+
+async function growTo(chain: ChainBuilder, height: number): Promise<void> {
+  while (chain.state.height < height) await chain.addBlock({ messages: [] })
+}
+
+/** A first peer that offers the links of another chain. */
+function withLinksOf(forged: ChainBuilder) {
+  const forger = withDisk(forged.store, { onFault: assert.fail })
+  return (all: RepliesTo) => ({
+    peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
+    sets: (peer, after) => (peer === 'forger' ? forger.ask(peer, 'sets', after) : all.sets(peer, after)),
+  })
+}
+
+/** A damaged database of which only the id of its last block is left. */
+function onlyTipOf({ state: { height, blockId } }: ChainBuilder) {
+  return {
+    tip: { height, blockId },
+    recordedIdAt: (at: number) => (at === height ? blockId : undefined),
+    readHeader: async () => undefined,
+    readSets: async () => [],
+    readSetLinks: async () => [],
+  }
 }
 
 test('it has the state of everybody else after the last block before the era, and follows from there', async () => {
@@ -185,10 +212,6 @@ test('nothing that a peer makes up is taken', async () => {
 })
 
 test('a history whose validator sets stop short of the checkpoint is rejected, and does not hide the real one', async () => {
-  const create = () => ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
-  const growTo = async (chain: ChainBuilder, height: number) => {
-    while (chain.state.height < height) await chain.addBlock({ messages: [] })
-  }
   const real = await create()
   await growTo(real, 5)
   await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
@@ -203,14 +226,9 @@ test('a history whose validator sets stop short of the checkpoint is rejected, a
     await forged.addBlock({ messages: hasChange ? [powerChange(forged, [1, 2, 1, 1])] : [] })
     await growTo(forged, 2 * eraBlocks)
     assert.equal((await joined(forged)).base, 2 * eraBlocks)
-    assert.equal((await joined(forged, undefined, checkpoint)).base, undefined)
+    assert.equal((await joined(forged, undefined, { checkpoint })).base, undefined)
 
-    const forger = withDisk(forged.store, { onFault: assert.fail })
-    const withForger = (all: RepliesTo) => ({
-      peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
-      sets: (peer, after) => (peer === 'forger' ? forger.ask(peer, 'sets', after) : all.sets(peer, after)),
-    })
-    const { base, faults } = await joined(real, withForger, checkpoint)
+    const { base, faults } = await joined(real, withLinksOf(forged), { checkpoint })
     assert.deepEqual([base, faults], [2 * eraBlocks, []])
   }
 })
@@ -227,14 +245,41 @@ test('a forged link to the real set does not replace the block of the checkpoint
   assert.equal(forged.state.set.hash, real.state.set.hash)
   const checkpoint = { height: 3, blockId: real.state.blockId, from: 4, set: real.state.set }
   while (real.state.height < 2 * eraBlocks) await real.addBlock({ messages: [] })
-  const forger = withDisk(forged.store, { onFault: assert.fail })
-  const withForger = (all: RepliesTo) => ({
-    peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
-    sets: (peer, after) => (peer === 'forger' ? forger.ask(peer, 'sets', after) : all.sets(peer, after)),
-  })
-  const { disk } = await joined(real, withForger, checkpoint)
+  const { disk } = await joined(real, withLinksOf(forged), { checkpoint })
   const store = await ChainStore.open({ store: disk, genesis: real.genesis })
   assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+})
+
+test('a node that has lost the header of its last block fetches it before it accepts a later block', async () => {
+  const [real, forged] = [await create(), await create()]
+  await growTo(real, 1)
+  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
+  await growTo(real, 10)
+  const own = onlyTipOf(real)
+  // State sync fetches no block as old as that one.
+  for (const chain of [real, forged]) await growTo(chain, 2 * eraBlocks)
+
+  assert.equal((await joined(forged, undefined, { own })).base, undefined)
+  const fromReal = withDisk(real.store, { onFault: assert.fail })
+  const withHeader = () => ({ headers: (peer, request) => fromReal.ask(peer, 'headers', request) })
+  assert.equal((await joined(forged, withHeader, { own })).base, undefined)
+  assert.equal((await joined(real, () => ({ headers: async () => [] }), { own })).base, undefined)
+  const { base, faults } = await joined(real, withLinksOf(forged), { own })
+  assert.deepEqual([base, faults], [2 * eraBlocks, []])
+})
+
+test('a forged link does not make a node join at a block that ends no era', async () => {
+  const withEras = async (eraBlocks: number) => {
+    const chain = await ChainBuilder.create()
+    await growTo(chain, 1)
+    await chain.addBlock({ messages: [powerChange(chain, [2, 1, 1, 1], { protocol: 2, eraBlocks })] })
+    await growTo(chain, 100)
+    return chain
+  }
+  const [real, forged] = [await withEras(eraBlocks), await withEras(eraBlocks - 10)]
+  const own = onlyTipOf(real)
+  assert.equal((await joined(real, withLinksOf(forged), { own })).base, undefined)
+  assert.equal((await joined(real, undefined, { own })).base, firstEra - 1)
 })
 
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {

@@ -32,6 +32,11 @@ export default [
     killedBy: nodes,
   },
   {
+    name: 'state-sync-trusts-earlier-header',
+    patch: { file: eraJoin, from: 'if (height === 0 || best <= height ||', to: 'if (true ||' },
+    killedBy: 'a node that has lost the header of its last block fetches it',
+  },
+  {
     name: 'untied-block-attested',
     patch: { file: 'replica/attesting/signatures.ts', from: ' || !anchor.isTied', to: '' },
     killedBy: nodes,
