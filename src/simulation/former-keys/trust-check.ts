@@ -31,6 +31,8 @@ export class TrustCheck {
   readonly #options: TrustCheckOptions
   /** Heights of the real links that it has had and that no damage has destroyed, from genesis on. */
   #realLinks: Height[] = []
+  #hasLostHeader = false
+  #startedProtected = false
 
   constructor(options: TrustCheckOptions) {
     this.#options = options
@@ -45,6 +47,16 @@ export class TrustCheck {
   /** Whether the node has no reason to stop or to blame an honest peer. */
   get isSound(): boolean {
     return this.isProtected && !this.isFooled
+  }
+
+  /** Whether the node may be unable to catch up from peers that have pruned its next block. Only the headers after its
+   *  forged blocks can show a fooled node that they do not lead to its checkpoint. Without its anchor's header, a node
+   *  cannot tell who may sign later blocks. And links that it accepted while unprotected stay until it restarts. */
+  get needsNextBlock(): boolean {
+    const isOwnAnchor = this.own >= (this.#options.node.history.checkpoint?.height ?? 0)
+    return (
+      this.isFooled || (this.isRebuilding && this.#hasLostHeader && isOwnAnchor) || !this.#startedProtected
+    )
   }
 
   /** Call when the node treats a block as final. @returns whether the block is real. */
@@ -65,12 +77,13 @@ export class TrustCheck {
 
   /** Call when its database is set aside for a rebuild. @param readable the entries that are left of it. */
   onDamaged(readable: ReadonlyMap<string, Uint8Array>): void {
-    const isLost = (height: Height) =>
-      (['validatorSet', 'setLink'] as const).some(
-        (kind) => !readable.has(Buffer.from(heightKey(kind, height + 1)).toString('latin1')),
-      )
-    const firstLost = this.#realLinks.findIndex(isLost)
+    const isLost = (...key: Parameters<typeof heightKey>) =>
+      !readable.has(Buffer.from(heightKey(...key)).toString('latin1'))
+    const firstLost = this.#realLinks.findIndex(
+      (height) => isLost('validatorSet', height + 1) || isLost('setLink', height + 1),
+    )
     if (firstLost >= 0) this.#realLinks.length = firstLost
+    this.#hasLostHeader = this.own > 0 && isLost('header', this.own)
     this.isRebuilding = true
   }
 
@@ -81,6 +94,7 @@ export class TrustCheck {
     if (this.isSound && height < this.own && !this.isRebuilding)
       violate(`has lost the blocks after ${height}`)
     if (node.replica.anchor.isTied || !this.isFooled) this.onTip('starts with', height, blockId)
+    this.#startedProtected = this.isProtected
   }
 
   /** Reads everything that the node serves. @param repairsFrom from this height on, an honest peer has every block. */

@@ -73,7 +73,8 @@ export class Victim {
         this.#check.onBlock('attests', node.store?.heightOfBlock(toHex(id) as BlockId) ?? 0, toHex(id))
       return new Uint8Array(65)
     }
-    node.attestingKey = { address: new Uint8Array(20), card: new Uint8Array(64), sign }
+    const address = new Uint8Array(20).fill(1)
+    node.attestingKey = { address, card: node.signAnything('ethereum-address', address), sign }
     node.history.keepsEras = random.chance(0.7)
     node.clockOffsetMs = (servers.archive.replica?.head.state.time ?? 0) - common.genesis.time
     const forks = forged.map(({ forkHeight }) => forkHeight)
@@ -140,8 +141,7 @@ export class Victim {
       this.#hasFailed || !node.isUp || node.replica?.head.state.blockId === real.tip.blockId
     await this.#gossip(3_000, isOver)
     const firstHeight = this.#honest.node.store?.firstHeight ?? 1
-    // Only the headers after its forged blocks can show a fooled node that they do not lead to its checkpoint.
-    if (!this.#check.isProtected || (this.#check.isFooled && firstHeight > this.#height + 1)) return
+    if (!this.#check.isProtected || (this.#check.needsNextBlock && firstHeight > this.#height + 1)) return
     await this.#gossip(catchUpMs, isOver)
     if (!isOver()) this.#violate(`stays at block ${this.#height} beside an honest peer`)
     await this.#gossip(stage.noise.pick([0, 1_000]))
