@@ -18,7 +18,7 @@ import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
 import type { Anchor } from './sync/anchor.ts'
 import { oldBlocksSource } from './sync/old-blocks.ts'
-import { lastSet, type OwnChain, ownChain, requireCheckpoint } from './sync/own-chain.ts'
+import { trustLastSet, type OwnChain, ownChain, requireCheckpoint } from './sync/own-chain.ts'
 import { unlessEnded } from './sync/peer-source.ts'
 import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
@@ -44,9 +44,7 @@ export class Replica {
     const { store, sets, checkpoint, oldBlocks, trieSettings, log, openTrie = openStateTrie } = options
     const own = ownChain(store, oldBlocks)
     if (checkpoint !== undefined) await requireCheckpoint(store, checkpoint, oldBlocks)
-    // Otherwise a node that rebuilds its database would follow links from validators that it has seen leave.
-    const salvaged = own === store ? undefined : await lastSet(own)
-    if (salvaged !== undefined) sets.trust(salvaged)
+    if (own !== store) await trustLastSet(sets, own)
     const trie = await openTrie({ store, ...trieSettings }, () =>
       log.warn({}, 'trie pages are missing; rebuilding the trie from all blocks, which may take a while'),
     )

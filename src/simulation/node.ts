@@ -2,7 +2,7 @@
 // any point and restart from its disk.
 import { protocolNumber } from '../codec/index.ts'
 import type { RequestName } from '../codec/index.ts'
-import { signingInput } from '../crypto/native/index.ts'
+import { type SigningKind, signingInput } from '../crypto/native/index.ts'
 import type { AnySigning, Replica, Submission } from '../replica/index.ts'
 import { type ChainStore, readSigningNumber, SigningRecord, StorageError } from '../storage/index.ts'
 import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
@@ -216,7 +216,7 @@ export class SimulatedNode implements Machine {
   }
 
   /** Signs anything with the voting key, for Byzantine behaviors. */
-  signAnything(kind: SignedKind, bytes: Uint8Array): Uint8Array {
+  signAnything(kind: SigningKind, bytes: Uint8Array): Uint8Array {
     const { common, identity } = this.#options
     return common.schemes
       .secretsOf(identity, 'voting')

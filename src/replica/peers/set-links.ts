@@ -10,7 +10,7 @@ import {
 } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import { mark } from '../../util/marks.ts'
-import type { Certificate, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
+import type { Certificate, Hash, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted, type Verifier } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import { askPeer, WrongAnswer } from './asking.ts'
@@ -19,7 +19,7 @@ export interface SetLinksOptions {
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy'>
   readonly sets: ValidatorSets
-  readonly head: { readonly state: { readonly height: Height } }
+  readonly head: { readonly state: { readonly height: Height; readonly set: Pick<ValidatorSet, 'hash'> } }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>
   readonly log: Log
@@ -40,7 +40,7 @@ export class SetLinks {
   /** Finalization of the newest link. This node signs nothing at that height (S9). If the peers that finalized the
    *  block are gone, the remaining validators might not reach a quorum without this node's vote, so it sends them this
    *  certificate instead. */
-  #finalization: Certificate | undefined
+  #finalization: { readonly certificate: Certificate; readonly setHash: Hash } | undefined
   /** The first retained block of each peer that was asked. */
   readonly #firstBlocks = new Map<PeerId, Height>()
   #hasWarned = false
@@ -70,14 +70,17 @@ export class SetLinks {
   /** Passes a held finalization to the core if its height has begun. */
   offerFinalization(): void {
     const { head, inputs } = this.#options
-    const certificate = this.#finalization
-    if (certificate?.height !== head.state.height + 1) return
+    const held = this.#finalization
+    if (held?.certificate.height !== head.state.height + 1) return
     this.#finalization = undefined
-    inputs.add({ kind: 'certificate', certificate: trusted(certificate) })
+    // Former validators may have forged the link. Only the set that the node's own blocks name can finalize (R2).
+    if (held.setHash === head.state.set.hash)
+      inputs.add({ kind: 'certificate', certificate: trusted(held.certificate) })
   }
 
   async #ask(peer: PeerId): Promise<void> {
     const { transport, sets } = this.#options
+    sets.dropUntied()
     for (let isMore = true; isMore; ) {
       const after = sets.newestFrom - 1
       const { firstBlock, links } = await transport.ask(peer, 'sets', after)
@@ -118,9 +121,9 @@ export class SetLinks {
       if (typeof read === 'string') return read
       const verified = verifier.verifyCertificateBy(read.finalization, newest)
       if (!verified.ok) return verified.detail
+      if (!sets.prove(read.from, read.set, read.time)) return undefined
       mark('a node that was behind learned of later validators by their proofs')
-      sets.prove(read.from, read.set, read.time)
-      this.#finalization = read.finalization
+      this.#finalization = { certificate: read.finalization, setHash: newest.set.hash }
       log.info({ from: read.from, number: read.set.number }, 'learned of a later validator set')
     }
     return undefined

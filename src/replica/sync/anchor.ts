@@ -17,6 +17,8 @@ export interface AnchorOptions {
   readonly checkpoint?: Checkpoint | undefined
   /** The blocks that this node has verified. Defaults to none. */
   readonly own?: Pick<OwnChain, 'tip' | 'recordedIdAt'> | undefined
+  /** The database that the node serves. During a rebuild, it ends before `own`. */
+  readonly store?: Pick<OwnChain, 'tip'>
   readonly transport: Pick<Transport<'headers' | 'blocks'>, 'ask'>
   readonly verifier: Pick<Verifier, 'verifyFinalBlock'>
   readonly source: Pick<PeerSource, 'ask'>
@@ -42,13 +44,17 @@ export class Anchor {
   readonly #walks = new SerialQueue()
 
   constructor(options: AnchorOptions) {
-    const { genesis, checkpoint, own } = options
+    const { genesis, checkpoint, own, store } = options
     this.#options = options
     this.#ownTip = own?.tip ?? { height: 0, blockId: genesis.hash as string as BlockId }
     const isAhead = checkpoint !== undefined && checkpoint.height > this.#ownTip.height
     this.#known = [isAhead ? checkpoint : this.#ownTip]
-    this.#isTied = !isAhead || this.#ownTip.height === 0
     this.#earlier = isAhead ? undefined : checkpoint
+    const served = store?.tip.height ?? 0
+    // `requireCheckpoint` has compared the block if its id is left.
+    const isLost = ({ height }: Checkpoint) => served < height && own?.recordedIdAt(height) === undefined
+    const isUncompared = served > 0 && this.#earlier !== undefined && isLost(this.#earlier)
+    this.#isTied = isAhead ? this.#ownTip.height === 0 : !isUncompared
   }
 
   get height(): Height {
@@ -69,12 +75,6 @@ export class Anchor {
   async admits(height: Height, id: BlockId): Promise<boolean> {
     if (height === this.height && id === this.#options.checkpoint?.blockId)
       mark('a node reached the block of its checkpoint')
-    const earlier = this.#earlier
-    if (earlier !== undefined && height <= earlier.height) {
-      const own = await this.idAt(earlier.height)
-      if (own !== earlier.blockId) throw new OtherHistory(earlier, `the local chain has ${own}`)
-      this.#earlier = undefined
-    }
     return height > this.height || (await this.idAt(height)) === id
   }
 
@@ -82,7 +82,16 @@ export class Anchor {
    *  @throws SourceEnded; OtherHistory if the node's own blocks, or the checkpoint's validators, contradict the
    *  checkpoint. */
   idAt(height: Height): Promise<BlockId> {
-    return this.#walks.run(() => this.#walkTo(height))
+    return this.#walks.run(async () => {
+      const earlier = this.#earlier
+      if (earlier !== undefined && height <= earlier.height) {
+        const own = await this.#walkTo(earlier.height)
+        if (own !== earlier.blockId) throw new OtherHistory(earlier, `the local chain has ${own}`)
+        this.#earlier = undefined
+        this.#isTied = true
+      }
+      return this.#walkTo(height)
+    })
   }
 
   /** The anchor's own header, from a peer. @throws SourceEnded */

@@ -3,6 +3,7 @@
 import { type ChainStore, unlessUnreadable } from '../../storage/index.ts'
 import type { Checkpoint, Hash, Height } from '../../types/index.ts'
 import { OtherHistory } from '../peers/asking.ts'
+import type { ValidatorSets } from '../validator-sets.ts'
 
 /** The blocks that a node has verified: its database, or the damaged one from which that is being rebuilt. */
 export type OwnChain = Pick<
@@ -57,10 +58,13 @@ export async function nextTerms(own: OwnChain): Promise<Term[]> {
   return []
 }
 
-/** The node's last readable block as a checkpoint, without its id; undefined if the set after it is unreadable. */
-export async function lastSet(own: OwnChain): Promise<Omit<Checkpoint, 'blockId'> | undefined> {
+/** Makes a node that rebuilds its database trust the set after its last readable block, or at least that set's hash.
+ *  Otherwise it would follow links from validators that it has seen leave. */
+export async function trustLastSet(sets: ValidatorSets, own: OwnChain): Promise<void> {
   const [next] = await nextTerms(own)
-  const sets = [{ from: 1, set: own.genesisSet }, ...((await unlessUnreadable(() => own.readSets())) ?? [])]
-  const found = sets.findLast(({ from }) => from <= (next?.from ?? 0))
-  return next === undefined || found?.set.hash !== next.hash ? undefined : { ...found, height: next.from - 1 }
+  if (next === undefined) return
+  const stored = [{ from: 1, set: own.genesisSet }, ...((await unlessUnreadable(() => own.readSets())) ?? [])]
+  const found = stored.findLast(({ from }) => from <= next.from)
+  if (found?.set.hash === next.hash) sets.trust({ ...found, height: next.from - 1 })
+  else sets.trustHash(next.from, next.hash)
 }

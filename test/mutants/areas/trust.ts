@@ -43,7 +43,7 @@ export default [
   },
   {
     name: 'own-blocks-taken-as-tied',
-    patch: { file: anchor, from: 'this.#isTied = !isAhead ||', to: 'this.#isTied = true ||' },
+    patch: { file: anchor, from: 'isAhead ? this.#ownTip.height === 0 :', to: 'isAhead ||' },
     killedBy: 'blocks below a later checkpoint are served only once they are tied to it',
   },
   {

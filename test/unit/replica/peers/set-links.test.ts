@@ -55,8 +55,9 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     links.onPeerHeight(peer, finalHeight)
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve))
   }
-  const begin = (height: number) => {
-    head.state.height = height - 1
+  const begin = async (height: number, signers = height) => {
+    const { validatorsHash } = (await chain.readFinal(signers)).block.header
+    head.state = { height: height - 1, set: { hash: validatorsHash } }
     links.offerFinalization()
   }
   return { chain, sets, hear, begin, inputs, asked, reports, clock }
@@ -76,13 +77,42 @@ test('a node that is behind learns of the newest validators, from one set to the
 test('where a link keeps it from signing, it brings the others the finalization', async () => {
   const { chain, sets, hear, begin, inputs } = await aBeginner()
   await hear(9)
-  begin(sets.provenFrom - 2)
+  await begin(sets.provenFrom - 2)
   assert.deepEqual(inputs, [])
-  begin(sets.provenFrom - 1)
+  await begin(sets.provenFrom - 1)
   const { finalization } = await chain.readFinal(7)
   assert.deepEqual(inputs, [{ kind: 'certificate', certificate: finalization }])
-  begin(sets.provenFrom)
+  await begin(sets.provenFrom)
   assert.equal(inputs.length, 1)
+})
+
+test('it does not pass on a finalization by other validators than its own blocks name', async () => {
+  const { sets, hear, begin, inputs } = await aBeginner()
+  await hear(9)
+  await begin(sets.provenFrom - 1, 1)
+  assert.deepEqual(inputs, [])
+})
+
+test('links count only if they lead to the set whose hash the node trusts', async () => {
+  const { chain, sets, hear, reports } = await aBeginner()
+  sets.trustHash(6, (await chain.readFinal(6)).block.header.validatorsHash)
+  const forged = { ...chain.state.set, hash: 'f'.repeat(64) as never }
+  assert.deepEqual(
+    [sets.prove(3, forged), sets.prove(500, chain.state.set), sets.provenFrom],
+    [true, false, 6],
+  )
+  await hear(9)
+  assert.deepEqual([reports, sets.newest.set.hash, sets.provenFrom], [[], chain.state.set.hash, 8])
+})
+
+test('blocks supply a set whose hash the node trusts, and replace what links claimed', async () => {
+  const { chain, sets } = await aBeginner()
+  const { set } = chain.state
+  sets.trustHash(50, set.hash)
+  sets.prove(40, { ...set, hash: 'f'.repeat(64) as never })
+  sets.advance(6, set)
+  assert.equal(sets.newest.set.hash, set.hash)
+  assert.ok(sets.prove(500, { ...set, hash: 'e'.repeat(64) as never }))
 })
 
 test('it asks again only after a pause', async () => {

@@ -7,6 +7,7 @@ import { encodeHeader } from '../../../../src/codec/index.ts'
 import { withDisk } from '../../../../src/replica/index.ts'
 import { Anchor } from '../../../../src/replica/sync/anchor.ts'
 import { createBlockRepair } from '../../../../src/replica/sync/block-repair.ts'
+import { PeerSource } from '../../../../src/replica/sync/peer-source.ts'
 import { OldDatabase } from '../../../../src/storage/index.ts'
 import { heightKey } from '../../../../src/storage/keys.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
@@ -211,6 +212,23 @@ test('a rebuild compares its chain with a checkpoint whose block it has lost, be
     await until('it has decided', () => replica.head.state.height === 10 || failures.length > 0)
     assert.equal(replica.head.state.height, kind === 'real' ? 10 : 0)
     assert.match(`${failures}`, kind === 'real' ? /^$/ : /at height 7, but the local chain has \w{64}/)
+  }
+})
+
+test('a rebuild that has lost the block of its checkpoint serves nothing until it has compared it', async () => {
+  const checkpoint = checkpointOf(await aChain('real', 7))
+  for (const kind of ['real', 'forged'] as const) {
+    const { chain, disk } = await damaged(10, [7, 8], kind)
+    const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+    const { transport } = peersOf(new Map([['peer', await aChain(kind, 10)]]))
+    const { store, genesis } = await aChain(kind, 3)
+    const source = new PeerSource({ transport, clock, log })
+    const anchor = new Anchor({ genesis, checkpoint, own: oldBlocks, store, transport, source })
+    assert.equal(anchor.isTied, false)
+    // State sync asks for its base in this way.
+    const outcome = await anchor.idAt(5).then(() => '', String)
+    assert.match(outcome, kind === 'real' ? /^$/ : /at height 7, but the local chain has/)
+    assert.equal(anchor.isTied, kind === 'real')
   }
 })
 
