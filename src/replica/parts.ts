@@ -226,7 +226,7 @@ function createPeerParts(
     onFatal,
   })
   const awaited = new AwaitedBlocks({ sets, head, inputs, clock, blocksMax: signsAbove(genesis) })
-  const links = new SetLinks({ sets, head, inputs, transport, verifier, clock, log, onFatal })
+  const links = new SetLinks({ anchor, sets, head, inputs, transport, verifier, clock, log, onFatal })
   const answers = createPeerAnswers({
     genesis,
     core,

@@ -19,6 +19,7 @@ export interface SetLinksOptions {
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy'>
   readonly sets: ValidatorSets
+  readonly anchor: { readonly height: Height }
   readonly head: { readonly state: { readonly height: Height; readonly set: Pick<ValidatorSet, 'hash'> } }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>
@@ -69,12 +70,13 @@ export class SetLinks {
 
   /** Passes a held finalization to the core if its height has begun. */
   offerFinalization(): void {
-    const { head, inputs } = this.#options
+    const { anchor, head, inputs } = this.#options
     const held = this.#finalization
     if (held?.certificate.height !== head.state.height + 1) return
     this.#finalization = undefined
-    // Former validators may have forged the link. Only the set that the node's own blocks name can finalize (R2).
-    if (held.setHash === head.state.set.hash)
+    // Former validators may have forged the link. Signatures count only above the anchor, and only those of the set
+    // that the node's own blocks name (R2).
+    if (held.certificate.height > anchor.height && held.setHash === head.state.set.hash)
       inputs.add({ kind: 'certificate', certificate: trusted(held.certificate) })
   }
 

@@ -31,6 +31,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
   const asked: number[] = []
   const clock = { ms: 0, elapsedMs: () => clock.ms }
   const head = { state: { height: 0 } }
+  const anchor = { height: 0 }
   const inputs: Input[] = []
   const links = new SetLinks({
     transport: {
@@ -45,6 +46,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     },
     verifier: new FrameVerifier({ genesis, sets, crypto: { sha256, sha256Hex, verifySignature } }),
     sets,
+    anchor,
     head,
     inputs: { add: (...more) => inputs.push(...more) },
     clock,
@@ -60,7 +62,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     head.state = { height: height - 1, set: { hash: validatorsHash } }
     links.offerFinalization()
   }
-  return { chain, sets, hear, begin, inputs, asked, reports, clock }
+  return { chain, sets, anchor, hear, begin, inputs, asked, reports, clock }
 }
 
 test('a node that is behind learns of the newest validators, from one set to the next', async () => {
@@ -90,6 +92,14 @@ test('it does not pass on a finalization by other validators than its own blocks
   const { sets, hear, begin, inputs } = await aBeginner()
   await hear(9)
   await begin(sets.provenFrom - 1, 1)
+  assert.deepEqual(inputs, [])
+})
+
+test('it does not pass on a finalization up to its anchor', async () => {
+  const { sets, anchor, hear, begin, inputs } = await aBeginner()
+  await hear(9)
+  anchor.height = sets.provenFrom - 1
+  await begin(anchor.height)
   assert.deepEqual(inputs, [])
 })
 
