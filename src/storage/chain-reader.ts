@@ -200,8 +200,9 @@ export class ChainReader {
   }
 
   async readHeader(height: Height): Promise<{ readonly id: BlockId; readonly header: Header } | undefined> {
-    const [found] = await this.readHeaders(height, 1)
-    return found
+    const [stored] = await this.#headersFrom(height, 1)
+    const bytes = stored ?? this.#headerInBlock(height)
+    return bytes && headerWithId(bytes)
   }
 
   /** Up to `count` headers, starting at `from`. */
@@ -209,13 +210,7 @@ export class ChainReader {
     from: Height,
     count: number,
   ): Promise<{ readonly id: BlockId; readonly header: Header }[]> {
-    const headers: { id: BlockId; header: Header }[] = []
-    for (const bytes of await this.#headersFrom(from, count)) {
-      if (bytes === undefined) continue
-      const header = expect('header', decodeHeader(bytes))
-      headers.push({ id: sha256Hex(bytes) as BlockId, header })
-    }
-    return headers
+    return (await this.#headersFrom(from, count)).flatMap((bytes) => (bytes ? headerWithId(bytes) : []))
   }
 
   /** A block's header and ids, encoded for an `ids` response; undefined if not stored. */
@@ -428,6 +423,10 @@ export class ChainReader {
       throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
     })
   }
+}
+
+function headerWithId(bytes: Uint8Array): { readonly id: BlockId; readonly header: Header } {
+  return { id: sha256Hex(bytes) as BlockId, header: expect('header', decodeHeader(bytes)) }
 }
 
 /** Whether the batch index shows that a batch does not belong to the block at `height`. A `batchHeight` above `height`

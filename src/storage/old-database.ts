@@ -14,10 +14,11 @@ import { likelyCause, StorageError } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'
-import { allOf } from './keys.ts'
+import { allOf, heightOfKey } from './keys.ts'
 import { LevelStore } from './level.ts'
 import { salvageFiles } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
+import { restoreFirstHeight } from './pruning.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
 import { lastStoredHeight } from './stored-block.ts'
 
@@ -42,6 +43,7 @@ export class OldDatabase extends ChainReader {
     readonly genesis: Genesis
     readonly remove: () => Promise<void>
   }): Promise<OldDatabase> {
+    await restoreFirstHeight(options.store)
     const old = new OldDatabase(options.store, options.genesis, options.remove)
     await old.#findTip()
     return old
@@ -102,15 +104,22 @@ export class OldDatabase extends ChainReader {
   }
 
   async #findTip(): Promise<void> {
-    let height = await lastStoredHeight(this.store, this.context)
-    while (height > 0 && (await this.blockAt(height)) === undefined) height -= 1
-    this.#tipHeight = height
+    const lastHead = await lastStoredHeight(this.store, this.context)
+    this.#tipHeight = lastHead
+    while (this.#tipHeight > 0 && (await this.blockAt(this.#tipHeight)) === undefined) this.#tipHeight -= 1
     const stored = await unlessUnreadable(async () => this.readTip())
-    for (height = Math.max(1, height, stored?.height ?? 0); ; height += 1) {
-      const blockId = this.recordedIdAt(height)
-      if (blockId === undefined) return
-      this.#tip = { height, blockId }
+    const height = Math.max(lastHead, stored?.height ?? 0, await this.#lastHeaderHeight())
+    const blockId = height === 0 ? undefined : this.recordedIdAt(height)
+    if (blockId !== undefined) this.#tip = { height, blockId }
+  }
+
+  /** Entries from before checksums may have a damaged key, so the header must name the same height. */
+  async #lastHeaderHeight(): Promise<Height> {
+    for await (const key of this.store.keys({ ...allOf('header'), reverse: true })) {
+      const found = await unlessUnreadable(() => this.readHeader(heightOfKey(key)))
+      if (found?.header.height === heightOfKey(key)) return found.header.height
     }
+    return 0
   }
 
   /** Copies what no peer can supply: pending messages, evidence, and the blocks and certificates that the last votes

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ChainStore, LevelStore, OldDatabase } from '../../../src/storage/index.ts'
-import { blockBatchKey, heightKey } from '../../../src/storage/keys.ts'
+import { blockBatchKey, heightKey, metaKeys } from '../../../src/storage/keys.ts'
 import type { ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { defer, tempDir } from '../../support/scope.ts'
@@ -82,4 +82,35 @@ test('a damaged key or block is not the end of the chain in a damaged database',
   assert.equal(old.tipHeight, 7)
   assert.equal(await old.blockAt(5), undefined, 'another block stands there')
   assert.equal((await old.blockAt(6))?.block.header.height, 6)
+})
+
+async function anOldDatabase(damage: (store: MemoryStore, chain: ChainBuilder) => Promise<unknown>) {
+  const store = new MemoryStore()
+  const chain = await aFullStore(store, 12)
+  await damage(store, chain)
+  return { chain, old: await OldDatabase.of({ store, genesis: chain.genesis, remove: async () => {} }) }
+}
+
+const without = (keys: Uint8Array[]) => (store: MemoryStore) =>
+  store.write(keys.map((key) => ({ type: 'del', key })))
+
+test('the last block of a damaged database is found beyond a gap, without the record of the tip', async () => {
+  const heads = Array.from({ length: 20 }, (_, at) => heightKey('blockHead', 4 + at))
+  const gap = [4, 5].map((height) => heightKey('header', height))
+  const { chain, old } = await anOldDatabase(without([metaKeys.tip, ...heads, ...gap]))
+  assert.deepEqual([old.tipHeight, old.tip], [3, chain.store.tip])
+})
+
+test('a lost header is read from its block', async () => {
+  const { chain, old } = await anOldDatabase(without([heightKey('header', 12)]))
+  assert.equal((await old.readHeader(12))?.id, (await chain.readFinal(12)).block.id)
+})
+
+test('a damaged record of the first height does not cost a pruned database its blocks', async () => {
+  const { chain, old } = await anOldDatabase(async (store, chain) => {
+    await Array.fromAsync(chain.store.prune({ whole: 5, ids: 1 }))
+    const value = store.get(metaKeys.firstHeight).map((byte) => byte ^ 1)
+    await store.write([{ type: 'put', key: metaKeys.firstHeight, value }])
+  })
+  assert.deepEqual([old.firstHeight, old.tip], [5, chain.store.tip])
 })
