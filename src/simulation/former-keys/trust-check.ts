@@ -83,7 +83,7 @@ export class TrustCheck {
       (height) => isLost('validatorSet', height + 1) || isLost('setLink', height + 1),
     )
     if (firstLost >= 0) this.#realLinks.length = firstLost
-    this.#hasLostHeader = this.own > 0 && isLost('header', this.own)
+    this.#hasLostHeader = this.own > 0 && isLost('header', this.own) && isLost('blockHead', this.own)
     this.isRebuilding = true
   }
 

@@ -141,7 +141,10 @@ export class Victim {
       this.#hasFailed || !node.isUp || node.replica?.head.state.blockId === real.tip.blockId
     await this.#gossip(3_000, isOver)
     const firstHeight = this.#honest.node.store?.firstHeight ?? 1
-    if (!this.#check.isProtected || (this.#check.needsNextBlock && firstHeight > this.#height + 1)) return
+    const { isProtected, isFooled, isRebuilding, needsNextBlock } = this.#check
+    // No honest peer can replace the forged headers that a damaged database has lost.
+    if (!isProtected || (isFooled && isRebuilding)) return
+    if (needsNextBlock && firstHeight > this.#height + 1) return
     await this.#gossip(catchUpMs, isOver)
     if (!isOver()) this.#violate(`stays at block ${this.#height} beside an honest peer`)
     await this.#gossip(stage.noise.pick([0, 1_000]))
