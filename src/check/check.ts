@@ -25,12 +25,12 @@ import {
   type HeightFrame,
   isDamage,
   type KeyValueStore,
-  lastStoredHeight,
   LevelStore,
   readFirstHeight,
   readPieces,
   readSigningNumber,
   StorageError,
+  storedHeight,
 } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import { rebuildBase } from './check-base.ts'
@@ -189,7 +189,7 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
     const rebuilt = await ChainStore.open({ store: scratch, genesis, partMessages })
     if (kept !== undefined)
       network = { ...network, ...networkOf(genesis, await ValidatorSets.of(genesis, rebuilt)) }
-    const total = await lastStoredHeight(stored, network.context)
+    const total = await storedHeight(stored, network.context, 'last')
     const replay = await Replay.of({ network, stored, rebuilt })
     let step = await replay.next()
     for (; step.kind === 'taken'; step = await replay.next()) {

@@ -82,12 +82,12 @@ export class ChainReader {
   /** Height of the first complete block: 1, unless the node used state sync or prunes old blocks. */
   firstHeight: Height
 
-  constructor(store: KeyValueStore, genesis: Genesis) {
+  constructor(store: KeyValueStore, genesis: Genesis, firstHeight = readFirstHeight(store)) {
     this.store = checked(store)
     this.context = { ...decodingLimits(genesis), sha256, sha256Hex }
     this.triePages = store.pages
     this.genesisSet = setOfGenesis(genesis)
-    this.firstHeight = readFirstHeight(store)
+    this.firstHeight = firstHeight
   }
 
   /** The final block at a height at or above `firstHeight`; undefined if there is none yet. */

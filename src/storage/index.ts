@@ -59,4 +59,4 @@ export {
   type SigningRequest,
   subjectOf,
 } from './signing/double-sign-protection.ts'
-export { lastStoredHeight, readPieces, type StoredPieces } from './stored-block.ts'
+export { readPieces, type StoredPieces, storedHeight } from './stored-block.ts'

@@ -5,22 +5,22 @@ import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
-import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
+import { decodeFinalBlock, decodeHeader, type FinalBlock } from '../codec/index.ts'
 import type { BlockId, Evidence, Genesis, Height } from '../types/index.ts'
 import { ChainReader, unlessUnreadable } from './chain-reader.ts'
 import { type ChainStore, type PoolBatch, readSigningNumber } from './chain-store.ts'
 import { stripChecksum } from './checksummed.ts'
-import { likelyCause, StorageError } from './errors.ts'
+import { likelyCause, StorageError, unlessDamaged } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'
-import { allOf, heightOfKey } from './keys.ts'
+import { allOf, heightKey } from './keys.ts'
 import { LevelStore } from './level.ts'
 import { salvageFiles } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
-import { restoreFirstHeight } from './pruning.ts'
+import { readFirstHeight } from './pruning.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
-import { lastStoredHeight } from './stored-block.ts'
+import { storedHeight } from './stored-block.ts'
 
 /** Marker file: LevelDB's repair, which is slow and needed only once, has completed. */
 const repairedFile = 'repaired'
@@ -32,7 +32,7 @@ export class OldDatabase extends ChainReader {
   #tip: Tip
 
   private constructor(store: KeyValueStore, genesis: Genesis, remove: () => Promise<void>) {
-    super(store, genesis)
+    super(store, genesis, 1)
     this.#remove = remove
     this.#tip = { height: 0, blockId: genesis.hash as BlockId }
   }
@@ -43,8 +43,10 @@ export class OldDatabase extends ChainReader {
     readonly genesis: Genesis
     readonly remove: () => Promise<void>
   }): Promise<OldDatabase> {
-    await restoreFirstHeight(options.store)
     const old = new OldDatabase(options.store, options.genesis, options.remove)
+    old.firstHeight =
+      unlessDamaged(() => readFirstHeight(old.store)) ??
+      Math.max(1, await storedHeight(old.store, old.context, 'first'))
     await old.#findTip()
     return old
   }
@@ -104,7 +106,7 @@ export class OldDatabase extends ChainReader {
   }
 
   async #findTip(): Promise<void> {
-    const lastHead = await lastStoredHeight(this.store, this.context)
+    const lastHead = await storedHeight(this.store, this.context, 'last')
     this.#tipHeight = lastHead
     while (this.#tipHeight > 0 && (await this.blockAt(this.#tipHeight)) === undefined) this.#tipHeight -= 1
     const stored = await unlessUnreadable(async () => this.readTip())
@@ -116,8 +118,10 @@ export class OldDatabase extends ChainReader {
   /** Entries from before checksums may have a damaged key, so the header must name the same height. */
   async #lastHeaderHeight(): Promise<Height> {
     for await (const key of this.store.keys({ ...allOf('header'), reverse: true })) {
-      const found = await unlessUnreadable(() => this.readHeader(heightOfKey(key)))
-      if (found?.header.height === heightOfKey(key)) return found.header.height
+      const bytes = await unlessUnreadable(async () => this.store.get(key))
+      const header = bytes && decodeHeader(bytes)
+      if (header?.ok === true && Buffer.compare(key, heightKey('header', header.value.height)) === 0)
+        return header.value.height
     }
     return 0
   }

@@ -32,14 +32,6 @@ export function readFirstHeight(store: KeyValueStore): Height {
   return stored === undefined ? 1 : decodeNumber(stored, 'height of the first block')
 }
 
-/** Replaces a damaged record of the first height with the height of the oldest stored block. */
-export async function restoreFirstHeight(store: KeyValueStore): Promise<void> {
-  if (unlessDamaged(() => readFirstHeight(store)) !== undefined) return
-  const [oldest] = await Array.fromAsync(checked(store).keys({ ...allOf('blockHead'), limit: 1 }))
-  const value = encodeNumber(oldest === undefined ? 1 : heightOfKey(oldest))
-  await checked(store).write([{ type: 'put', key: metaKeys.firstHeight, value }], { sync: true })
-}
-
 /** Operations that advance the chain's first height. Once they are written, no block below that height is read. */
 export async function operationsToBegin(
   store: KeyValueStore,

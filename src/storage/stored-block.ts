@@ -48,10 +48,17 @@ export async function readPieces(
   return { head: { name: describeKey(headKey), final }, batches, hasHeader }
 }
 
-/** Height of the last stored block; 0 if there is none. A key counts only if its value is a block of that height,
+/** Height of the first or last stored block; 0 if there is none. A key counts only if its value is a block of that height,
  *  because one flipped bit can produce an absurd height. */
-export async function lastStoredHeight(store: KeyValueStore, context: FrameContext): Promise<Height> {
-  for await (const [key, stored] of checked(store).raw.iterate({ ...allOf('blockHead'), reverse: true })) {
+export async function storedHeight(
+  store: KeyValueStore,
+  context: FrameContext,
+  end: 'first' | 'last',
+): Promise<Height> {
+  for await (const [key, stored] of checked(store).raw.iterate({
+    ...allOf('blockHead'),
+    reverse: end === 'last',
+  })) {
     const head = wholeValue(store, key, stored)
     const final = head.ok ? readHead(head.value, context) : head
     if (!final.ok) continue

@@ -70,6 +70,7 @@ test('a damaged key or block is not the end of the chain in a damaged database',
   await store.write(
     [
       { type: 'put', key: heightKey('blockHead', 2 ** 40 + 6), value: head },
+      { type: 'put', key: heightKey('header', 6).with(1, 1), value: store.get(heightKey('header', 6)) },
       { type: 'put', key: heightKey('blockHead', 9), value: Uint8Array.of(1) },
       { type: 'put', key: heightKey('blockHead', 5), value: head },
       { type: 'del', key: blockBatchKey(8, 0) },
@@ -106,11 +107,15 @@ test('a lost header is read from its block', async () => {
   assert.equal((await old.readHeader(12))?.id, (await chain.readFinal(12)).block.id)
 })
 
-test('a damaged record of the first height does not cost a pruned database its blocks', async () => {
+test('a damaged record of the first height does not cost a pruned database its blocks', async (t) => {
   const { chain, old } = await anOldDatabase(async (store, chain) => {
     await Array.fromAsync(chain.store.prune({ whole: 5, ids: 1 }))
     const value = store.get(metaKeys.firstHeight).map((byte) => byte ^ 1)
-    await store.write([{ type: 'put', key: metaKeys.firstHeight, value }])
+    await store.write([
+      { type: 'put', key: metaKeys.firstHeight, value },
+      { type: 'put', key: heightKey('blockHead', 2), value: store.get(heightKey('blockHead', 6)) },
+    ])
+    t.mock.method(store, 'write', () => assert.fail('a write could spoil blocks from before checksums'))
   })
   assert.deepEqual([old.firstHeight, old.tip], [5, chain.store.tip])
 })
