@@ -1,14 +1,15 @@
 // State sync: a node that is more than an era behind joins the newest era instead of replaying every block
 // (protocol §3.9, `history: eras`). It builds a second database while the replica keeps running. The node then stops,
 // and switches to that database on the next start.
-import { mark } from '../../util/marks.ts'
-import { isErasBehind, eraLeadBlocks } from '../../sequencing/index.ts'
+
+import { eraLeadBlocks, eraStart, isErasBehind } from '../../sequencing/index.ts'
 import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
+import { mark } from '../../util/marks.ts'
+import type { Replica } from '../replica.ts'
 import { withDisk } from '../sync/disk-source.ts'
 import { EraJoin, type EraJoinOptions } from '../sync/era-join.ts'
 import { SourceEnded } from '../sync/peer-source.ts'
-import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
 
 export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own'> {
@@ -89,8 +90,11 @@ export class StateSync {
   get #oldBase(): Height | undefined {
     const { old, replica } = this.#options
     if (old === undefined || old.firstHeight === 1) return undefined
-    const base = old.firstHeight + eraLeadBlocks - 1
-    return replica.head.state.height < base ? base : undefined
+    const { height, set } = replica.head.state
+    // If the first height was inferred from the stored blocks, it may lie inside an era.
+    const start = old.firstHeight + eraLeadBlocks
+    const base = (eraStart(set, start) ?? start) - 1
+    return height < base ? base : undefined
   }
 
   /** @param best the era to join is that of the block after this height.

@@ -33,7 +33,7 @@ async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> 
     verifier: networkOf(genesis).verifier,
     replica: {
       bestKnownHeight: state.height,
-      head: { state: { height: 0 } },
+      head: { state: { height: 0, set: store.genesisSet } },
       sets: { newest: { ...newest, set: state.set } },
       pauseSync: async () => quiet,
     },
@@ -72,4 +72,24 @@ test('a node asks peers for what its damaged database cannot read, or no longer 
     readSetLinks: failing('closed'),
   })).catch(String)
   assert.equal(joined, newestBase)
+})
+
+test('a node does not join again if its damaged database seems to start inside the era that it has joined', async () => {
+  const set = { eraBlocks, firstEra }
+  const head = { state: { height: firstEra - 1, set } }
+  const polled = Promise.withResolvers()
+  const sync = new StateSync({
+    old: { firstHeight: keptFrom(set, firstEra).whole + 1 },
+    replica: { head, pauseSync: () => assert.fail('it joins again') },
+    clock: {
+      schedule: () => {
+        polled.resolve()
+        return quiet
+      },
+    },
+    onFatal: polled.reject,
+  } as unknown as StateSyncOptions)
+  sync.start()
+  await polled.promise
+  await sync.stop()
 })
