@@ -8,7 +8,6 @@ import type {
   Checkpoint,
   FaultModel,
   Genesis,
-  Hash,
   Height,
   PeerId,
   PublicKey,
@@ -49,8 +48,8 @@ export class ValidatorSets {
   #periods: readonly [Period, ...Period[]]
   /** The newest set proven by a link, if it is later than all of `#periods`. */
   #proven: Period | undefined
-  /** A trusted set of which only the hash is known. Links count only if they lead to it. */
-  #missing: { readonly at: Height; readonly hash: Hash } | undefined
+  /** A height after a trusted block whose next set is unknown; 0 if there is none. */
+  #missingAt: Height = 0
   #final: Height
   #provenFrom: Height = 0
   #members: ReadonlyMap<PeerId, ValidatorIndex> = new Map()
@@ -104,20 +103,20 @@ export class ValidatorSets {
   trust({ height, from, set }: Omit<Checkpoint, 'blockId'>): void {
     this.prove(from, set)
     this.#provenFrom = Math.max(this.#provenFrom, height + 1)
+    if (height + 1 >= this.#missingAt) this.#missingAt = 0
   }
 
-  /** As `trust`, for a set that is in force at a height, and that links have yet to supply. */
-  trustHash(at: Height, hash: Hash): void {
-    if (at <= Math.max(this.#provenFrom, this.#final + 2)) return
-    if (hash !== this.newest.set.hash) this.#missing = { at, hash }
-    this.#provenFrom = at
+  /** Takes a block as final, even if the set after it is unknown. */
+  trustHeight(height: Height): void {
+    if (height < this.#provenFrom) return
+    this.#missingAt = height + 1
+    this.#provenFrom = height + 1
   }
 
-  /** Drops a proven set whose links stopped short of a trusted hash, because they may be forged. */
-  dropUntied(): void {
-    if (this.#missing === undefined || this.#proven === undefined) return
-    this.#proven = undefined
-    this.#notePeers()
+  /** Whether `newest` may have left before a trusted block, so that its links prove nothing. Blocks or `trust` end
+   *  this. */
+  get isNewestStale(): boolean {
+    return this.#missingAt > this.#final + 2
   }
 
   /** Loads the sets of a stored chain.
@@ -269,10 +268,6 @@ export class ValidatorSets {
       this.#periods = [...this.#periods, period]
       this.#noteOutgoing(period)
     }
-    if (nextSet.hash === this.#missing?.hash) {
-      this.#missing = undefined
-      this.#proven = undefined
-    }
     if (this.#proven !== undefined && this.#proven.from <= final + 2) this.#proven = undefined
     if (this.#periods.length === 1 && this.#proven === undefined) return
     this.#forgetOld()
@@ -281,17 +276,13 @@ export class ValidatorSets {
 
   /** Adds the successor of `newest`, from a verified link.
    *  @param from height after the link's block.
-   *  @param time that block's time; a checkpoint has none.
-   *  @returns false if the link leads past a trusted hash. */
-  prove(from: Height, set: ValidatorSet, time?: TimeMs): boolean {
-    if (this.#missing !== undefined && from > this.#missing.at) return false
+   *  @param time that block's time; a checkpoint has none. */
+  prove(from: Height, set: ValidatorSet, time?: TimeMs): void {
     this.#provenFrom = Math.max(this.#provenFrom, from)
-    if (from <= this.#final + 2 || from <= this.newestFrom) return true
-    if (set.hash === this.#missing?.hash) this.#missing = undefined
+    if (from <= this.#final + 2 || from <= this.newestFrom) return
     this.#noteLastBlock(this.newest, time)
     this.#proven = this.#periodOf(from, set)
     this.#notePeers()
-    return true
   }
 
   /** Calls `listener` after each change of `members`. */

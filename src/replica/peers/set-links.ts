@@ -9,9 +9,10 @@ import {
   type SetsReply,
 } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
-import { mark } from '../../util/marks.ts'
 import type { Certificate, Hash, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
+import { mark } from '../../util/marks.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted, type Verifier } from '../ports.ts'
+import type { Anchor } from '../sync/anchor.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import { askPeer, WrongAnswer } from './asking.ts'
 
@@ -19,7 +20,7 @@ export interface SetLinksOptions {
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy'>
   readonly sets: ValidatorSets
-  readonly anchor: { readonly height: Height }
+  readonly anchor: Pick<Anchor, 'height' | 'header'>
   readonly head: { readonly state: { readonly height: Height; readonly set: Pick<ValidatorSet, 'hash'> } }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>
@@ -82,15 +83,38 @@ export class SetLinks {
 
   async #ask(peer: PeerId): Promise<void> {
     const { transport, sets } = this.#options
-    sets.dropUntied()
+    if (sets.isNewestStale) await this.#fetchAnchorSet(peer)
     for (let isMore = true; isMore; ) {
       const after = sets.newestFrom - 1
       const { firstBlock, links } = await transport.ask(peer, 'sets', after)
       this.#noteFirst(peer, firstBlock)
+      if (sets.isNewestStale) return
       const fault = this.#take(links)
       this.offerFinalization()
       if (fault !== undefined) throw new WrongAnswer(fault)
       isMore = sets.newestFrom - 1 > after
+    }
+  }
+
+  /** Fetches the set that the anchor names, which a damaged database has lost (R2). Its hash identifies it, so no
+   *  signature counts. It is in the last link up to the anchor, and bisection bounds the requests to find that. */
+  async #fetchAnchorSet(peer: PeerId): Promise<void> {
+    const { transport, sets, anchor } = this.#options
+    const { height } = anchor
+    const hash = (await anchor.header(peer))?.nextValidatorsHash
+    if (hash === undefined) return
+    const trust = (set: ValidatorSet) => sets.trust({ height, from: height + 1, set })
+    if (sets.newest.set.hash === hash) return trust(sets.newest.set)
+    for (let [low, high] = [0, height]; low < high; ) {
+      const after = Math.floor((low + high) / 2)
+      const { links } = await transport.ask(peer, 'sets', after)
+      for (const link of links) {
+        const set = decodeAnySet(link.set, sha256)
+        if (set.ok && set.value.hash === hash) return trust(set.value)
+      }
+      const first = links[0] && decodeHeader(links[0].header)
+      if (first?.ok === true && first.value.height <= height) low = after + 1
+      else high = after
     }
   }
 
@@ -123,7 +147,7 @@ export class SetLinks {
       if (typeof read === 'string') return read
       const verified = verifier.verifyCertificateBy(read.finalization, newest)
       if (!verified.ok) return verified.detail
-      if (!sets.prove(read.from, read.set, read.time)) return undefined
+      sets.prove(read.from, read.set, read.time)
       mark('a node that was behind learned of later validators by their proofs')
       this.#finalization = { certificate: read.finalization, setHash: newest.set.hash }
       log.info({ from: read.from, number: read.set.number }, 'learned of a later validator set')

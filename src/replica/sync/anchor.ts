@@ -4,6 +4,7 @@
 // state sync and both kinds of repair all ask this file which block belongs at a height.
 import { decodeHeader, maxRequestedBlocks, maxRequestedHeaders, rulesOfSet } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
+import { unlessUnreadable } from '../../storage/index.ts'
 import type { BlockId, Checkpoint, Genesis, Header, Height, PeerId } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
@@ -16,7 +17,7 @@ export interface AnchorOptions {
   readonly genesis: Pick<Genesis, 'faultModel' | 'hash'>
   readonly checkpoint?: Checkpoint | undefined
   /** The blocks that this node has verified. Defaults to none. */
-  readonly own?: Pick<OwnChain, 'tip' | 'recordedIdAt'> | undefined
+  readonly own?: Pick<OwnChain, 'tip' | 'firstHeight' | 'recordedIdAt' | 'readHeader'> | undefined
   /** The database that the node serves. During a rebuild, it ends before `own`. */
   readonly store?: Pick<OwnChain, 'tip'>
   readonly transport: Pick<Transport<'headers' | 'blocks'>, 'ask'>
@@ -94,13 +95,14 @@ export class Anchor {
     })
   }
 
-  /** The anchor's own header, from a peer. @throws SourceEnded */
-  fetchHeader(): Promise<Header> {
+  /** The anchor's own header, from the node's chain or else from a peer; undefined if neither has it.
+   *  @throws WrongAnswer */
+  async header(peer: PeerId): Promise<Header | undefined> {
     const [anchor] = this.#known
-    return this.#options.source.ask(`the header of block ${anchor.height}`, async (peer) => {
-      const [bytes] = (await this.#headersFrom(peer, anchor.height, 1)) ?? []
-      return bytes && (await this.#linkedHeader(peer, bytes, anchor))
-    })
+    const own = await unlessUnreadable(async () => this.#options.own?.readHeader(anchor.height))
+    if (own?.id === anchor.blockId) return own.header
+    const [bytes] = (await this.#headersFrom(peer, anchor.height, 1)) ?? []
+    return bytes && this.#linkedHeader(peer, bytes, anchor)
   }
 
   get #lowest(): KnownId {
@@ -110,9 +112,11 @@ export class Anchor {
   async #walkTo(height: Height): Promise<BlockId> {
     const ownTip = this.#ownTip
     while (this.#known.length > 1 && this.#lowest.height < height) this.#known.pop()
+    let isSearched = false
     while (this.#lowest.height > height) {
       const isOwn = this.#lowest.height <= ownTip.height
-      const recorded = isOwn ? this.#nearestRecorded(height) : undefined
+      const recorded = isOwn && !isSearched ? this.#nearestRecorded(height) : undefined
+      isSearched = isOwn
       if (recorded !== undefined) {
         this.#known.push(recorded)
         continue
@@ -129,11 +133,14 @@ export class Anchor {
     return this.#lowest.blockId
   }
 
-  /** The lowest id that the node's own chain still records, from a height up to the ids that are known. */
+  /** The lowest id that the node's own chain still records, from a height up to the ids that are known. After a long
+   *  gap, skips the pruned heights, which may be millions. */
   #nearestRecorded(from: Height): KnownId | undefined {
-    for (let height = from; height < this.#lowest.height; height += 1) {
-      const blockId = this.#options.own?.recordedIdAt(height)
+    const { own } = this.#options
+    for (let height = from; own !== undefined && height < this.#lowest.height; ) {
+      const blockId = own.recordedIdAt(height)
       if (blockId !== undefined) return { height, blockId }
+      height = Math.max(height + 1, height - from < maxRequestedHeaders ? 0 : own.firstHeight)
     }
     return undefined
   }

@@ -16,7 +16,7 @@ export interface BlockRepairOptions {
   readonly verifier: Pick<Verifier, 'verifyFinalBlock'>
   readonly store: Pick<
     ChainStore,
-    'tip' | 'firstHeight' | 'recordedIdAt' | 'restoreBlock' | 'restoreIds' | 'readSets'
+    'tip' | 'firstHeight' | 'recordedIdAt' | 'readHeader' | 'restoreBlock' | 'restoreIds' | 'readSets'
   >
   readonly clock: Pick<Clock, 'schedule'>
   readonly log: Log

@@ -14,8 +14,6 @@ import {
   setOfGenesis,
 } from '../../codec/index.ts'
 import { merkleRootOfIds, sha256, sha256Hex } from '../../crypto/native/index.ts'
-import { assert } from '../../util/assert.ts'
-import { mark } from '../../util/marks.ts'
 import { batchesHash, eraStart, isInItsTime, keptFrom, nextSet } from '../../sequencing/index.ts'
 import {
   EraBase,
@@ -36,12 +34,14 @@ import type {
   SetLink,
   ValidatorSet,
 } from '../../types/index.ts'
-import type { Clock, Log, Transport, Verifier } from '../ports.ts'
+import { assert } from '../../util/assert.ts'
+import { mark } from '../../util/marks.ts'
 import { OtherHistory, requireWhole, WrongAnswer } from '../peers/asking.ts'
+import { otherValidators, readLink } from '../peers/set-links.ts'
+import type { Clock, Log, Transport, Verifier } from '../ports.ts'
 import { Anchor } from './anchor.ts'
 import { nextTerms, type OwnChain, type Term } from './own-chain.ts'
 import { PeerSource, SourceEnded, unlessEnded } from './peer-source.ts'
-import { otherValidators, readLink } from '../peers/set-links.ts'
 
 export interface EraJoinOptions {
   readonly genesis: Genesis
@@ -157,7 +157,9 @@ export class EraJoin {
       return [{ from: checkpoint.from, to: height + 1, hash: checkpoint.set.hash }]
     const terms = own === undefined ? [] : await nextTerms(own)
     if (height === 0 || best <= height || terms[0]?.from === height + 1) return terms
-    const header = await unlessEnded(this.#anchor.fetchHeader())
+    const header = await unlessEnded(
+      this.#source.ask(`the header of block ${height}`, (peer) => this.#anchor.header(peer)),
+    )
     if (header === undefined)
       throw new SourceEnded(
         `the header of this node's last block, ${height}, is damaged, and no peer has it; connect to a peer that keeps all blocks, or set a later checkpoint`,

@@ -8,7 +8,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 /** The blocks that a node has verified: its database, or the damaged one from which that is being rebuilt. */
 export type OwnChain = Pick<
   ChainStore,
-  'tip' | 'recordedIdAt' | 'readHeader' | 'readSets' | 'readSetLinks' | 'genesisSet'
+  'tip' | 'firstHeight' | 'recordedIdAt' | 'readHeader' | 'readSets' | 'readSetLinks' | 'genesisSet'
 >
 
 /** Heights at which a validator set is known to be in force. */
@@ -33,7 +33,7 @@ export async function requireCheckpoint(
 ): Promise<void> {
   const own = ownChain(store, damaged)
   const { height, blockId, from, set } = checkpoint
-  const id = height > own.tip.height ? undefined : own.recordedIdAt(height)
+  const id = height > own.tip.height ? undefined : (own.recordedIdAt(height) ?? store.recordedIdAt(height))
   if (id === blockId) return
   if (id !== undefined) throw new OtherHistory(checkpoint, `the local chain has ${id}`)
   // The block is pruned or still to come. Only the checkpoint's validators can have signed blocks in their term.
@@ -58,13 +58,12 @@ export async function nextTerms(own: OwnChain): Promise<Term[]> {
   return []
 }
 
-/** Makes a node that rebuilds its database trust the set after its last readable block, or at least that set's hash.
- *  Otherwise it would follow links from validators that it has seen leave. */
+/** Makes a node that rebuilds its database trust its last block, and the set after its last readable one if that is
+ *  left. Otherwise it would follow links from validators that it has seen leave. */
 export async function trustLastSet(sets: ValidatorSets, own: OwnChain): Promise<void> {
   const [next] = await nextTerms(own)
-  if (next === undefined) return
   const stored = [{ from: 1, set: own.genesisSet }, ...((await unlessUnreadable(() => own.readSets())) ?? [])]
-  const found = stored.findLast(({ from }) => from <= next.from)
-  if (found?.set.hash === next.hash) sets.trust({ ...found, height: next.from - 1 })
-  else sets.trustHash(next.from, next.hash)
+  const found = stored.find(({ set }) => set.hash === next?.hash)
+  if (next !== undefined && found !== undefined) sets.trust({ ...found, height: next.from - 1 })
+  sets.trustHeight(own.tip.height)
 }

@@ -31,7 +31,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
   const asked: number[] = []
   const clock = { ms: 0, elapsedMs: () => clock.ms }
   const head = { state: { height: 0 } }
-  const anchor = { height: 0 }
+  const anchor = { height: 0, header: async () => (await chain.readFinal(anchor.height)).block.header }
   const inputs: Input[] = []
   const links = new SetLinks({
     transport: {
@@ -103,26 +103,41 @@ test('it does not pass on a finalization up to its anchor', async () => {
   assert.deepEqual(inputs, [])
 })
 
-test('links count only if they lead to the set whose hash the node trusts', async () => {
-  const { chain, sets, hear, reports } = await aBeginner()
-  sets.trustHash(6, (await chain.readFinal(6)).block.header.validatorsHash)
-  const forged = { ...chain.state.set, hash: 'f'.repeat(64) as never }
-  assert.deepEqual(
-    [sets.prove(3, forged), sets.prove(500, chain.state.set), sets.provenFrom],
-    [true, false, 6],
-  )
-  await hear(9)
-  assert.deepEqual([reports, sets.newest.set.hash, sets.provenFrom], [[], chain.state.set.hash, 8])
+test('a node that lacks the set after its anchor finds it by its hash, even among short replies', async () => {
+  for (let height = 2; height <= 9; height++) {
+    const { chain, sets, anchor, hear, reports } = await aBeginner((links) => links.slice(0, 1))
+    anchor.height = height
+    sets.trustHeight(height)
+    assert.equal(sets.isNewestStale, true)
+    await hear(9)
+    assert.deepEqual([reports, sets.isNewestStale, sets.newest.set.hash], [[], false, chain.state.set.hash])
+  }
 })
 
-test('blocks supply a set whose hash the node trusts, and replace what links claimed', async () => {
+test('until it has that set, no link counts', async () => {
+  const { sets, anchor, hear } = await aBeginner((links) => links.slice(0, -1))
+  anchor.height = 9
+  sets.trustHeight(9)
+  await hear(9)
+  assert.deepEqual([sets.isNewestStale, sets.newest.set.number, sets.provenFrom], [true, 0, 10])
+})
+
+test('a peer cannot prolong the search for that set', async () => {
+  const { chain, sets, anchor, hear, asked } = await aBeginner(() => [first])
+  const [first] = await chain.store.readSetLinks(0)
+  Object.assign(anchor, { height: 2 ** 30, header: async () => (await chain.readFinal(9)).block.header })
+  sets.trustHeight(anchor.height)
+  await hear(9)
+  assert.ok(asked.length <= 32, `${asked.length} requests`)
+})
+
+test('blocks supply that set too', async () => {
   const { chain, sets } = await aBeginner()
-  const { set } = chain.state
-  sets.trustHash(50, set.hash)
-  sets.prove(40, { ...set, hash: 'f'.repeat(64) as never })
-  sets.advance(6, set)
-  assert.equal(sets.newest.set.hash, set.hash)
-  assert.ok(sets.prove(500, { ...set, hash: 'e'.repeat(64) as never }))
+  sets.trustHeight(9)
+  sets.advance(7, chain.state.set)
+  assert.equal(sets.isNewestStale, true)
+  sets.advance(8, chain.state.set)
+  assert.equal(sets.isNewestStale, false)
 })
 
 test('it asks again only after a pause', async () => {

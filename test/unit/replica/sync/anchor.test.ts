@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { networkOf } from '../../../../src/check/check-chain.ts'
 import { sha256Hex } from '../../../../src/crypto/native/index.ts'
-import { encodeHeader } from '../../../../src/codec/index.ts'
+import { encodeCertificate, encodeHeader } from '../../../../src/codec/index.ts'
 import { withDisk } from '../../../../src/replica/index.ts'
 import { Anchor } from '../../../../src/replica/sync/anchor.ts'
 import { createBlockRepair } from '../../../../src/replica/sync/block-repair.ts'
@@ -240,6 +240,44 @@ test('a rebuild does not go on from validators that contradict a checkpoint whos
   await assert.rejects(aNode(t, new Map([['honest', real]]), options), /has other validators at height 7/)
 })
 
+test('a rebuild compares its checkpoint with the new database, if the damaged one has lost that block', async (t) => {
+  const [real, rebuilt] = [await aChain('real', 3), await aChain('forged', 5)]
+  const { chain, disk } = await damaged(10, [3, 4], 'forged')
+  const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+  const options = { store: rebuilt.store, oldBlocks, checkpoint: { ...checkpointOf(real), from: 1 } }
+  await assert.rejects(aNode(t, new Map([['honest', real]]), options), /height 3, but the local chain has/)
+})
+
+test('a rebuild follows no link of former validators, whether it has lost its last set or its last headers', async (t) => {
+  const real = await aChain('real', 14)
+  const { header } = (await real.readFinal(1)).block
+  const linkAt = (height: number) => {
+    const { set } = real.state
+    const bytes = encodeHeader({ ...header, height, nextValidatorsHash: set.hash })
+    const votes = real.certificate({ kind: 'finalize', height, view: 0, blockId: sha256Hex(bytes) }, [0])
+    return { header: bytes, finalization: encodeCertificate(votes), set: set.bytes }
+  }
+  for (const lost of [[1], [1, 5, 6, 7, 8, 9, 10]]) {
+    const { chain, disk } = await damaged(10, lost)
+    if (lost.length === 1) await disk.write([{ type: 'del', key: heightKey('validatorSet', 6) }])
+    const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+    let asked = 0
+    const store = {
+      readHeadersDown: async () => [],
+      readFinal: async () => undefined,
+      readSetLinks: async () => [linkAt(1e9 + asked++)],
+    }
+    const chains = new Map([['forger', { genesis: real.genesis, state: real.state, store }]])
+    const { replica, failures, until } = await aNode(t, chains, { oldBlocks })
+    await until('the forger is asked', () => asked > 2)
+    assert.equal(replica.sets.provenFrom, 11)
+    chains.clear()
+    chains.set('honest', real)
+    await until('it has the chain', () => replica.head.state.height === 14)
+    assert.deepEqual([replica.sets.provenFrom, failures], [11, []])
+  }
+})
+
 test('online repair takes no other block than the one that was lost', async () => {
   for (const [height, lost] of losses) {
     const { genesis, store } = (await damaged(height, lost)).chain
@@ -261,27 +299,42 @@ test('online repair takes no other block than the one that was lost', async () =
   }
 })
 
-test('a long chain is walked with few requests, and each header at most twice', async () => {
+async function aLongChain(top: number) {
   const chain = await aChain('real', 1)
   const { header } = (await chain.readFinal(1)).block
-  const [ids, headers, top] = [[chain.genesis.hash], [undefined], 70_000]
+  const [ids, headers] = [[chain.genesis.hash], [undefined]]
   for (let height = 1; height <= top; height += 1) {
     headers.push(encodeHeader({ ...header, height, previousBlockId: ids.at(-1) }))
     ids.push(sha256Hex(headers.at(-1)))
   }
-  let [requests, sent] = [0, 0]
+  const counts = { requests: 0, sent: 0 }
   const ask = async (_peer, _name, { from, count }) => {
-    requests += 1
-    sent += count
+    counts.requests += 1
+    counts.sent += count
     return headers.slice(from - count + 1, from + 1).reverse()
   }
-  const checkpoint = { height: top, blockId: ids[top] }
-  const anchor = new Anchor({
-    genesis: chain.genesis,
-    checkpoint,
-    transport: { ask },
-    source: { ask: (_, of) => of('peer') },
-  })
+  const options = { genesis: chain.genesis, transport: { ask }, source: { ask: (_, of) => of('peer') } }
+  return { ids, counts, options, tip: { height: top, blockId: ids[top] } }
+}
+
+test('a long chain is walked with few requests, and each header at most twice', async () => {
+  const top = 70_000
+  const { ids, counts, options, tip } = await aLongChain(top)
+  const anchor = new Anchor({ ...options, checkpoint: tip })
   for (let height = 1; height <= top; height += 1) assert.equal(await anchor.idAt(height), ids[height])
+  const { sent, requests } = counts
   assert.ok(sent > top && sent < top + 5_000 && requests < 80, `${sent} headers in ${requests} requests`)
+})
+
+test('the pruned heights of a damaged database are not read one by one', async () => {
+  const { ids, options, tip } = await aLongChain(10_000)
+  const firstHeight = 9_900
+  let reads = 0
+  const recordedIdAt = (height: number) => {
+    reads += 1
+    return height >= firstHeight ? ids[height] : undefined
+  }
+  const anchor = new Anchor({ ...options, own: { tip, firstHeight, recordedIdAt } })
+  assert.equal(await anchor.idAt(1), ids[1])
+  assert.ok(reads < 2_000, `${reads} reads`)
 })
