@@ -9,10 +9,18 @@ import {
   type SetsReply,
 } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
-import type { Certificate, Hash, Height, PeerId, SetLink, TimeMs, ValidatorSet } from '../../types/index.ts'
+import type {
+  Certificate,
+  Hash,
+  Header,
+  Height,
+  PeerId,
+  SetLink,
+  TimeMs,
+  ValidatorSet,
+} from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted, type Verifier } from '../ports.ts'
-import type { Anchor } from '../sync/anchor.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import { askPeer, WrongAnswer } from './asking.ts'
 
@@ -20,7 +28,7 @@ export interface SetLinksOptions {
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask' | 'reportPeer'>
   readonly verifier: Pick<Verifier, 'verifyCertificateBy'>
   readonly sets: ValidatorSets
-  readonly anchor: Pick<Anchor, 'height' | 'header'>
+  readonly anchor: { readonly height: Height; header(peer: PeerId): Promise<Header | undefined> }
   readonly head: { readonly state: { readonly height: Height; readonly set: Pick<ValidatorSet, 'hash'> } }
   readonly inputs: Inputs
   readonly clock: Pick<Clock, 'elapsedMs'>

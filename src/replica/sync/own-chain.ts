@@ -62,8 +62,9 @@ export async function nextTerms(own: OwnChain): Promise<Term[]> {
  *  left. Otherwise it would follow links from validators that it has seen leave. */
 export async function trustLastSet(sets: ValidatorSets, own: OwnChain): Promise<void> {
   const [next] = await nextTerms(own)
-  const stored = [{ from: 1, set: own.genesisSet }, ...((await unlessUnreadable(() => own.readSets())) ?? [])]
-  const found = stored.find(({ set }) => set.hash === next?.hash)
-  if (next !== undefined && found !== undefined) sets.trust({ ...found, height: next.from - 1 })
+  const stored = (await unlessUnreadable(() => own.readSets())) ?? []
+  // Only the hash counts: a record from before checksums may have a damaged height.
+  const set = [own.genesisSet, ...stored.map((each) => each.set)].find(({ hash }) => hash === next?.hash)
+  if (next !== undefined && set !== undefined) sets.trust({ height: next.from - 1, from: next.from, set })
   sets.trustHeight(own.tip.height)
 }

@@ -278,6 +278,19 @@ test('a rebuild follows no link of former validators, whether it has lost its la
   }
 })
 
+test('a rebuild does not believe the height in the key of a set from before checksums', async (t) => {
+  for (const height of [4, 2 ** 32 + 6]) {
+    const { chain, disk } = await damaged(10, [1])
+    await disk.write([
+      { type: 'del', key: heightKey('validatorSet', 6) },
+      { type: 'put', key: heightKey('validatorSet', height), value: chain.state.set.bytes },
+    ])
+    const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+    const { sets } = (await aNode(t, new Map([['honest', chain]]), { oldBlocks })).replica
+    assert.deepEqual([sets.newest.set.hash, sets.newestFrom, sets.provenFrom], [chain.state.set.hash, 11, 11])
+  }
+})
+
 test('online repair takes no other block than the one that was lost', async () => {
   for (const [height, lost] of losses) {
     const { genesis, store } = (await damaged(height, lost)).chain
