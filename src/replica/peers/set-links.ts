@@ -90,10 +90,11 @@ export class SetLinks {
   }
 
   async #ask(peer: PeerId): Promise<void> {
-    const { transport, sets } = this.#options
+    const { transport, sets, head } = this.#options
     if (sets.isNewestStale) await this.#fetchAnchorSet(peer)
     for (let isMore = true; isMore; ) {
-      const after = sets.newestFrom - 1
+      // State sync may have stored a forged link that dates the newest set too early.
+      const after = Math.max(sets.newestFrom - 1, head.state.height)
       const { firstBlock, links } = await transport.ask(peer, 'sets', after)
       this.#noteFirst(peer, firstBlock)
       if (sets.isNewestStale) return

@@ -204,7 +204,7 @@ export class EraJoin {
         const rules = rulesOfSet(newest().set, genesis.faultModel)
         const read = readLink(link, { newest: rules, newestFrom: newest().from })
         if (read === 'known') continue
-        if (read === otherValidators && newest().link !== undefined) return
+        if (read === otherValidators && newest().link !== undefined) continue
         if (typeof read === 'string') throw new WrongAnswer(read)
         const verified = verifier.verifyCertificateBy(read.finalization, rules)
         if (!verified.ok) throw new WrongAnswer(verified.detail)

@@ -4,6 +4,8 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { checkDatabase } from '../../../src/check/check.ts'
 import { networkOf } from '../../../src/check/check-chain.ts'
+import { encodeCertificate, encodeHeader } from '../../../src/codec/index.ts'
+import { sha256Hex } from '../../../src/crypto/native/index.ts'
 import {
   EraJoin,
   loadChain,
@@ -280,6 +282,22 @@ test('a forged link does not make a node join at a block that ends no era', asyn
   const own = onlyTipOf(real)
   assert.equal((await joined(real, withLinksOf(forged), { own })).base, undefined)
   assert.equal((await joined(real, undefined, { own })).base, firstEra - 1)
+})
+
+test('a stored link that dates a real set too early does not hide later changes', async () => {
+  const [start, behind, real] = [await aChain(1), await aChain(60), await aChain(firstEra + 2 * eraBlocks)]
+  const { set } = behind.state
+  const header = encodeHeader({ ...(await real.readFinal(1)).block.header, nextValidatorsHash: set.hash })
+  const votes = start.certificate(
+    { kind: 'finalize', height: 1, view: 0, blockId: sha256Hex(header) },
+    [0, 1, 2, 3],
+  )
+  const own = {
+    ...onlyTipOf(behind),
+    readSetLinks: async () => [{ header, finalization: encodeCertificate(votes), set: set.bytes }],
+  }
+  const { base, faults } = await joined(real, undefined, { own })
+  assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
 })
 
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {

@@ -62,7 +62,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     head.state = { height: height - 1, set: { hash: validatorsHash } }
     links.offerFinalization()
   }
-  return { chain, sets, anchor, hear, begin, inputs, asked, reports, clock }
+  return { chain, sets, head, anchor, hear, begin, inputs, asked, reports, clock }
 }
 
 test('a node that is behind learns of the newest validators, from one set to the next', async () => {
@@ -179,4 +179,13 @@ test('a peer that contradicts a set known only from a link is not reported', asy
   sets.prove(3, { ...chain.state.set, hash: 'f'.repeat(64) as never })
   await hear(9)
   assert.deepEqual([asked, reports, sets.newestFrom], [[2], [], 3])
+})
+
+test('a peer is not reported for links below the last block, whatever height the newest set was stored with', async () => {
+  const { chain, sets, head, hear, reports } = await aBeginner()
+  sets.advance(0, chain.state.set)
+  sets.advance(9, chain.state.set)
+  head.state.height = 9
+  await hear(20)
+  assert.deepEqual(reports, [])
 })
