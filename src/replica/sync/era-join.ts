@@ -93,7 +93,7 @@ export class EraJoin {
     const { genesis, bestHeight, log, partMessages } = this.#options
     // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
-    this.#terms = await this.#anchorTerms(best)
+    this.#terms = [...checkpointTerms(this.#options.checkpoint), ...(await this.#anchorTerms(best))]
     const ownSets = await this.#ownSets()
     this.#sets = [...ownSets]
     await this.#learnSets(ownSets, () => this.#agrees())
@@ -167,7 +167,8 @@ export class EraJoin {
     return [...terms, { from: height + 1, to: height + 1, hash: header.nextValidatorsHash }]
   }
 
-  /** The sets that the node's own blocks prove, as far as their links are readable. */
+  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict what the
+   *  node trusts, because an earlier state sync may have stored forged links. */
   async #ownSets(): Promise<SetChain> {
     const { own } = this.#options
     const sets: SetChain = [this.#sets[0]]
@@ -177,7 +178,7 @@ export class EraJoin {
     ).catch((error: unknown) => {
       if (!(error instanceof WrongAnswer)) throw error
     })
-    return sets
+    return this.#leadsAstray(sets) || !this.#areTied(sets) ? [sets[0]] : sets
   }
 
   /** Fetches all validator set changes after the node's own. Asks every peer, because a lagging one knows only the
@@ -211,21 +212,32 @@ export class EraJoin {
         const { header, finalization } = link
         sets.push({ from: read.from, set: read.set, link: { header, finalization } })
       }
-      if (this.#terms.some((term) => term.from <= newest().from && !hasTerm(sets, term)))
+      if (this.#leadsAstray(sets))
         throw new WrongAnswer('they lead past the validators that this node trusts')
     }
   }
 
-  /** Whether the sets have every known term, and no link contradicts a block id that this node has tied or trusts. */
+  /** Whether the sets miss a known term that no later link could supply. */
+  #leadsAstray(sets: SetChain): boolean {
+    const met = this.#terms.filter((term) => hasTerm(sets, term))
+    const reached = Math.max((sets.at(-1) ?? sets[0]).from, ...met.map(({ from }) => from))
+    return this.#terms.some((term) => term.from <= reached && !hasTerm(sets, term))
+  }
+
+  /** Whether the sets have every known term, and their links are tied. */
   #agrees(tied?: Pick<EraBase, 'blockIdAt'>): boolean {
+    return this.#terms.every((term) => hasTerm(this.#sets, term)) && this.#areTied(this.#sets, tied)
+  }
+
+  /** Whether no link contradicts a block id that this node has tied or trusts. */
+  #areTied(sets: SetChain, tied?: Pick<EraBase, 'blockIdAt'>): boolean {
     const { own, checkpoint } = this.#options
-    const isTied = ({ from, link }: KnownSet) => {
+    return sets.every(({ from, link }) => {
       if (link === undefined) return true
       const ofCheckpoint = checkpoint?.height === from - 1 ? checkpoint.blockId : undefined
       const id = tied?.blockIdAt(from - 1) ?? own?.recordedIdAt(from - 1) ?? ofCheckpoint
       return id === undefined || (sha256Hex(link.header) as string) === id
-    }
-    return this.#terms.every((term) => hasTerm(this.#sets, term)) && this.#sets.every(isTied)
+    })
   }
 
   /** The id of the last block before the era. */
@@ -324,6 +336,13 @@ export class EraJoin {
     if (next !== current) sets.push({ from: height + 2, set: next, link: undefined })
     return { sets, convicted }
   }
+}
+
+/** What `requireCheckpoint` will demand of the new database, even if the checkpoint is below the anchor. */
+function checkpointTerms(checkpoint: Checkpoint | undefined): Term[] {
+  if (checkpoint === undefined) return []
+  const { from, height, set } = checkpoint
+  return [{ from: Math.max(from, height), to: height + 1, hash: set.hash }]
 }
 
 function hasTerm(sets: SetChain, { from, to, hash }: Term): boolean {

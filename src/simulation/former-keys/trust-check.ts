@@ -132,7 +132,8 @@ export class TrustCheck {
     }
   }
 
-  /** State sync cannot tie the links below the headers that it keeps, unless the node has these links already. */
+  /** State sync cannot tie the links below the headers that it keeps, unless the node has these links already. If one
+   *  of them is forged, a checkpoint may make it discard them all. */
   #checkLinks(headers: readonly Uint8Array[]): void {
     const { node, real } = this.#options
     const links = headers.flatMap((bytes) => {
@@ -145,5 +146,6 @@ export class TrustCheck {
       if (index === this.#realLinks.length && real.snapshots[height]?.blockId === id)
         this.#realLinks.push(height)
     }
+    if (links.some(({ height, id }) => real.snapshots[height]?.blockId !== id)) this.#realLinks = []
   }
 }

@@ -284,20 +284,53 @@ test('a forged link does not make a node join at a block that ends no era', asyn
   assert.equal((await joined(real, undefined, { own })).base, firstEra - 1)
 })
 
-test('a stored link that dates a real set too early does not hide later changes', async () => {
+/** A chain whose third set starts at height 42, a node at block 60, and a forged link from genesis to that set. */
+async function withEarlyLink(height: number) {
   const [start, behind, real] = [await aChain(1), await aChain(60), await aChain(firstEra + 2 * eraBlocks)]
   const { set } = behind.state
-  const header = encodeHeader({ ...(await real.readFinal(1)).block.header, nextValidatorsHash: set.hash })
+  const header = encodeHeader({
+    ...(await real.readFinal(1)).block.header,
+    height,
+    nextValidatorsHash: set.hash,
+  })
   const votes = start.certificate(
-    { kind: 'finalize', height: 1, view: 0, blockId: sha256Hex(header) },
+    { kind: 'finalize', height, view: 0, blockId: sha256Hex(header) },
     [0, 1, 2, 3],
   )
-  const own = {
-    ...onlyTipOf(behind),
-    readSetLinks: async () => [{ header, finalization: encodeCertificate(votes), set: set.bytes }],
+  return {
+    real,
+    own: onlyTipOf(behind),
+    links: [{ header, finalization: encodeCertificate(votes), set: set.bytes }],
   }
-  const { base, faults } = await joined(real, undefined, { own })
+}
+
+test('a stored link that dates a real set too early does not hide later changes', async () => {
+  const { real, own, links } = await withEarlyLink(1)
+  const { base, faults } = await joined(real, undefined, { own: { ...own, readSetLinks: async () => links } })
   assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
+})
+
+test('links that contradict a checkpoint below the last block are replaced, whether stored or sent', async () => {
+  for (const [height, linkHeight] of [
+    [20, 1],
+    [41, 41],
+  ]) {
+    const { real, own, links } = await withEarlyLink(linkHeight)
+    const { blockId, set } = (await aChain(height)).state
+    const checkpoint = { height, blockId, set, from: height === 20 ? 4 : 42 }
+    const withForger = (all) => ({
+      peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
+      sets: async (peer, after) => (peer === 'forger' ? { firstBlock: 1, links } : all.sets(peer, after)),
+    })
+    for (const stored of [[], links]) {
+      const { disk } = await joined(real, withForger, {
+        own: { ...own, readSetLinks: async () => stored },
+        checkpoint,
+      })
+      const store = await ChainStore.open({ store: disk, genesis: real.genesis })
+      assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+    }
+  }
 })
 
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {
