@@ -75,10 +75,11 @@ export class SimulatedHistory {
     readonly verifier: Verifier
     readonly clock: Clock
     readonly log: Log
+    readonly isAlive: () => boolean
     readonly onJoined: () => void
     readonly onFatal: (error: unknown) => void
   }): void {
-    const { old, replica, onJoined } = options
+    const { old, replica, isAlive, onJoined } = options
     if (!this.keepsEras && old === undefined) return
     let collected = new SimulatedDisk(this.#options)
     const openStore = async () => {
@@ -86,6 +87,7 @@ export class SimulatedHistory {
       return collected.open()
     }
     const take = () => {
+      if (!isAlive()) return
       this.#joined = collected
       onJoined()
     }

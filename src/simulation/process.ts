@@ -231,9 +231,6 @@ export class SimulatedProcess {
     this.#store = store
     this.#inbound = inbound
     events.onStarted()
-    const onJoined = () => {
-      if (this.#isAlive) this.#options.onJoined()
-    }
     machine.history.start({
       genesis,
       replica,
@@ -243,7 +240,8 @@ export class SimulatedProcess {
       verifier,
       clock,
       log,
-      onJoined,
+      isAlive: () => this.#isAlive,
+      onJoined: this.#options.onJoined,
       onFatal,
     })
   }
