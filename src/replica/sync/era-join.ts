@@ -74,12 +74,19 @@ export class EraJoin {
   #sets: SetChain
   /** What the anchor and the headers tied to it say about the sets. Former validators could sign any other links. */
   #terms: Term[] = []
+  /** The term of a checkpoint below the anchor, which `requireCheckpoint` will demand of the new database. It may be
+   *  wrong, so no peer is penalized for missing it. */
+  readonly #earlier: Term | undefined
 
   constructor(options: EraJoinOptions) {
     this.#options = options
     this.#source = new PeerSource(options)
     this.#anchor = new Anchor({ ...options, source: this.#source })
     this.#sets = [{ from: 1, set: setOfGenesis(options.genesis) }]
+    const { checkpoint, own } = options
+    if (checkpoint === undefined || checkpoint.height > (own?.tip.height ?? 0)) return
+    const { from, height, set } = checkpoint
+    this.#earlier = { from: Math.max(from, height), to: height + 1, hash: set.hash }
   }
 
   stop(): void {
@@ -93,7 +100,7 @@ export class EraJoin {
     const { genesis, bestHeight, log, partMessages } = this.#options
     // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
-    this.#terms = [...checkpointTerms(this.#options.checkpoint), ...(await this.#anchorTerms(best))]
+    this.#terms = await this.#anchorTerms(best)
     const ownSets = await this.#ownSets()
     this.#sets = [...ownSets]
     await this.#learnSets(ownSets, () => this.#agrees())
@@ -167,8 +174,8 @@ export class EraJoin {
     return [...terms, { from: height + 1, to: height + 1, hash: header.nextValidatorsHash }]
   }
 
-  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict what the
-   *  node trusts, because an earlier state sync may have stored forged links. */
+  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict a
+   *  checkpoint below the anchor, because an earlier state sync may have stored forged links. */
   async #ownSets(): Promise<SetChain> {
     const { own } = this.#options
     const sets: SetChain = [this.#sets[0]]
@@ -178,7 +185,12 @@ export class EraJoin {
     ).catch((error: unknown) => {
       if (!(error instanceof WrongAnswer)) throw error
     })
-    return this.#leadsAstray(sets) || !this.#areTied(sets) ? [sets[0]] : sets
+    const earlier = this.#earlier
+    if (earlier === undefined) return sets
+    const isPast =
+      sets.some(({ from }) => from >= earlier.from) ||
+      this.#terms.some((term) => term.from >= earlier.from && hasTerm(sets, term))
+    return (isPast && !hasTerm(sets, earlier)) || !this.#areTied(sets) ? [sets[0]] : sets
   }
 
   /** Fetches all validator set changes after the node's own. Asks every peer, because a lagging one knows only the
@@ -186,12 +198,13 @@ export class EraJoin {
    *  anchor. */
   async #learnSets(ownSets: SetChain, agrees: () => boolean): Promise<void> {
     const { transport } = this.#options
-    await this.#source.askAll('links to the validator sets that this node trusts', async (peer) => {
+    const what = `links to the validator sets that this node trusts${this.#earlier === undefined ? '' : ', including that of its checkpoint'}`
+    await this.#source.askAll(what, async (peer) => {
       if (!agrees()) this.#sets = [...ownSets]
       await this.#extend(this.#sets, async (after) => (await transport.ask(peer, 'sets', after)).links)
       return agrees() ? true : undefined
     })
-    if (!agrees()) throw new SourceEnded('no peer has links to the validator sets that this node trusts')
+    if (!agrees()) throw new SourceEnded(`no peer has ${what}`)
   }
 
   /** Appends the sets of valid links. Stops early once the sets contradict the anchor, because a forger could send links
@@ -212,21 +225,15 @@ export class EraJoin {
         const { header, finalization } = link
         sets.push({ from: read.from, set: read.set, link: { header, finalization } })
       }
-      if (this.#leadsAstray(sets))
+      if (this.#terms.some((term) => term.from <= newest().from && !hasTerm(sets, term)))
         throw new WrongAnswer('they lead past the validators that this node trusts')
     }
   }
 
-  /** Whether the sets miss a known term that no later link could supply. */
-  #leadsAstray(sets: SetChain): boolean {
-    const met = this.#terms.filter((term) => hasTerm(sets, term))
-    const reached = Math.max((sets.at(-1) ?? sets[0]).from, ...met.map(({ from }) => from))
-    return this.#terms.some((term) => term.from <= reached && !hasTerm(sets, term))
-  }
-
   /** Whether the sets have every known term, and their links are tied. */
   #agrees(tied?: Pick<EraBase, 'blockIdAt'>): boolean {
-    return this.#terms.every((term) => hasTerm(this.#sets, term)) && this.#areTied(this.#sets, tied)
+    const terms = this.#terms.concat(this.#earlier ?? [])
+    return terms.every((term) => hasTerm(this.#sets, term)) && this.#areTied(this.#sets, tied)
   }
 
   /** Whether no link contradicts a block id that this node has tied or trusts. */
@@ -336,13 +343,6 @@ export class EraJoin {
     if (next !== current) sets.push({ from: height + 2, set: next, link: undefined })
     return { sets, convicted }
   }
-}
-
-/** What `requireCheckpoint` will demand of the new database, even if the checkpoint is below the anchor. */
-function checkpointTerms(checkpoint: Checkpoint | undefined): Term[] {
-  if (checkpoint === undefined) return []
-  const { from, height, set } = checkpoint
-  return [{ from: Math.max(from, height), to: height + 1, hash: set.hash }]
 }
 
 function hasTerm(sets: SetChain, { from, to, hash }: Term): boolean {

@@ -23,8 +23,8 @@ export function ownChain(store: OwnChain, damaged: OwnChain | undefined): OwnCha
 }
 
 /** Compares the checkpoint with what the node's own blocks determine. If they end before it, `Anchor` does the rest.
- *  @param damaged the database from which `store` is being rebuilt. Only its ids count: it may have lost sets without a
- *  trace.
+ *  @param damaged the database from which `store` is being rebuilt. Only its ids and headers count: it may have lost
+ *  sets without a trace.
  *  @throws OtherHistory */
 export async function requireCheckpoint(
   store: OwnChain,
@@ -37,6 +37,9 @@ export async function requireCheckpoint(
   if (id === blockId) return
   if (id !== undefined) throw new OtherHistory(checkpoint, `the local chain has ${id}`)
   // The block is pruned or still to come. Only the checkpoint's validators can have signed blocks in their term.
+  const [next] = own === store ? [] : await nextTerms(own)
+  if (next !== undefined && from <= next.from && next.from <= height + 1 && next.hash !== set.hash)
+    throw new OtherHistory(checkpoint, `the local chain has other validators at height ${next.from}`)
   const at = Math.min(Math.max(from, height), store.tip.height + 2)
   const stored = at < from ? undefined : await unlessUnreadable(() => store.readSets())
   if (

@@ -333,6 +333,13 @@ test('links that contradict a checkpoint below the last block are replaced, whet
   }
 })
 
+test('no peer is blamed for a wrong checkpoint below the last block', async () => {
+  const { real, own } = await withEarlyLink(1)
+  const checkpoint = { height: 20, blockId: 'f'.repeat(64), from: 1, set: real.store.genesisSet }
+  const { base, faults } = await joined(real, undefined, { own, checkpoint })
+  assert.deepEqual([base, faults], [undefined, []])
+})
+
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {
   const chain = await aChain(firstEra + 2)
   const [behind, whole] = ['behind', 'whole'] as PeerId[]

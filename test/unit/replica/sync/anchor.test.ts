@@ -291,6 +291,14 @@ test('a rebuild does not believe the height in the key of a set from before chec
   }
 })
 
+test('a rebuild does not start if its last header contradicts the validators of a later checkpoint', async (t) => {
+  const real = await aChain('real', 12)
+  const { chain, disk } = await damaged(10, [1], 'forged')
+  const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
+  const options = { oldBlocks, checkpoint: checkpointOf(real) }
+  await assert.rejects(aNode(t, new Map([['honest', real]]), options), /has other validators at height 11/)
+})
+
 test('online repair takes no other block than the one that was lost', async () => {
   for (const [height, lost] of losses) {
     const { genesis, store } = (await damaged(height, lost)).chain
