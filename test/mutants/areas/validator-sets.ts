@@ -66,7 +66,7 @@ export default [
     name: 'state-sync-short-of-checkpoint',
     patch: {
       file: 'replica/sync/era-join.ts',
-      from: 'this.#terms.every((term) => hasTerm(this.#sets, term)) &&',
+      from: 'terms.every((term) => hasTerm(this.#sets, term)) &&',
       to: '',
     },
     killedBy: 'a history whose validator sets stop short of the checkpoint',
