@@ -130,14 +130,20 @@ export const files = {
   'pruning node: index run': { chain: 'pruned', name: /values.7001/, ...entry },
 } satisfies Record<string, Target>
 
-/** If a read is under way when a compaction ends, LevelDB keeps the old tables until the next one, but never opens them. */
-function isObsoleteTable(database: string, name: string): boolean {
-  if (!name.endsWith('.ldb')) return false
+/** If a read is under way when a compaction ends, LevelDB keeps the old tables until the next one. It never opens them,
+ *  but a rebuild would find a second copy of the data there. */
+function removeObsoleteTables(database: string): void {
   const read = (file: string) => readFileSync(join(database, file))
   const steps = repairLog(read(read('CURRENT').toString().trim()))
   let step = steps.next()
   while (!step.done) step = steps.next()
-  return !liveFilesOf(step.value).tables.has(Number.parseInt(name, 10))
+  const { tables } = liveFilesOf(step.value)
+  for (const name of readdirSync(database).filter((each) => each.endsWith('.ldb'))) {
+    const number = Number.parseInt(name, 10)
+    // A newer table may be the output of a running compaction.
+    if (!tables.has(number) && number < Math.max(...tables.keys()))
+      rmSync(join(database, name), { force: true })
+  }
 }
 
 function inflict(
@@ -148,8 +154,9 @@ function inflict(
   const { database } = homePaths(home)
   const place = (damage === 'bit in a key' ? target.key : target.value) ?? assert.fail('it has no keys')
   const offsetIn = (path: string) => place(readFileSync(path), round)
+  removeObsoleteTables(database)
   const paths = readdirSync(database, { recursive: true, encoding: 'utf8' })
-    .filter((name) => target.name.test(name) && !isObsoleteTable(database, name))
+    .filter((name) => target.name.test(name))
     .map((name) => join(database, name))
   const path = paths.sort().find((each) => offsetIn(each) >= 0) ?? assert.fail(`no ${file} has the place`)
   const offset = offsetIn(path)
