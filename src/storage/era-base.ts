@@ -1,7 +1,7 @@
 // Builds the database for state sync (protocol §3.9). The database starts at a **base**: the last block before an era
 // (epoch) begins. To continue from the base, a node needs the validator sets so far, the last blocks in full, and one
 // era's worth of ids for deduplication. The tip is written last: a database without it is incomplete.
-import type { FinalBlock } from '../codec/index.ts'
+import { decodeHeader, type FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type {
   BlockId,
@@ -74,9 +74,12 @@ export class EraBase {
     await this.#store.write(putBlock({ final, skipped, keepsIds: true }).operations, { sync: false })
   }
 
+  /** The id of a block whose header, or whose child's header, was added. */
   blockIdAt(height: Height): BlockId | undefined {
-    const header = this.#store.get(heightKey('header', height))
-    return header === undefined ? undefined : (sha256Hex(header) as string as BlockId)
+    const [header, child] = [height, height + 1].map((at) => this.#store.get(heightKey('header', at)))
+    if (header !== undefined) return sha256Hex(header) as string as BlockId
+    const decoded = child && decodeHeader(child)
+    return decoded?.ok === true ? decoded.value.previousBlockId : undefined
   }
 
   /** Message ids of a previously added block. */

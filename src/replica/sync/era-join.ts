@@ -160,9 +160,14 @@ export class EraJoin {
   async #anchorTerms(best: Height): Promise<Term[]> {
     const { checkpoint, own } = this.#options
     const { height } = this.#anchor
-    if (checkpoint !== undefined && checkpoint.height > (own?.tip.height ?? 0))
-      return [{ from: checkpoint.from, to: height + 1, hash: checkpoint.set.hash }]
     const terms = own === undefined ? [] : await nextTerms(own)
+    const ownNext = (own?.tip.height ?? 0) + 1
+    // A later checkpoint adds to what the node's own blocks say, and speaks only for the heights after them.
+    if (checkpoint !== undefined && checkpoint.height >= ownNext)
+      return [
+        ...terms,
+        { from: Math.max(checkpoint.from, ownNext), to: height + 1, hash: checkpoint.set.hash },
+      ]
     if (height === 0 || best <= height || terms[0]?.from === height + 1) return terms
     const header = await unlessEnded(
       this.#source.ask(`the header of block ${height}`, (peer) => this.#anchor.header(peer)),
@@ -174,8 +179,8 @@ export class EraJoin {
     return [...terms, { from: height + 1, to: height + 1, hash: header.nextValidatorsHash }]
   }
 
-  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict a
-   *  checkpoint below the anchor, because an earlier state sync may have stored forged links. */
+  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict a block id
+   *  or a checkpoint below the anchor, because an earlier state sync may have stored forged links. */
   async #ownSets(): Promise<SetChain> {
     const { own } = this.#options
     const sets: SetChain = [this.#sets[0]]
@@ -185,12 +190,13 @@ export class EraJoin {
     ).catch((error: unknown) => {
       if (!(error instanceof WrongAnswer)) throw error
     })
+    if (!this.#areTied(sets)) return [sets[0]]
     const earlier = this.#earlier
     if (earlier === undefined) return sets
     const isPast =
       sets.some(({ from }) => from >= earlier.from) ||
       this.#terms.some((term) => term.from >= earlier.from && hasTerm(sets, term))
-    return (isPast && !hasTerm(sets, earlier)) || !this.#areTied(sets) ? [sets[0]] : sets
+    return isPast && !hasTerm(sets, earlier) ? [sets[0]] : sets
   }
 
   /** Fetches all validator set changes after the node's own. Asks every peer, because a lagging one knows only the

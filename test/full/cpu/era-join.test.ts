@@ -284,12 +284,10 @@ test('a forged link does not make a node join at a block that ends no era', asyn
   assert.equal((await joined(real, undefined, { own })).base, firstEra - 1)
 })
 
-/** A chain whose third set starts at height 42, a node at block 60, and a forged link from genesis to that set. */
-async function withEarlyLink(height: number) {
-  const [start, behind, real] = [await aChain(1), await aChain(60), await aChain(firstEra + 2 * eraBlocks)]
-  const { set } = behind.state
+/** A link to a set at any height, signed by the genesis validators of a chain that has just started. */
+async function forgeLink(start: ChainBuilder, height: number, set) {
   const header = encodeHeader({
-    ...(await real.readFinal(1)).block.header,
+    ...(await start.readFinal(1)).block.header,
     height,
     nextValidatorsHash: set.hash,
   })
@@ -297,15 +295,23 @@ async function withEarlyLink(height: number) {
     { kind: 'finalize', height, view: 0, blockId: sha256Hex(header) },
     [0, 1, 2, 3],
   )
-  return {
-    real,
-    own: onlyTipOf(behind),
-    links: [{ header, finalization: encodeCertificate(votes), set: set.bytes }],
-  }
+  return { header, finalization: encodeCertificate(votes), set: set.bytes }
+}
+
+/** A first peer that offers these links. */
+const withLinks = (links) => (all) => ({
+  peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
+  sets: async (peer, after) => (peer === 'forger' ? { firstBlock: 1, links } : all.sets(peer, after)),
+})
+
+/** A chain whose third set starts at height 42, a node at block 60, and a forged link from genesis to that set. */
+async function withForgedLink(height: number) {
+  const [start, behind, real] = [await aChain(1), await aChain(60), await aChain(firstEra + 2 * eraBlocks)]
+  return { real, own: onlyTipOf(behind), links: [await forgeLink(start, height, behind.state.set)] }
 }
 
 test('a stored link that dates a real set too early does not hide later changes', async () => {
-  const { real, own, links } = await withEarlyLink(1)
+  const { real, own, links } = await withForgedLink(1)
   const { base, faults } = await joined(real, undefined, { own: { ...own, readSetLinks: async () => links } })
   assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
 })
@@ -315,15 +321,11 @@ test('links that contradict a checkpoint below the last block are replaced, whet
     [20, 1],
     [41, 41],
   ]) {
-    const { real, own, links } = await withEarlyLink(linkHeight)
+    const { real, own, links } = await withForgedLink(linkHeight)
     const { blockId, set } = (await aChain(height)).state
     const checkpoint = { height, blockId, set, from: height === 20 ? 4 : 42 }
-    const withForger = (all) => ({
-      peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
-      sets: async (peer, after) => (peer === 'forger' ? { firstBlock: 1, links } : all.sets(peer, after)),
-    })
     for (const stored of [[], links]) {
-      const { disk } = await joined(real, withForger, {
+      const { disk } = await joined(real, withLinks(links), {
         own: { ...own, readSetLinks: async () => stored },
         checkpoint,
       })
@@ -333,8 +335,51 @@ test('links that contradict a checkpoint below the last block are replaced, whet
   }
 })
 
+test('a stored link that dates a real set too late agrees with a later checkpoint', async () => {
+  const { real, own, links } = await withForgedLink(50)
+  const { blockId, set } = (await aChain(70)).state
+  const { base, faults } = await joined(real, undefined, {
+    own: { ...own, readSetLinks: async () => links },
+    checkpoint: { height: 70, blockId, set, from: 42 },
+  })
+  assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
+})
+
+test('a stored link that contradicts a recorded block id is replaced', async () => {
+  const { real, own, links } = await withForgedLink(60)
+  const { base, faults } = await joined(real, undefined, { own: { ...own, readSetLinks: async () => links } })
+  assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
+})
+
+test('a link must agree with the parent of the oldest kept header', async () => {
+  const [former, real] = [await create(), await create()]
+  await former.addBlock()
+  await growTo(real, 5)
+  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
+  await growTo(real, 3 * eraBlocks)
+  const height = keptFrom(real.state.set, 3 * eraBlocks + 1).ids - 1
+  const links = [await forgeLink(former, height, real.state.set)]
+  const { disk } = await joined(real, withLinks(links))
+  const store = await ChainStore.open({ store: disk, genesis: real.genesis })
+  assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+})
+
+test('a later checkpoint does not override the set that the last header names, even if the links are lost', async () => {
+  const [real, other] = [await create(), await create()]
+  await growTo(real, 5)
+  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
+  await growTo(real, 10)
+  await growTo(other, 20)
+  await other.addBlock({ messages: [powerChange(other, [1, 2, 1, 1])] })
+  await growTo(other, 3 * eraBlocks)
+  const { height, blockId, set } = other.state
+  const own = { ...onlyTipOf(real), readHeader: (at) => real.store.readHeader(at) }
+  const { base } = await joined(other, undefined, { own, checkpoint: { height, blockId, set, from: 23 } })
+  assert.equal(base, undefined)
+})
+
 test('no peer is blamed for a wrong checkpoint below the last block', async () => {
-  const { real, own } = await withEarlyLink(1)
+  const { real, own } = await withForgedLink(1)
   const checkpoint = { height: 20, blockId: 'f'.repeat(64), from: 1, set: real.store.genesisSet }
   const { base, faults } = await joined(real, undefined, { own, checkpoint })
   assert.deepEqual([base, faults], [undefined, []])
