@@ -114,7 +114,9 @@ test('figures of the README are those of the page about performance', () => {
   const [readme, performance] = ['README.md', 'docs/performance.md'].map((path) =>
     readFileSync(join(repository, path), 'utf8'),
   )
-  const [, perSecond, medianMs] = /up to ([\d,]+) messages\/s; median time to finality (\d+) ms/.exec(readme)
+  const [, perSecond, medianMs] = /([\d,]+) messages\/s at full load; median time to finality (\d+) ms/.exec(
+    readme,
+  )
   assert.match(performance, new RegExp(`final/s \\| \\*\\*${perSecond}\\*\\*`))
   assert.match(performance, new RegExp(`20/s \\| p50 / p99 ms \\| \\*\\*${medianMs} /`))
   const scale = readFileSync(join(repository, 'docs/scale.md'), 'utf8')
